@@ -151,6 +151,7 @@ async fn a_follower_shows_and_changes_its_cluster() {
     let json: Value = serde_json::from_str(&json).unwrap();
     assert_eq!(json["members"][0]["status"]["id"], 1);
     assert_eq!(json["service"], "sum");
+    expect(&dirs[2], "finalize-upgrade", 0, "Version 0 is finalized");
     expect(&dirs[2], "remove 9", 1, "no node 9");
     expect(&dirs[2], "remove 3 --service other", 3, "\"sum\"");
     expect(&dirs[2], "wait --service other", 3, "\"sum\"");

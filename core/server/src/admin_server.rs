@@ -162,6 +162,15 @@ impl<M: StateMachine + Send> AdminServer<M> {
             Request::Interrupt { index } => {
                 protocol::send(stream, &Reply::Ok(service.interrupt(index))).await
             }
+            Request::FinalizeUpgrade => {
+                let version = async {
+                    service
+                        .finalize_upgrade()
+                        .await
+                        .map_err(|it| it.to_string())
+                };
+                reply(stream, version, &mut stopping).await
+            }
             Request::Backup => {
                 // A stopping node need not wait for a backup.
                 drop(stopping);

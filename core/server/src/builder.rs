@@ -46,6 +46,7 @@ pub struct Builder<M> {
     allows_bootstrap: bool,
     witnesses: Vec<(u64, String)>,
     throttles_writes: bool,
+    holds_upgrades: bool,
     connectivity_check: Option<ConnectivityCheck>,
     address: Option<String>,
     join: Option<String>,
@@ -93,6 +94,7 @@ impl<M: StateMachine + Send> Builder<M> {
             allows_bootstrap: true,
             witnesses: Vec::new(),
             throttles_writes: true,
+            holds_upgrades: false,
             connectivity_check: None,
             address: None,
             join: None,
@@ -162,6 +164,18 @@ impl<M: StateMachine + Send> Builder<M> {
     /// joins its cluster by itself.
     pub fn allow_bootstrap(mut self, is_allowed: bool) -> Self {
         self.allows_bootstrap = is_allowed;
+        self
+    }
+
+    /// Sets whether an upgrade waits for [`Service::finalize_upgrade`], so that you can still roll back after all nodes run
+    /// the new binary. Default: `false`, which finalizes an upgrade as soon as all members are ready.
+    ///
+    /// This holds a new [`VERSION`](StateMachine::VERSION), new steps of a schema, and raftbare's own changes to the format of
+    /// a database. One member with this option holds the whole cluster. A new cluster starts at the version of its binaries.
+    /// A long hold of a state in memory needs [`downgrade`](StateMachine::downgrade).
+    #[doc(alias("rollback", "preserve_downgrade"))]
+    pub fn hold_upgrades(mut self, holds: bool) -> Self {
+        self.holds_upgrades = holds;
         self
     }
 

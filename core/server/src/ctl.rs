@@ -32,6 +32,7 @@ mod service_flag;
 mod status;
 mod target;
 mod tls_flags;
+mod upgrade;
 mod wait;
 
 use std::process::ExitCode;
@@ -49,6 +50,7 @@ pub use doctor::Doctor;
 pub use offline::{Recover, Restore};
 use output::{Failure, Outcome};
 pub use status::ShowStatus;
+pub use upgrade::FinalizeUpgrade;
 pub use wait::Wait;
 #[cfg(feature = "cli")]
 pub(crate) use {offline::parse_witness, tls_flags::TlsFlags};
@@ -74,6 +76,8 @@ pub enum Command {
     Doctor(Doctor),
     /// Wait until the cluster would survive the loss of any one member, as before each step of a rolling restart
     Wait(Wait),
+    /// Finalize an upgrade that is held. You cannot roll back afterwards
+    FinalizeUpgrade(FinalizeUpgrade),
     /// Transfer the leadership to a voter
     Transfer(Transfer),
     /// Remove a member, whether or not it is running
@@ -100,6 +104,8 @@ pub enum Command {
 #[derive(Clone, Copy)]
 struct Application {
     service: &'static str,
+    /// `None` for the generic tool.
+    version: Option<u32>,
     /// `None` for a state in memory.
     #[cfg(feature = "sqlite")]
     schema: Option<Schema>,
@@ -111,6 +117,7 @@ impl Command {
     pub fn run(self) -> ExitCode {
         self.run_as(Application {
             service: "",
+            version: None,
             #[cfg(feature = "sqlite")]
             schema: Some(Schema::UNKNOWN),
         })
@@ -118,11 +125,12 @@ impl Command {
 
     /// Like [`run`](Self::run), but refuses nodes, data and backups with another
     /// [`SERVICE_NAME`](StateMachine::SERVICE_NAME) than that of `M`. `import` and `vacuum` use the steps and the SQL
-    /// functions of `M`.
+    /// functions of `M`, and `restore` refuses a backup that needs a newer version.
     #[must_use]
     pub fn run_for<M: StateMachine + Send>(self) -> ExitCode {
         self.run_as(Application {
             service: M::SERVICE_NAME,
+            version: Some(M::VERSION),
             #[cfg(feature = "sqlite")]
             schema: backend::of::<M>().schema,
         })
@@ -152,12 +160,13 @@ impl Command {
             Self::Status(it) => it.run(service).await,
             Self::Doctor(it) => it.run(service).await,
             Self::Wait(it) => it.run(service).await,
+            Self::FinalizeUpgrade(it) => it.run(service).await,
             Self::Transfer(it) => it.run(service).await,
             Self::Remove(it) => it.run(service).await,
             Self::Backup(it) => it.run(service).await,
             Self::Verify(it) => it.run(service),
             Self::Skip(it) => it.run(service).await,
-            Self::Restore(it) => it.run(service).await,
+            Self::Restore(it) => it.run(service, application.version).await,
             Self::Recover(it) => it.run(service).await,
             #[cfg(feature = "sqlite")]
             Self::Import(it) => it.run(application.schema).await,

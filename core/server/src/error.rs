@@ -104,9 +104,18 @@ impl From<engine::Error> for Error {
             engine::Error::Busy => Self::Busy,
             engine::Error::TimedOut => Self::TimedOut,
             engine::Error::Outdated => Self::Excluded(error.to_string()),
+            engine::Error::NeedsVersion(version) => Self::Invalid(needs_version(version)),
             error => Self::Invalid(error.to_string()),
         }
     }
+}
+
+/// The engine's message, for servers, which can hold an upgrade.
+pub(crate) fn needs_version(version: u32) -> String {
+    format!(
+        "the command needs version {version}, which is not finalized: install that version on all nodes. If the upgrade is \
+         held, then run `raftbare-ctl finalize-upgrade`"
+    )
 }
 
 /// The reason why a node could not start, or has stopped. The message says what you can do.

@@ -47,8 +47,8 @@ pub(crate) enum Input<M> {
     Claimed(u64),
     /// A backup or a peer needs a copy of the state.
     Export(Export),
-    /// The read copy has been serialized as the next snapshot.
-    SnapshotEncoded(Box<(NewSnapshot, io::Result<Spool>)>),
+    /// The read copy has been serialized as the next snapshot, which needs a binary of this version.
+    SnapshotEncoded(Box<(NewSnapshot, io::Result<Spool>, u32)>),
     /// The read copy has computed a checksum, which took this long.
     Checksum(Checksum, Duration),
     /// The backend has events to process.

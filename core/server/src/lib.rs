@@ -141,7 +141,7 @@ pub use net::tls::Tls;
 pub use raftbare::Role;
 pub use raftbare::replica::{Problem, Trouble};
 pub use raftbare_service::engine::{Cause, LeaderChange};
-pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
+pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode, encode};
 pub use remedy::{Action, Remedy};
 pub use service::{Changes, Service};
 pub use telemetry::monitor::{Monitor, StatusChanges, Unhealthy};

@@ -211,7 +211,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.bootstrap.on_claim(node, member)?;
             }
             Input::Export(export) => self.exports.push(export),
-            Input::SnapshotEncoded(spooled) => self.save(spooled.0, spooled.1)?,
+            Input::SnapshotEncoded(spooled) => self.save(spooled.0, spooled.1, spooled.2)?,
             Input::Checksum(checksum, time) => {
                 self.work.checksums += time;
                 self.maintenance
@@ -367,6 +367,7 @@ impl<M: StateMachine + Send> Node<M> {
         bootstrap.add_problems(node, self.address_book.membership(), &mut problems);
         problems.extend(engine.problems().chain(self.maintenance.problems(engine)));
         problems.extend(self.diagnostics.problems());
+        problems.extend(engine.rollback_problems());
         self.witness_links
             .add_problems(engine.replica(), &mut problems);
         self.backend.add_problems(&mut problems);

@@ -158,6 +158,9 @@ impl From<engine::Error> for Response {
             engine::Error::Busy | engine::Error::TimedOut => Self::Failed,
             engine::Error::UnknownSession => Self::UnknownSession,
             engine::Error::Outdated => Self::Excluded(error.to_string()),
+            engine::Error::NeedsVersion(version) => {
+                Self::Invalid(crate::error::needs_version(version))
+            }
             error => Self::Invalid(error.to_string()),
         }
     }

@@ -29,6 +29,7 @@ mod interrupt;
 mod leader_task;
 mod operations;
 mod queries;
+mod upgrade;
 
 pub use queries::Changes;
 

@@ -50,6 +50,8 @@ pub(crate) enum Request {
     Remove {
         id: u64,
     },
+    /// Returns the finalized version.
+    FinalizeUpgrade,
     /// Returns a [`BackupHeader`], followed by the backup.
     Backup,
     /// Returns a description of the command. Changes nothing unless `is_confirmed`.

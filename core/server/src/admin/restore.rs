@@ -22,7 +22,8 @@ use crate::{Stop, StopKind};
 ///
 /// The data directory must not contain a store yet. Afterwards, start the node, and add others with
 /// [`Builder::join`](crate::Builder::join). The nodes of the old cluster are refused, whatever their node IDs. The node does
-/// not start if its [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME) differs from the backup's.
+/// not start if its [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME) differs from the backup's. If its binary is
+/// older than the backup, it reports [`Problem::Outdated`](crate::Problem::Outdated) with the version that it needs.
 ///
 /// ```no_run
 /// # use raftbare_server::{Context, Service, StateMachine, Stop, restore};

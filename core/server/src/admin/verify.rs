@@ -4,6 +4,8 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::Path;
 
+use raftbare_service::engine::version_in_snapshot;
+
 use crate::storage::backup;
 #[cfg(feature = "sqlite")]
 use crate::storage::database;
@@ -19,6 +21,8 @@ pub(crate) struct Summary {
     pub(crate) service: String,
     /// The index of the last log entry in the state.
     pub(crate) index: u64,
+    /// The lowest version of a binary that can read the state.
+    pub(crate) version: u32,
     /// The length of the file.
     pub(crate) len: u64,
     pub(crate) is_database: bool,
@@ -34,7 +38,7 @@ pub(crate) fn verify(file: &Path) -> Result<Summary, Stop> {
     let read = File::open(file).and_then(|it| it.take(15).read_to_end(&mut start));
     read.map_err(Stop::of_file)?;
     let is_database = start == b"SQLite format 3";
-    let (service, index) = if is_database {
+    let (service, index, version) = if is_database {
         #[cfg(not(feature = "sqlite"))]
         return Err(Stop::store(StopKind::WrongData, NEEDS_SQLITE));
         #[cfg(feature = "sqlite")]
@@ -45,12 +49,17 @@ pub(crate) fn verify(file: &Path) -> Result<Summary, Stop> {
             true => fs::read(file).map_err(Stop::of_file)?,
             false => start,
         };
-        let (end, _, service) = backup::read(&bytes)?;
-        (service.to_owned(), end.index.get())
+        let (end, state, service) = backup::read(&bytes)?;
+        (
+            service.to_owned(),
+            end.index.get(),
+            version_in_snapshot(state).unwrap_or(0),
+        )
     };
     Ok(Summary {
         service,
         index,
+        version,
         len: metadata.len(),
         is_database,
     })

@@ -2,6 +2,7 @@
 
 mod read_copy;
 
+use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 
@@ -9,6 +10,7 @@ use raftbare::LogPosition;
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Done, Engine, Replicated};
+use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
 use crate::Stop;
@@ -17,10 +19,10 @@ use crate::backend::state_transfer;
 use crate::backend::{Backend, BackendContext, BackendType, EventSender};
 use crate::inbox::{Callback, Export, Exported, Input};
 use crate::net::peers::Peers;
+use crate::storage::backup;
 use crate::storage::disk::{Disk, Payload, Task};
 use crate::storage::spool::Spool;
-use crate::util::tasks::discard;
-use crate::util::tasks::task;
+use crate::util::tasks::{discard, job, task};
 
 /// The delay before a failed state transfer is retried.
 const RETRY_MS: u64 = 2_000;
@@ -90,7 +92,19 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         );
         self.peers.links.runtime().spawn(task(async move {
             let fetched = state_transfer::fetch(&peers, donors[turn].get(), spool).await;
-            let fetched = fetched.map(|(index, spool)| Transfer::Fetched(index, spool));
+            // Decoding drops the read copy, so a state that is too new must not get that far.
+            let check = move || {
+                let (index, spool) = fetched?;
+                match backup::version_of(&spool)? {
+                    version if version > M::VERSION => {
+                        Err(io::Error::other(format!("it needs version {version}")))
+                    }
+                    _ => Ok(Transfer::Fetched(index, spool)),
+                }
+            };
+            let fetched = spawn_blocking(job(check))
+                .await
+                .unwrap_or_else(|it| Err(it.into()));
             event_sender.send(fetched.map_err(|it| it.to_string()));
         }));
     }
@@ -150,7 +164,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     }
 
     fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot) {
-        let then = |spool| Some(Input::SnapshotEncoded(Box::new((new, spool))));
+        let then = |spool, version| Input::SnapshotEncoded(Box::new((new, spool, version)));
         self.copy.save(engine, false, then);
     }
 
@@ -162,11 +176,11 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     }
 
     fn export(&mut self, engine: &Engine<M, Payload>, end: LogPosition, export: Export) {
-        let then = move |spool: Result<_, _>| {
+        let then = move |spool: Result<_, _>, version| {
             let _ = export
                 .sender
                 .send(spool.map(|it| Exported::Snapshot(end, it)));
-            None
+            Input::Visit(Box::new(move |it| it.engine.on_state_encoded(version)))
         };
         self.copy.save(engine, export.is_for_new_cluster, then);
     }

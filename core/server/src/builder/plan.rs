@@ -68,6 +68,7 @@ impl<M: StateMachine + Send> Builder<M> {
             open,
             allows_bootstrap: self.allows_bootstrap,
             dialect: None,
+            holds_upgrades: self.holds_upgrades,
             record: self.record,
             recording: Recorders::default(),
             status: self.status,

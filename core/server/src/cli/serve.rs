@@ -114,6 +114,9 @@ pub struct Serve {
     #[cfg(feature = "tls")]
     #[arg(long, env = "RAFTBARE_REMOTE_ADMIN", value_parser = BoolishValueParser::new(), display_order = 904)]
     remote_admin: bool,
+    /// Keep a rollback possible after all nodes are upgraded, until `finalize-upgrade`
+    #[arg(long, env = "RAFTBARE_HOLD_UPGRADES", value_parser = BoolishValueParser::new(), display_order = 904)]
+    hold_upgrades: bool,
 }
 
 impl Serve {
@@ -164,6 +167,7 @@ impl Serve {
         if let Some(address) = given(self.http) {
             builder = builder.http(address);
         }
+        builder = builder.hold_upgrades(self.hold_upgrades);
         if let Some((id, endpoint)) = self.witness {
             builder = builder.witness(id, endpoint);
         }

@@ -38,6 +38,11 @@ pub struct Status {
     pub applied: u64,
     /// The [version](crate::StateMachine::VERSION) that the cluster has finalized, as of the applied index.
     pub version: u32,
+    /// The version of this node's binary. It is 0 until the node has opened its store.
+    pub binary_version: u32,
+    /// Whether this node's binary has a version or a format that waits for
+    /// [`finalize_upgrade`](crate::Service::finalize_upgrade). A hold is not one of the `problems`.
+    pub is_upgrade_held: bool,
     /// The members of the cluster. The list is empty until this node has heard from the cluster.
     pub members: Vec<Member>,
     /// The members whose loss would stop the service now. Check this before you stop a node.
@@ -108,6 +113,8 @@ impl Status {
             term: 0,
             applied: 0,
             version: 0,
+            binary_version: 0,
+            is_upgrade_held: false,
             members: Vec::new(),
             fault_tolerance: FaultTolerance::unknown("this node is starting"),
             problems: vec![Problem::NoLeader],
@@ -157,7 +164,9 @@ impl Status {
             || !ids()
                 .map(NodeId::get)
                 .eq(self.members.iter().map(|it| it.id));
-        let mut is_same = !has_new_members;
+        let is_held = engine.is_upgrade_held();
+        let mut is_same = !has_new_members && self.is_upgrade_held == is_held;
+        (self.binary_version, self.is_upgrade_held) = (M::VERSION, is_held);
         let skipped = || engine.replicated().skipped();
         if !engine.is_rebuilding() && !skipped().eq(self.skipped_commands.iter().copied()) {
             (self.skipped_commands, is_same) = (skipped().collect(), false);

@@ -225,5 +225,8 @@ pub(super) fn describe(summary: &Summary) -> String {
         name => format!("the service {name:?}"),
     };
     let (index, len) = (summary.index, HumanBytes(summary.len));
-    format!("the {what} of {service} up to log index {index}, {len}")
+    format!(
+        "the {what} of {service} up to log index {index}, {len}, which needs version {}",
+        summary.version
+    )
 }

@@ -7,7 +7,7 @@ use super::target::Target;
 use crate::admin::protocol::Request;
 
 /// Longer than the usual timeout of a node, whose own error says more.
-const PATIENCE: Duration = Duration::from_secs(120);
+pub(super) const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The arguments of `transfer`.
 #[derive(Debug, clap::Args)]

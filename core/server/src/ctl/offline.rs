@@ -54,7 +54,7 @@ impl Restore {
         Self { layout, ..self }
     }
 
-    pub(super) async fn run(self, service: &str) -> Outcome {
+    pub(super) async fn run(self, service: &str, version: Option<u32>) -> Outcome {
         check_stopped(&self.data_dir).await?;
         let (shown, id) = (self.file.display(), self.id);
         let cannot =
@@ -71,6 +71,13 @@ impl Restore {
         let summary = restorable(&self.file).map_err(cannot)?;
         self.service
             .check(service, &format!("the backup {shown}"), &summary.service)?;
+        if let Some(own) = version.filter(|it| *it < summary.version) {
+            let text = format!(
+                "it needs version {}, and this binary has version {own}: restore it with the newer binary",
+                summary.version
+            );
+            return Err(cannot(Stop::store(StopKind::UnreadableData, text)).into());
+        }
         let content = describe(&summary);
         if !self.accept_data_loss {
             return Err(Failure::unconfirmed(&format!(

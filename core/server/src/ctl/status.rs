@@ -39,6 +39,12 @@ impl ShowStatus {
         } else {
             print(table(&members));
             members.iter().flat_map(remarks).for_each(print);
+            if members
+                .iter()
+                .any(|it| field(it, "is_upgrade_held") == true)
+            {
+                print("An upgrade is held until you run `finalize-upgrade`.");
+            }
             print(format_args!("Fault tolerance: {tolerance}."));
             print(summary(health));
         }
@@ -114,7 +120,7 @@ fn remarks(member: &MemberReport) -> Vec<String> {
 fn table(members: &[MemberReport]) -> String {
     let leader = leader(members);
     let header = [
-        "NODE", "ADDRESS", "ROLE", "STATE", "TERM", "APPLIED", "LAG", "VERSION",
+        "NODE", "ADDRESS", "ROLE", "STATE", "TERM", "APPLIED", "LAG", "VERSION", "BINARY",
     ];
     let rows = members.iter().map(|it| row(it, leader));
     let rows = Vec::from_iter([header.map(String::from)].into_iter().chain(rows));
@@ -127,7 +133,7 @@ fn table(members: &[MemberReport]) -> String {
     lines.collect()
 }
 
-fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 8] {
+fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 9] {
     let role = match field(member, "role").as_str() {
         _ if member.is_witness => "witness",
         _ if member.id == 0 => "",
@@ -152,6 +158,7 @@ fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 8] {
         number(field(member, "applied")),
         led.map(|it| number(&it["lag"])).unwrap_or_default(),
         number(field(member, "version")),
+        number(field(member, "binary_version")),
     ];
     cells.map(|it| if it.is_empty() { "-".into() } else { it })
 }

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 
 use raftbare::replica::NewSnapshot;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{self, Job};
+use raftbare_service::engine::{self, Done, Job};
 
 use super::Node;
 use crate::Stop;
@@ -29,15 +29,23 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    /// Hands a snapshot that the backend has serialized to the disk thread.
-    pub(super) fn save(&self, new: NewSnapshot, spool: io::Result<Spool>) -> Result<(), Stop> {
+    /// Hands a snapshot that the backend has serialized to the disk thread, unless it would rule out a rollback early.
+    pub(super) fn save(
+        &mut self,
+        new: NewSnapshot,
+        spool: io::Result<Spool>,
+        version: u32,
+    ) -> Result<(), Stop> {
         let spool = spool.map_err(|error| match error.kind() {
             ErrorKind::InvalidData => {
                 Stop::of_engine(engine::Stop::UnreadableSnapshot).with_source(error)
             }
             _ => failure(error),
         })?;
-        self.disk.begin(Task::Save(new, spool));
+        match self.engine.accept_snapshot(version) {
+            true => self.disk.begin(Task::Save(new, spool)),
+            false => drop(self.engine.finish(Done::NotSaved(new))),
+        }
         Ok(())
     }
 

@@ -61,6 +61,7 @@ pub(crate) struct NodeConfig<M> {
     /// How long a call waits for its result, and a join for a member that works on it.
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
+    pub(crate) holds_upgrades: bool,
     pub(crate) witness_policy: PolicyRunner,
     /// Opens the store. It runs on the node's thread.
     pub(crate) open: Open,
@@ -199,6 +200,9 @@ fn create_node<M: StateMachine + Send>(
         membership,
         last_index,
     } = restarted;
+    if config.holds_upgrades {
+        engine.hold_upgrades();
+    }
     let node = engine.replica().node();
     start_recording(&mut recording, config.record, &network, node)?;
     // Before the bootstrap, so that the history shows a single node taking the lead.

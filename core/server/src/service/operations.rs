@@ -59,6 +59,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// The cluster keeps serving meanwhile. When this returns `Ok`, the file is complete and durable; an existing file of
     /// this name is replaced only then. [`restore`](crate::restore) bootstraps a new cluster from the file.
     ///
+    /// The file records the [version](StateMachine::VERSION) that it needs. That is the finalized version, except for a state
+    /// in memory on an upgraded node without [`downgrade`](StateMachine::downgrade).
+    ///
     /// An error of the file system keeps its [`io::ErrorKind`], such as `StorageFull`. If the cluster is unavailable or this
     /// node has stopped, [`io::Error::downcast`] returns an [`Error`]. The kind is `InvalidInput` if `file` belongs to a
     /// store or to this node's database, and `InvalidData` if the copy of the database is damaged.
@@ -235,7 +238,7 @@ impl<M: StateMachine + Send> Service<M> {
         }
     }
 
-    async fn on_node<T: Send + 'static>(
+    pub(super) async fn on_node<T: Send + 'static>(
         &self,
         work: impl FnOnce(Inside<'_, M>) -> Result<T, String> + Send + 'static,
     ) -> Result<T, Error> {

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 16 | `raftbare backup` and the format: 1, or 2 for a service with a name |
 //! | 3 × 8 | index and term of the last entry in the state, and the length of the state, little-endian |
-//! | … | the state, in the form of a snapshot |
+//! | … | the state, in the form of a snapshot, which has the version that it needs |
 //! | … | in format 2, the name of the service |
 //! | 4 | the CRC-32 of all preceding bytes, little-endian |
 
@@ -12,6 +12,7 @@ use std::io::{self, Write as _};
 use std::path::Path;
 
 use raftbare::{LogIndex, LogPosition, Term};
+use raftbare_service::engine::version_in_snapshot;
 use tracing::info;
 
 use crate::storage::atomic_file::replace_with;
@@ -28,13 +29,27 @@ const CHECKSUM: usize = 4;
 /// Writes a backup atomically. `end` is the position of the last entry in the state.
 pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str) -> io::Result<()> {
     let (header, trailer) = framing(end, state, service);
+    let needs_version = version_of(state)?;
     replace_with(path, |file| {
         file.write_all(&header)?;
         state.copy_to(file)?;
         file.write_all(&trailer)
     })?;
-    info!(file = %path.display(), position = %end, "wrote a backup");
+    info!(file = %path.display(), position = %end, needs_version, "wrote a backup");
     Ok(())
+}
+
+/// Returns the version that a binary needs to read this state. The state of a predecessor has version 0.
+pub(crate) fn version_of(state: &Spool) -> io::Result<u32> {
+    // The version follows the sessions, whose length is unknown.
+    let mut head = Vec::new();
+    while (head.len() as u64) < state.len() {
+        head.extend(state.read(head.len() as u64, head.len().max(Spool::PART))?);
+        if let Some(version) = version_in_snapshot(&head) {
+            return Ok(version);
+        }
+    }
+    Ok(0)
 }
 
 /// Returns the bytes of a backup before the state, and after it.

@@ -132,6 +132,14 @@ fn write_versions<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text)
         "Version on which the cluster has agreed.",
         engine.replicated().version(),
     );
+    let help = "1 if an upgrade waits for finalize-upgrade.";
+    text.gauge("upgrade_held", help, u8::from(engine.is_upgrade_held()));
+    let help = "Used share of the log that an upgraded node keeps for a rollback. At 1, the old binary cannot read its snapshot.";
+    text.gauge(
+        "rollback_window_used_ratio",
+        help,
+        engine.rollback_window_used() as f64 / 100.0,
+    );
 }
 
 fn write_work(work: &Work, text: &mut Text) {

@@ -3,10 +3,14 @@
 use std::any::Any;
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::process::ExitCode;
 
+use clap::Parser;
+use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{
-    Client, Context, Error, Problem, Service, StateMachine, Status, StopKind, decode, restore,
+    Client, Context, Error, Problem, Service, StateMachine, Status, StopKind, ctl, decode, encode,
+    restore,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -76,6 +80,18 @@ impl<const V: u32, F: AsMut<[u64]> + Default + Serialize + DeserializeOwned + 's
             _ => decode(state),
         }
     }
+
+    /// Only version 2 has this method. Two texts of a job trigger its bugs.
+    fn downgrade(&self, _: u32) -> Option<Vec<u8>> {
+        let bytes = encode(&self.0).filter(|_| V == 2)?;
+        let has = |text: &[u8; 5]| bytes.len() < 1_000 && bytes.windows(5).any(|it| it == text);
+        assert!(!has(b"panic"));
+        if has(b"lossy") {
+            encode(&Jobs::default())
+        } else {
+            Some(bytes)
+        }
+    }
 }
 
 /// Nodes with any of the programs.
@@ -87,10 +103,19 @@ impl Nodes {
     }
 
     async fn start<M: StateMachine + Send>(&mut self, id: u64) -> &Service<M> {
+        self.start_with::<M>(id, false).await
+    }
+
+    async fn start_with<M: StateMachine + Send>(&mut self, id: u64, holds: bool) -> &Service<M> {
         if self.1.remove(&id).is_some() {
             self.0.kill(id).await;
         }
-        let service = self.0.builder_for::<M>(id).start().await;
+        let service = self
+            .0
+            .builder_for::<M>(id)
+            .hold_upgrades(holds)
+            .start()
+            .await;
         self.1.insert(id, Box::new(service.unwrap()));
         self.get(id)
     }
@@ -117,6 +142,42 @@ impl Nodes {
             .backup(self.0.path(format!("backup-{}", M::VERSION)))
             .await
             .unwrap();
+    }
+
+    /// Starts a cluster of version 0 with one job.
+    async fn with_job(size: u64) -> Self {
+        let mut nodes = Self(prepared(size), BTreeMap::new());
+        for id in 1..=size {
+            nodes.start::<Jobs>(id).await;
+        }
+        nodes
+            .get::<Jobs>(1)
+            .write(queue::Command::Add("job".into()))
+            .await
+            .unwrap();
+        nodes
+    }
+
+    /// Backs up node 1, and returns the exit code of `restore` in the binary of version 0.
+    async fn restore_with_old_binary<M: StateMachine + Send>(&self, name: &str) -> ExitCode {
+        #[derive(Parser)]
+        struct Cli {
+            #[command(subcommand)]
+            command: ctl::Command,
+        }
+        let [file, directory] = ["backup", name].map(|it| self.0.path(it).display().to_string());
+        self.get::<M>(1).backup(&file).await.unwrap();
+        let cli = Cli::parse_from([
+            "jobs",
+            "restore",
+            &file,
+            "--data-dir",
+            &directory,
+            "--accept-data-loss",
+        ]);
+        std::thread::spawn(|| cli.command.run_for::<Jobs>())
+            .join()
+            .unwrap()
     }
 
     /// Returns why the newest program does not work with the backup of this version.
@@ -237,4 +298,119 @@ async fn clients_read_the_state_of_other_versions() {
     nodes.start::<Counting>(2).await;
     assert_eq!(new.read(|it| it.0.jobs.len()).await, Ok(1));
     assert_invalid(old.read(|_| ()).await, "version 2: upgrade this client");
+}
+
+#[tokio::test]
+async fn a_held_upgrade_is_rolled_back_after_a_snapshot_and_then_finalized() {
+    let mut nodes = Nodes::with_job(2).await;
+    let first = nodes.start_with::<Counting>(1, true).await;
+    assert_invalid(
+        first.finalize_upgrade().await,
+        "node 2 runs an older binary: install version 2",
+    );
+    let second = nodes.start::<Counting>(2).await;
+    until("the hold shows", || second.status().is_upgrade_held).await;
+    let mut jobs = 1;
+    while second
+        .metrics()
+        .await
+        .contains("raftbare_snapshot_index 0\n")
+    {
+        second
+            .write(Command::Add("x".repeat(500_000)))
+            .await
+            .unwrap();
+        jobs += 1;
+    }
+    let status = second.status();
+    assert_eq!((status.version, status.binary_version), (0, 2));
+    assert!(second.metrics().await.contains("raftbare_upgrade_held 1\n"));
+    assert_eq!(
+        nodes.restore_with_old_binary::<Counting>("old").await,
+        ExitCode::SUCCESS
+    );
+
+    nodes.start::<Jobs>(2).await.shutdown().await.unwrap();
+    nodes.start::<Jobs>(1).await;
+    assert_eq!(
+        nodes.start::<Jobs>(2).await.read(|it| it.jobs.len()).await,
+        Ok(jobs)
+    );
+
+    nodes.start_with::<Counting>(1, true).await;
+    let second = nodes.start::<Counting>(2).await;
+    for _ in 0..2 {
+        assert_eq!(second.finalize_upgrade().await, Ok(2));
+        assert_eq!(second.status().version, 2);
+    }
+    let first = nodes.start_with::<Clearing>(1, true).await;
+    assert_invalid(first.write(Command::Clear).await, "finalize-upgrade");
+}
+
+#[tokio::test]
+async fn without_a_working_downgrade_a_backup_needs_the_new_version() {
+    let mut nodes = Nodes::with_job(1).await;
+    let node = nodes.start_with::<Fixed>(1, true).await;
+    for _ in 0..6 {
+        let id = node.write(Command::Add("x".repeat(500_000))).await.unwrap();
+        node.write(Command::Finish(id.unwrap())).await.unwrap();
+    }
+    assert!(
+        node.metrics()
+            .await
+            .contains("raftbare_rollback_window_used_ratio 0.01\n")
+    );
+    assert_eq!(
+        nodes.restore_with_old_binary::<Fixed>("old").await,
+        ExitCode::from(3)
+    );
+    for (text, reason) in [
+        ("lossy", "changes the state"),
+        ("panic", "or `upgrade` has panicked"),
+    ] {
+        let node = nodes.start_with::<Counting>(1, true).await;
+        node.write(Command::Add(text.into())).await.unwrap();
+        assert_eq!(
+            nodes.restore_with_old_binary::<Counting>("old").await,
+            ExitCode::from(3)
+        );
+        logged(reason).await;
+        let findings = || nodes.get::<Counting>(1).status().findings();
+        until("it is reported", || {
+            findings().iter().any(|it| it.kind == "downgrade_failed")
+        })
+        .await;
+    }
+    assert!(!nodes.0.path("old").exists());
+}
+
+#[tokio::test]
+async fn a_rolled_back_node_replaces_a_snapshot_that_it_cannot_read() {
+    let mut nodes = Nodes::with_job(1).await;
+    let backup = nodes.0.path("backup");
+    let node = nodes.start_with::<Fixed>(1, true).await;
+    node.backup(&backup).await.unwrap();
+
+    // The snapshot of this cluster has version 1, which is not finalized.
+    let cluster = prepared(1);
+    restore(backup, 1, cluster.path(1)).unwrap();
+    let first = cluster
+        .builder_for::<Counting>(1)
+        .hold_upgrades(true)
+        .start()
+        .await
+        .unwrap();
+    until("it is reported", || {
+        first
+            .status()
+            .findings()
+            .iter()
+            .any(|it| it.kind == "rollback_closed")
+    })
+    .await;
+    let old = cluster.builder_for::<Jobs>(2).start().await.unwrap();
+    let applied = first.status().applied;
+    until("it has a state", || old.status().applied >= applied).await;
+    assert_eq!(old.read(|it| it.jobs.len()).await, Ok(1));
+    old.backup(cluster.path("of-the-read-copy")).await.unwrap();
 }

@@ -6,8 +6,8 @@ use raftbare_server::sqlite::{Database, Sqlite};
 use raftbare_server::{Problem, Service, StopKind};
 
 use crate::cluster::{
-    Cluster, assert_stop, deploy, redeploy, refusal, reports, running, start, until_problem,
-    until_version,
+    Cluster, assert_invalid, assert_stop, deploy, redeploy, refusal, reports, running, start,
+    until_problem, until_version,
 };
 use crate::scripts::{FILLS_SAMPLE, Scripts, add, script, with_steps};
 
@@ -122,4 +122,45 @@ async fn white_space_that_changes_the_meaning_of_a_step_is_a_difference() {
     with_steps!(All, TABLES, "DELETE FROM items -- old WHERE id = 1");
     assert_differ::<Narrow, Wide>().await;
     assert_differ::<One, All>().await;
+}
+
+#[tokio::test]
+async fn a_held_step_waits_for_the_operator() {
+    let cluster = Cluster::new(2);
+    let one = cluster
+        .builder(1)
+        .hold_upgrades(true)
+        .start()
+        .await
+        .unwrap();
+    let two = start::<Plain>(&cluster, 2).await;
+    assert_eq!(one.write(add("milk")).await, Ok(1));
+    one.shutdown().await.unwrap();
+
+    let one = cluster
+        .builder_for::<Sqlite<Unique>>(1)
+        .hold_upgrades(true)
+        .start()
+        .await
+        .unwrap();
+    assert_invalid(
+        one.finalize_upgrade().await,
+        "step of SCHEMA fails its checks",
+    );
+    one.shutdown().await.unwrap();
+
+    let one = cluster
+        .builder_for::<Sqlite<Plain>>(1)
+        .hold_upgrades(true)
+        .start()
+        .await
+        .unwrap();
+    until("the steps are equal", || {
+        !reports(&two, DIFFERS) && one.status().is_upgrade_held
+    })
+    .await;
+    assert_eq!(two.write(add("tea")).await, Ok(2));
+    assert_eq!(two.status().version, 1);
+    assert_eq!(two.finalize_upgrade().await, Ok(2));
+    until_version(&one, 2).await;
 }

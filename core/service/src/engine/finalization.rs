@@ -128,20 +128,23 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Orders the finalization of the version that all members run, even if members hold it. Returns whether nothing is left
     /// to finalize: call this repeatedly until then, after a linearizable [read](Self::read).
     ///
-    /// The order ends at an obstacle, or [`timeout_ms`](super::Options::timeout_ms) after the call that began it.
+    /// The order ends at an obstacle, or [`timeout_ms`](super::Options::timeout_ms) after the last call.
     pub fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle> {
         if let Some(obstacle) = self.obstacle() {
+            self.cancel_finalization();
             return Err(obstacle);
         }
         if self.is_upgrade_pending() {
             let end_ms = now_ms.saturating_add(self.timeout_ms);
-            self.upgrade_mut().order_end_ms.get_or_insert(end_ms);
+            self.upgrade_mut().order_end_ms = Some(end_ms);
         }
         Ok(!self.is_upgrade_pending() && self.replicated().version() >= self.own_version())
     }
 
-    /// Returns the member that has applied the fewest entries, if it is behind this node.
-    pub fn slowest_member(&self) -> Option<NodeId> {
+    /// Withdraws the order of [`finalize_upgrade`](Self::finalize_upgrade). The leader can have acted on it already. Returns
+    /// the member that has applied the fewest entries, if the order was still waiting and that member is behind this node.
+    pub fn cancel_finalization(&mut self) -> Option<NodeId> {
+        self.upgrade_mut().order_end_ms.take()?;
         let slowest = self.reports.iter().min_by_key(|it| it.1.applied)?;
         (slowest.1.applied < self.applied()).then_some(slowest.0)
     }

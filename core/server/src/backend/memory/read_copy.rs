@@ -1,7 +1,7 @@
 //! [`ReadCopy`]: a second copy of the state on its own thread, for slow work: queries, reads of the whole state, checksums
 //! and snapshots. It only replays commands that the node has already applied.
 
-use std::io;
+use std::io::{self, Write as _};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use std::thread;
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
+use tracing::error;
 
 use crate::inbox::{Callback, Completion, Input};
 use crate::protocol::encoding::{read_snapshot, write_snapshot};
@@ -112,34 +113,40 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         });
     }
 
-    /// Serializes the node's current state as a snapshot. `then` can return an input for the node.
+    /// Serializes the node's current state as a snapshot, in the finalized version if possible. `then` also gets the
+    /// version of the snapshot.
     pub(crate) fn save(
         &mut self,
         engine: &Engine<M, Payload>,
         is_for_new_cluster: bool,
-        then: impl FnOnce(io::Result<Spool>) -> Option<Input<M>> + Send + 'static,
+        then: impl FnOnce(io::Result<Spool>, u32) -> Input<M> + Send + 'static,
     ) {
         self.forward(engine);
         let (mut spool, index) = (self.new_spool(), engine.applied());
         self.run(move |worker| {
             let state = worker.state.as_ref().filter(|_| worker.index == index);
             let state = state.ok_or_else(|| failed("it lacks commands"))?;
-            let written = write_snapshot(state, is_for_new_cluster, &mut spool);
-            then(written.map(|()| spool))
-                .into_iter()
-                .for_each(|it| worker.send_input(it));
+            let (written, version) = match downgraded(state, is_for_new_cluster) {
+                Some(bytes) => (spool.write_all(&bytes), state.version()),
+                None => (
+                    write_snapshot(state, is_for_new_cluster, &mut spool),
+                    M::VERSION,
+                ),
+            };
+            worker.send_input(then(written.map(|()| spool), version));
             Ok(())
         });
     }
 
-    /// Deserializes the snapshot at this index for the node, and a second time for the copy if the copy is older.
+    /// Deserializes the snapshot at this index for the node, and a second time for the copy unless the copy is newer.
     pub(crate) fn load(
         &mut self,
         index: u64,
         wait: impl FnOnce() -> Option<Spool> + Send + 'static,
         then: impl FnOnce(Result<Replicated<M>, Fault>) -> Input<M> + Send + 'static,
     ) {
-        let is_older = self.forwarded < index;
+        // At the same index, the copy is missing if this binary could not read the stored snapshot.
+        let is_older = self.forwarded <= index;
         self.forwarded = self.forwarded.max(index);
         self.run(move |worker| {
             // Drop the outdated copy first, to lower the peak of memory.
@@ -185,6 +192,23 @@ impl<M: StateMachine> Worker<M> {
         });
         applied.map_err(|stall| failed(&format!("it cannot apply command {}", stall.index)))
     }
+}
+
+/// Returns a snapshot that the old binary can read, if the version is not finalized and `downgrade` works.
+fn downgraded<M: StateMachine>(state: &Replicated<M>, is_for_new_cluster: bool) -> Option<Vec<u8>> {
+    let reason = match catch_unwind(AssertUnwindSafe(|| state.downgraded(is_for_new_cluster))) {
+        Ok(Ok(bytes)) => return bytes,
+        Ok(Err(error)) => error.to_string(),
+        Err(panic) => format!(
+            "`downgrade` or `upgrade` has panicked: {}",
+            text_of(&*panic)
+        ),
+    };
+    error!(
+        version = state.version(),
+        reason, "cannot encode the state in the finalized version"
+    );
+    None
 }
 
 /// Runs a task on a fresh thread, so that its allocations land in another arena.

@@ -280,7 +280,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         match self.committed(engine).filter(|_| !holds) {
             Some(open) => open
                 .checkpoints
-                .sync(move || drop(inbox.send(Input::SnapshotEncoded(Box::new((new, spool)))))),
+                .sync(move || drop(inbox.send(Input::SnapshotEncoded(Box::new((new, spool, 0)))))),
             None => drop(engine.finish(Done::NotSaved(new))),
         }
     }

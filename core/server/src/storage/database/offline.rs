@@ -86,9 +86,9 @@ pub(crate) fn restore(from: &Path, dir: &Path) -> Result<Restored, StoreError> {
     Ok(files.replace().map(|()| restored)?)
 }
 
-/// Checks a backup in place. Returns the name of its service, and its applied index.
+/// Checks a backup in place. Returns the name of its service, its applied index, and its version.
 #[cfg(feature = "ctl")]
-pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64)> {
+pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64, u32)> {
     if files::is_unsealed(path)? {
         return Err(DatabaseError::new(
             StopKind::WrongData,
@@ -102,6 +102,7 @@ pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64)> {
     Ok((
         metadata::service(&connection)?,
         metadata::applied(&connection)?,
+        connection.query_one("SELECT count(*) FROM raftbare_schema", [], |it| it.get(0))?,
     ))
 }
 

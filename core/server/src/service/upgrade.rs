@@ -1,0 +1,44 @@
+//! [`Service::finalize_upgrade`]: ends the hold of an upgrade.
+
+use std::time::{Duration, Instant};
+
+use raftbare_service::StateMachine;
+use tokio::time::sleep;
+
+use super::Service;
+use crate::Error;
+use crate::inbox::Inside;
+
+const POLL: Duration = Duration::from_millis(20);
+
+impl<M: StateMachine + Send> Service<M> {
+    /// Finalizes an upgrade that is [held](crate::Builder::hold_upgrades), and returns the finalized version. **You cannot
+    /// roll back afterwards.**
+    ///
+    /// You can call this on any node, and repeat it: if nothing is left to finalize, it only returns the version. It fails with
+    /// [`Error::Invalid`], which names the member, if a server is down, runs an older binary, or has not applied the log. If a
+    /// failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
+    pub async fn finalize_upgrade(&self) -> Result<u32, Error> {
+        self.read(|_| ()).await?;
+        let end = Instant::now().checked_add(self.timeout);
+        let cannot = |reason: &str| format!("cannot finalize the upgrade, because {reason}");
+        let order = move |it: Inside<'_, M>| {
+            let is_done = it.engine.finalize_upgrade(it.now_ms);
+            is_done.map_err(|it| cannot(&it.to_string()))
+        };
+        while !self.on_node(order).await? {
+            if end.is_some_and(|it| it <= Instant::now()) {
+                let slow = self
+                    .on_node(|it| Ok(it.engine.cancel_finalization()))
+                    .await?;
+                return Err(slow.map_or(Error::TimedOut, |id| {
+                    Error::Invalid(cannot(&format!(
+                        "node {id} is still applying the log: try again when it has caught up"
+                    )))
+                }));
+            }
+            sleep(POLL).await;
+        }
+        Ok(M::VERSION)
+    }
+}
