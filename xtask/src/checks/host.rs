@@ -16,6 +16,13 @@ pub(crate) fn incidents() -> Result<()> {
     run(cargo().args(["test", "--locked", "--test=incidents", "--", "--ignored"]))
 }
 
+/// Runs the ignored test in which an operator follows the remedies of real nodes.
+pub(crate) fn operator() -> Result<()> {
+    run(cargo()
+        .args(["test", "--locked", "--test=power", "operator::search"])
+        .args(["--", "--ignored", "--nocapture"]))
+}
+
 /// Builds the documentation with its private items, which also finds public links to private items.
 pub(crate) fn docs() -> Result<()> {
     run(cargo()

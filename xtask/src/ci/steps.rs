@@ -62,6 +62,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]).long_only(),
     step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),
     step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[]).long_only(),
+    step("operator", "an operator follows the remedies of real nodes, for ten minutes", host::operator, &[]).long_only(),
 ];
 
 /// Deprecated names that are still accepted, and the step that includes each.

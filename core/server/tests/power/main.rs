@@ -6,13 +6,17 @@
 //!
 //! `RAFTBARE_POWER_IMAGES` sets the number of images for each record, and `RAFTBARE_POWER_SEED` chooses them. A seed does
 //! not choose the order in which the threads of the node work.
+//!
+//! [`operator`] uses the same database and the same failing disks to test remedies.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+mod bugs;
 mod cluster;
 mod faults;
 mod image;
 mod node;
 mod notes;
+mod operator;
 mod record;
 mod stories;
 mod trial;

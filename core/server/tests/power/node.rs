@@ -22,7 +22,7 @@ use crate::notes::Notes;
 const HOST: &str = "no_image_of_a_lone_node_loses_a_write";
 
 /// The compiled `shim.c`. Rust needs `cc` to link, so it is there.
-static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
+pub(crate) static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let new = directory.join(format!("power-{}.so", std::process::id()));
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/power/shim.c");

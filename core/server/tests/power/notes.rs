@@ -8,6 +8,8 @@ use raftbare_server::sqlite::Database;
 use raftbare_server::sqlite::rusqlite::{self, Connection, OpenFlags};
 use serde::{Deserialize, Serialize};
 
+use crate::bugs;
+
 /// Number of blobs. Each command replaces one, so the database stays small and uses its pages again.
 const SLOTS: u32 = 4;
 
@@ -43,7 +45,7 @@ impl<const IS_NEW: bool> Database for Notes<IS_NEW> {
     const SCHEMA: &[&str] = STEPS.split_at(1 + IS_NEW as usize).0;
 
     fn apply(tables: &Connection, note: Note, _: &Context) -> rusqlite::Result<u32> {
-        let Note { number, len, .. } = note;
+        let (number, len) = (bugs::apply(note.number), note.len);
         let mut replace = tables.prepare_cached("REPLACE INTO blobs VALUES (?1, ?2)")?;
         replace.execute((number % SLOTS, blob(number, len)))?;
         let add = "INSERT INTO notes (number, len) VALUES (?1, ?2) RETURNING place";
