@@ -29,6 +29,7 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
             Some(census) => {
                 missing::members(&census, &mut diagnosis);
                 reported::problems(&census, &mut diagnosis);
+                missing::peers(&census, &mut diagnosis);
                 diagnosis.sort();
                 missing::quorum(&census, &mut diagnosis);
             }

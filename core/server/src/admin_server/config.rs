@@ -9,4 +9,6 @@ pub(crate) struct AdminConfig {
     pub(crate) is_remote: bool,
     /// The addresses of servers in the settings, which need not be members.
     pub(crate) configured: Vec<String>,
+    /// The peer list, if the node has one.
+    pub(crate) peers: Vec<String>,
 }

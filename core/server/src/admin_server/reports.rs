@@ -45,6 +45,7 @@ pub(super) async fn view<M: StateMachine + Send>(
     View {
         store: own.store,
         cluster: own.cluster,
+        peers: config.peers.clone(),
         socket: socket.ok().and_then(|it| it.to_str().map(String::from)),
         ..identity.with_membership(|it| View::of_status(&status, it, serves))
     }

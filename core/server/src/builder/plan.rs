@@ -59,6 +59,7 @@ impl<M: StateMachine + Send> Builder<M> {
         };
         let listed = network.initial_cluster.values().chain(&network.peer_list);
         let configured = listed.chain(&network.join).cloned().collect();
+        let peers = network.peer_list.clone();
         Ok(NodeConfig {
             readers: ReadSharing::new(self.find, self.read_share),
             network,
@@ -79,6 +80,7 @@ impl<M: StateMachine + Send> Builder<M> {
                 socket: self.data_dir.join(socket::NAME),
                 is_remote: self.is_admin_remote,
                 configured,
+                peers,
             },
             store_dir: self.data_dir.join(STORE),
         })

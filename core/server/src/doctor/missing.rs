@@ -27,10 +27,37 @@ pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
                 server.name()
             );
             diagnosis.cause("not_joined", server.node(), fact);
-            // With a node ID but no cluster, it waits for a bootstrap that will never happen.
-            if census.serves() && server.id != 0 && server.cluster.is_none() && !server.has_data() {
+            // With a node ID but no cluster, it waits for a bootstrap that will never happen. A listed peer joins by
+            // itself, and can be a voter by the time that the operator acts.
+            let is_listed = census.reference.peers.iter().any(|it| it == server.address);
+            if census.serves()
+                && !is_listed
+                && server.id != 0
+                && server.cluster.is_none()
+                && !server.has_data()
+            {
                 diagnosis.step(server.step(Action::Rejoin));
             }
+        }
+    }
+}
+
+/// Finds listed peers that neither answer nor are members, as after a restore or a recovery.
+pub(super) fn peers(census: &Census<'_>, diagnosis: &mut Diagnosis) {
+    for address in &census.reference.peers {
+        if let Some(Answer::Silent(reason)) = census.answer_at(address)
+            && census.members().all(|it| it.address != *address)
+        {
+            let fact = format!(
+                "{address} is in the peer list, but is no member and does not answer: {reason}. If it is retired, take it \
+                 off the list"
+            );
+            diagnosis.cause("peer_absent", None, fact);
+            // Its data directory can be that of the wanted cluster, so it must show itself first.
+            let rejoin = census
+                .serves()
+                .then(|| Step::new(Action::Rejoin.here(), address));
+            diagnosis.step(Step::start(None, address).or(Condition::Lost, rejoin));
         }
     }
 }

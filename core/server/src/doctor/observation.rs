@@ -50,6 +50,8 @@ pub struct View {
     pub last_entry: (u64, u64),
     /// The members. A node without data has none.
     pub members: Vec<MemberView>,
+    /// The peer list, if the node has one. Each of its addresses is meant to be a member.
+    pub peers: Vec<String>,
     /// The node IDs of former members.
     pub removed: Vec<u64>,
     /// The log index of a command that `skip` can drop.

@@ -219,3 +219,13 @@ fn the_action_of_a_newer_node_does_not_hide_its_problem() {
         .with(2, |it| it.problems.push(finding))
         .gives("hot: Wait");
 }
+
+#[test]
+#[rustfmt::skip]
+fn each_listed_peer_is_meant_to_be_a_member() {
+    let alone = || cluster("ss").with(1, recovered);
+    let listing = || alone().with(1, |it| it.peers = vec!["1".into(), "2".into()]);
+    listing().down(2).gives("peer_absent: Start2 | Lost Rejoin2");
+    listing().empty(2).with(2, |it| it.id = 3).gives("not_joined: Wait");
+    alone().empty(2).with(2, |it| it.id = 3).gives("not_joined: Rejoin2");
+}
