@@ -57,6 +57,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has another state than a member. Its /status names that member."
 
+      - alert: RaftbareNodeDiverged
+        expr: max by (job) (raftbare_problems_by_kind{kind="diverged"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A node of {{ $labels.job }} has diverged from the majority. Run raftbare-ctl doctor before you replace any node."
+
       - alert: RaftbareDataAtRisk
         expr: raftbare_problems_by_kind{kind=~"store_missing|two_clusters"} > 0
         labels: { severity: critical }

@@ -21,6 +21,8 @@ static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 struct Sum(u64);
 
 const POISON: u64 = 666;
+/// Node 2 ignores this command.
+const UNEVEN: u64 = 777;
 
 impl StateMachine for Sum {
     type Command = u64;
@@ -29,7 +31,14 @@ impl StateMachine for Sum {
 
     fn apply(&mut self, add: u64, _context: &Context) -> u64 {
         assert_ne!(add, POISON);
-        self.0 += add;
+        // The names of a node's threads end with its node ID.
+        if add != UNEVEN
+            || !std::thread::current()
+                .name()
+                .is_some_and(|it| it.ends_with('2'))
+        {
+            self.0 += add;
+        }
         self.0
     }
 }
@@ -171,6 +180,36 @@ async fn a_follower_shows_and_changes_its_cluster() {
     expect(&dirs[2], "remove 2", 0, "removed");
     assert_eq!(cluster[2].stopped().await.kind(), StopKind::Removed);
     expect(&dirs[2], "status", 1, "has no admin socket");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_diverged_node_is_resynchronized() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sum>::running(3).await;
+    let [one, two] = [1, 2].map(|id| cluster.path(id));
+    cluster[1].write(UNEVEN).await.unwrap();
+    eventually(&one, "doctor", 4, "raftbare-ctl resync 2");
+    let knows = || {
+        cluster[2]
+            .status()
+            .findings()
+            .iter()
+            .any(|it| it.kind == "diverged")
+    };
+    wait::until("node 2 knows", knows).await;
+    expect(&two, "backup odd", 0, "Warning: this backup");
+    expect(&two, "backup odd --replace", 1, "does not replace");
+    eventually(&one, "resync 3", 1, "state of the majority");
+    expect(&one, "resync 2 --from 1", 2, "--accept-data-loss");
+    expect(
+        &one,
+        "resync 2 --from 2 --accept-data-loss",
+        1,
+        "cannot be the source",
+    );
+    expect(&one, "resync 2", 0, "diverged-2-1.backup");
+    assert_eq!(cluster[2].read(|it| it.0).await, Ok(UNEVEN));
+    eventually(&one, "doctor", 0, "healthy");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -171,6 +171,9 @@ impl<M: StateMachine + Send> AdminServer<M> {
                 };
                 reply(stream, version, &mut stopping).await
             }
+            Request::Resync { id, from } => {
+                reply(stream, self.resync(id, from), &mut stopping).await
+            }
             Request::Backup => {
                 // A stopping node need not wait for a backup.
                 drop(stopping);
@@ -203,6 +206,14 @@ impl<M: StateMachine + Send> AdminServer<M> {
         self.check_format().await?;
         let removed = self.service.remove_node(id).await;
         removed.map_err(|it| it.to_string())
+    }
+
+    async fn resync(&self, id: u64, from: Option<u64>) -> Reply<Option<String>> {
+        self.check_format().await?;
+        let file = self.service.request_resync(id, from).await;
+        Ok(file
+            .map_err(|it| it.to_string())?
+            .map(|it| it.display().to_string()))
     }
 
     async fn skip(&self, index: u64, is_confirmed: bool) -> Reply<String> {

@@ -13,10 +13,11 @@ pub(crate) use select::of;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::task::Poll;
 
-use raftbare::LogPosition;
 use raftbare::replica::{NewSnapshot, Snapshot};
-use raftbare_service::engine::{Engine, Options};
+use raftbare::{LogPosition, NodeId};
+use raftbare_service::engine::{ConsistencyCheck, Engine, Options};
 
 use crate::inbox::{Callback, Export, Input};
 use crate::net::peers::Peers;
@@ -33,7 +34,12 @@ pub(crate) trait Backend<M> {
         true
     }
 
-    fn before_turn(&mut self, engine: &mut Engine<M, Payload>, now_ms: u64) -> Result<(), Stop>;
+    fn before_turn(
+        &mut self,
+        engine: &mut Engine<M, Payload>,
+        check: &ConsistencyCheck,
+        now_ms: u64,
+    ) -> Result<(), Stop>;
 
     fn after_turn(&mut self, engine: &Engine<M, Payload>, now_ms: u64) -> Result<(), Stop>;
 
@@ -51,6 +57,20 @@ pub(crate) trait Backend<M> {
 
     /// Exports the current state, whose last entry is at `end`, for a backup or a state transfer.
     fn export(&mut self, engine: &Engine<M, Payload>, end: LogPosition, export: Export);
+
+    /// Starts a checksum of the current state, which arrives as [`Input::IdleChecksum`].
+    fn idle_checksum(&mut self, engine: &Engine<M, Payload>);
+
+    /// Starts a test that sends [`Input::UnstableChecksums`] if equal states can have different checksums.
+    fn test_checksums(&mut self) {}
+
+    /// Replaces the state with the state of `donor`. Call this before each turn, until it is ready.
+    fn resync(
+        &mut self,
+        engine: &mut Engine<M, Payload>,
+        donor: NodeId,
+        now_ms: u64,
+    ) -> Poll<Result<(), String>>;
 
     fn add_problems(&self, _problems: &mut Vec<Problem>) {}
 

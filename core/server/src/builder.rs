@@ -44,6 +44,7 @@ pub struct Builder<M> {
     /// The argument of [`Service::with_peers`]. With it, `id` is 0 until the node has a store.
     peers: Option<Vec<String>>,
     allows_bootstrap: bool,
+    has_quarantine: bool,
     witnesses: Vec<(u64, String)>,
     throttles_writes: bool,
     holds_upgrades: bool,
@@ -92,6 +93,7 @@ impl<M: StateMachine + Send> Builder<M> {
             first_nodes: Vec::new(),
             peers: None,
             allows_bootstrap: true,
+            has_quarantine: false,
             witnesses: Vec::new(),
             throttles_writes: true,
             holds_upgrades: false,
@@ -176,6 +178,18 @@ impl<M: StateMachine + Send> Builder<M> {
     #[doc(alias("rollback", "preserve_downgrade"))]
     pub fn hold_upgrades(mut self, holds: bool) -> Self {
         self.holds_upgrades = holds;
+        self
+    }
+
+    /// Sets whether this node stops serving while its state differs from the state of a majority. Default: `false`.
+    ///
+    /// In quarantine, writes, linearizable reads and backups fail with [`Error::Excluded`](crate::Error::Excluded), the node
+    /// is not ready, and clients move to another node. The node keeps its vote, and transfers any leadership that it wins.
+    /// [`Service::resync`] repairs it.
+    ///
+    /// Leave this off if your state has a `HashMap` or a `HashSet`, whose checksums match or differ by chance.
+    pub fn quarantine(mut self, is_enabled: bool) -> Self {
+        self.has_quarantine = is_enabled;
         self
     }
 

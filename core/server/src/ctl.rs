@@ -43,7 +43,7 @@ use crate::Stop;
 #[cfg(feature = "sqlite")]
 use crate::backend::{self, sqlite::Schema};
 pub use backup::{Backup, Verify};
-pub use changes::{Remove, Skip, Transfer};
+pub use changes::{Remove, Resync, Skip, Transfer};
 #[cfg(feature = "sqlite")]
 pub use database::{Import, Vacuum};
 pub use doctor::Doctor;
@@ -82,6 +82,8 @@ pub enum Command {
     Transfer(Transfer),
     /// Remove a member, whether or not it is running
     Remove(Remove),
+    /// Give a diverged node the state of the majority, and keep its old state in a file
+    Resync(Resync),
     /// Write a backup while the cluster keeps serving
     Backup(Backup),
     /// Check that a backup is complete and undamaged
@@ -163,6 +165,7 @@ impl Command {
             Self::FinalizeUpgrade(it) => it.run(service).await,
             Self::Transfer(it) => it.run(service).await,
             Self::Remove(it) => it.run(service).await,
+            Self::Resync(it) => it.run(service).await,
             Self::Backup(it) => it.run(service).await,
             Self::Verify(it) => it.run(service),
             Self::Skip(it) => it.run(service).await,

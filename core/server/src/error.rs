@@ -103,6 +103,8 @@ impl From<engine::Error> for Error {
         match error {
             engine::Error::Busy => Self::Busy,
             engine::Error::TimedOut => Self::TimedOut,
+            engine::Error::Quarantined => Self::Excluded(Action::RunDoctor.here().after(
+                "this node is quarantined, because it has diverged from the majority, so use another node")),
             engine::Error::Outdated => Self::Excluded(error.to_string()),
             engine::Error::NeedsVersion(version) => Self::Invalid(needs_version(version)),
             error => Self::Invalid(error.to_string()),

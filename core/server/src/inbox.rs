@@ -5,6 +5,7 @@
 pub(crate) mod batcher;
 
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use crate::Stop;
 use crate::cluster::discovery;
 use crate::cluster::witness_links::WitnessReport;
 use crate::net::handshake::Refusal;
+use crate::storage::backup;
 #[cfg(feature = "sqlite")]
 use crate::storage::database::SnapshotSender;
 use crate::storage::disk::{Payload, Report, StoreTimes};
@@ -51,6 +53,12 @@ pub(crate) enum Input<M> {
     SnapshotEncoded(Box<(NewSnapshot, io::Result<Spool>, u32)>),
     /// The read copy has computed a checksum, which took this long.
     Checksum(Checksum, Duration),
+    /// The same, after writes have ended.
+    IdleChecksum(Checksum, Duration),
+    /// Equal states can have different checksums.
+    UnstableChecksums,
+    /// Replaces the state with the state of the majority, or of this node.
+    Resync(Option<u64>, ResyncReply),
     /// The backend has events to process.
     WakeBackend,
     /// Another thread has failed, so the node must stop.
@@ -78,6 +86,9 @@ pub(crate) struct ReadProbe {
     pub(crate) _permit: OwnedSemaphorePermit,
 }
 
+/// Receives the file with the old state, or the reason why the resync has failed.
+pub(crate) type ResyncReply = oneshot::Sender<Result<Option<PathBuf>, String>>;
+
 /// A request for a copy of the state.
 pub(crate) struct Export {
     /// Whether the copy is a backup, from which a new cluster with other members can start.
@@ -91,6 +102,17 @@ pub(crate) enum Exported {
     Snapshot(LogPosition, Spool),
     #[cfg(feature = "sqlite")]
     Database(SnapshotSender),
+}
+
+impl Exported {
+    /// Writes a backup file, atomically and durably.
+    pub(crate) fn back_up(self, file: &Path, service: &str) -> io::Result<()> {
+        match self {
+            Self::Snapshot(end, state) => backup::write(file, end, &state, service),
+            #[cfg(feature = "sqlite")]
+            Self::Database(copy) => copy.back_up(file),
+        }
+    }
 }
 
 /// Returns a copy of the node's state, or `None` if the node has stopped.

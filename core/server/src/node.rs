@@ -3,6 +3,7 @@
 //! May import `service` and the modules before it in `lib.rs`.
 
 mod calls;
+mod divergence;
 mod inquiries;
 mod jobs;
 mod maintenance;
@@ -35,6 +36,7 @@ use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::{Callback, Export, Input, Inside, LastStep, ReadProbe};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
+use crate::node::divergence::Divergence;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
 use crate::node::shutdown::Shutdown;
@@ -78,6 +80,7 @@ struct Node<M> {
     disk: Disk,
     backend: Box<dyn Backend<M>>,
     maintenance: LoggedMaintenance,
+    divergence: Divergence,
     witness_policy: PolicyRunner,
     diagnostics: Diagnostics,
     tolerance: ToleranceTracker,
@@ -214,11 +217,21 @@ impl<M: StateMachine + Send> Node<M> {
             Input::SnapshotEncoded(spooled) => self.save(spooled.0, spooled.1, spooled.2)?,
             Input::Checksum(checksum, time) => {
                 self.work.checksums += time;
-                self.maintenance
-                    .steps
-                    .consistency_check_mut()
-                    .record(&mut self.engine, checksum);
+                self.divergence.checksum_time = time;
+                self.maintenance.check().record(&mut self.engine, checksum);
             }
+            Input::IdleChecksum(checksum, time) => {
+                self.work.checksums += time;
+                self.divergence.checksum_time = time;
+                self.maintenance.check().record_idle(&self.engine, checksum);
+            }
+            Input::UnstableChecksums => {
+                info!(
+                    "equal states have different checksums, as with a HashMap, so this node never counts as diverged"
+                );
+                self.maintenance.check().set_unstable();
+            }
+            Input::Resync(from, reply) => self.begin_resync(from, reply, now_ms),
             Input::WakeBackend => {}
             Input::Failed(stop) => return Err(stop),
             Input::Inquiry(inquiry) => self.on_inquiry(inquiry, now_ms),
@@ -244,6 +257,9 @@ impl<M: StateMachine + Send> Node<M> {
         let is_accepted = self.backend.accepts_frame(&self.engine, bytes);
         self.diagnostics.on_packet(from, bytes);
         self.witness_policy.policy.on_packet(from, now_ms);
+        self.maintenance
+            .check()
+            .on_packet(&self.engine, from, bytes);
         self.tolerance.on_frame(from, bytes, now_ms);
         if is_accepted {
             self.engine.receive(from, bytes, now_ms);
@@ -275,7 +291,9 @@ impl<M: StateMachine + Send> Node<M> {
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         let times = self.gauges.read(now_ms, &self.watchdog);
         let leader_change = self.diagnostics.step(&mut self.engine, now_ms, times);
-        self.backend.before_turn(&mut self.engine, now_ms)?;
+        self.backend
+            .before_turn(&mut self.engine, self.maintenance.check(), now_ms)?;
+        self.step_resync(now_ms);
         self.maintenance.step(&mut self.engine, now_ms);
         self.witness_policy
             .step(&mut self.engine, &self.network.links, now_ms);
@@ -315,9 +333,11 @@ impl<M: StateMachine + Send> Node<M> {
         self.start_jobs();
         self.start_exports();
         self.backend.after_turn(&self.engine, now_ms)?;
+        self.step_consistency_check(now_ms);
         self.assess_tolerance(now_ms);
         // Publish first, so that a caller who gets a result finds its effects in the status.
         self.publish(false);
+        self.finish_resync();
         self.backend.resume_reads(&self.engine);
         self.quorum_probe.step(&mut self.engine, &answers, now_ms);
         self.complete_calls(answers);
@@ -366,6 +386,7 @@ impl<M: StateMachine + Send> Node<M> {
         );
         bootstrap.add_problems(node, self.address_book.membership(), &mut problems);
         problems.extend(engine.problems().chain(self.maintenance.problems(engine)));
+        problems.extend(consistency_check.verdicts(node.id()));
         problems.extend(self.diagnostics.problems());
         problems.extend(engine.rollback_problems());
         self.witness_links

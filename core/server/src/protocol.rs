@@ -157,9 +157,11 @@ impl From<engine::Error> for Response {
         match error {
             engine::Error::Busy | engine::Error::TimedOut => Self::Failed,
             engine::Error::UnknownSession => Self::UnknownSession,
-            engine::Error::Outdated => Self::Excluded(error.to_string()),
             engine::Error::NeedsVersion(version) => {
                 Self::Invalid(crate::error::needs_version(version))
+            }
+            engine::Error::Outdated | engine::Error::Quarantined => {
+                Self::Excluded(error.to_string())
             }
             error => Self::Invalid(error.to_string()),
         }

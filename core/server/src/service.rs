@@ -29,6 +29,7 @@ mod interrupt;
 mod leader_task;
 mod operations;
 mod queries;
+mod resync;
 mod upgrade;
 
 pub use queries::Changes;

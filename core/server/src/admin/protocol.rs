@@ -19,6 +19,8 @@ use crate::net::tls::Tls;
 const MAX_MESSAGE: usize = 4 << 20;
 /// How long each end waits for the first message of the other.
 pub(crate) const FIRST_MESSAGE: Duration = Duration::from_secs(5);
+/// A resync copies the whole state twice.
+pub(crate) const RESYNC_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// A result. The error is a message for the operator.
 pub(crate) type Reply<T> = Result<T, String>;
@@ -52,6 +54,11 @@ pub(crate) enum Request {
     },
     /// Returns the finalized version.
     FinalizeUpgrade,
+    /// Returns the file with the old state of node `id`, unless that node keeps its state.
+    Resync {
+        id: u64,
+        from: Option<u64>,
+    },
     /// Returns a [`BackupHeader`], followed by the backup.
     Backup,
     /// Returns a description of the command. Changes nothing unless `is_confirmed`.
@@ -128,6 +135,8 @@ pub(crate) struct BackupHeader {
     pub(crate) len: Option<u64>,
     /// Whether the node may have started without its volume, so that its state may be the wrong one.
     pub(crate) may_lack_volume: bool,
+    /// Whether the node has diverged from the majority.
+    pub(crate) has_diverged: bool,
 }
 
 pub(crate) async fn send(

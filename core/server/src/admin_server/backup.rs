@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::admin::protocol::{self, BackupHeader, Reply};
-use crate::cluster::bootstrap;
+use crate::cluster::{bootstrap, problems};
 use crate::inbox::Exported;
 use crate::net::frames::write_frame;
 use crate::net::stream::Stream;
@@ -42,6 +42,7 @@ pub(super) async fn send<M: StateMachine + Send>(
         Reply::Ok(BackupHeader {
             len,
             may_lack_volume,
+            has_diverged: problems::has_diverged(&service.status()),
         })
     };
     match exported {

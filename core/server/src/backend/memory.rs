@@ -1,20 +1,23 @@
 //! [`MemoryBackend`]: the backend for a state in memory.
 
 mod read_copy;
+mod resync;
 
 use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
+use std::task::Poll;
 
-use raftbare::LogPosition;
 use raftbare::replica::{NewSnapshot, Snapshot};
+use raftbare::{LogPosition, NodeId};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Done, Engine, Replicated};
+use raftbare_service::engine::{ConsistencyCheck, Done, Engine, Replicated};
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
 use crate::Stop;
 use crate::backend::memory::read_copy::ReadCopy;
+use crate::backend::memory::resync::Resync;
 use crate::backend::state_transfer;
 use crate::backend::{Backend, BackendContext, BackendType, EventSender};
 use crate::inbox::{Callback, Export, Exported, Input};
@@ -39,6 +42,7 @@ pub(super) struct MemoryBackend<M> {
     fetches: usize,
     /// A fetched state and its index, held until this node's log has reached that index.
     fetched: Option<(u64, Spool)>,
+    resync: Option<Resync<M>>,
 }
 
 /// The progress of a state transfer. Each variant has the index of the state.
@@ -75,12 +79,16 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
             next_fetch_ms: Some(0),
             fetches: 0,
             fetched: None,
+            resync: None,
         }))
     }
 
     /// Starts fetching the state of a *donor*: a member that has applied the command on which this node has failed.
-    fn fetch(&mut self, engine: &Engine<M, Payload>) {
-        let donors: Vec<_> = engine.donors().collect();
+    fn fetch(&mut self, engine: &Engine<M, Payload>, check: &ConsistencyCheck) {
+        let donors: Vec<_> = engine
+            .donors()
+            .filter(|id| !check.has_diverged(*id))
+            .collect();
         let Some(turn) = self.fetches.checked_rem(donors.len()) else {
             return;
         };
@@ -134,7 +142,12 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
 }
 
 impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
-    fn before_turn(&mut self, engine: &mut Engine<M, Payload>, now_ms: u64) -> Result<(), Stop> {
+    fn before_turn(
+        &mut self,
+        engine: &mut Engine<M, Payload>,
+        check: &ConsistencyCheck,
+        now_ms: u64,
+    ) -> Result<(), Stop> {
         while let Ok(step) = self.events.try_recv() {
             self.next_fetch_ms = Some(now_ms + RETRY_MS);
             match step {
@@ -143,7 +156,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
             }
         }
         if self.next_fetch_ms.is_some_and(|it| it <= now_ms) {
-            self.fetch(engine);
+            self.fetch(engine, check);
         }
         let in_log = engine.replica().applied().get();
         match self.fetched.take_if(|it| it.0 <= in_log) {
@@ -157,6 +170,29 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     fn after_turn(&mut self, engine: &Engine<M, Payload>, now_ms: u64) -> Result<(), Stop> {
         self.copy.follow(engine, now_ms);
         Ok(())
+    }
+
+    fn idle_checksum(&mut self, engine: &Engine<M, Payload>) {
+        self.copy.idle_checksum(engine);
+    }
+
+    fn test_checksums(&mut self) {
+        self.copy.test_checksums();
+    }
+
+    fn resync(
+        &mut self,
+        engine: &mut Engine<M, Payload>,
+        donor: NodeId,
+        now_ms: u64,
+    ) -> Poll<Result<(), String>> {
+        let begin = || Resync::begin(&self.peers, donor, self.copy.new_spool());
+        let result = self
+            .resync
+            .get_or_insert_with(begin)
+            .poll(engine, &mut self.copy, now_ms);
+        discard(self.resync.take_if(|_| result.is_ready()));
+        result
     }
 
     fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>) {

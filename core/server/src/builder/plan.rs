@@ -68,6 +68,7 @@ impl<M: StateMachine + Send> Builder<M> {
             witness_policy,
             open,
             allows_bootstrap: self.allows_bootstrap,
+            has_quarantine: self.has_quarantine,
             dialect: None,
             holds_upgrades: self.holds_upgrades,
             record: self.record,

@@ -100,6 +100,9 @@ pub struct Serve {
     /// The third voter of two servers: an unused node ID, and a HOST:PORT or a serial device
     #[arg(long, env = "RAFTBARE_WITNESS", value_name = "ID=ENDPOINT", value_parser = parse_witness)]
     witness: Option<(u64, String)>,
+    /// Stop serving while this node's state differs from the state of a majority
+    #[arg(long, env = "RAFTBARE_QUARANTINE", value_parser = BoolishValueParser::new())]
+    quarantine: bool,
     /// The level of the log on standard error
     #[arg(
         long,
@@ -157,7 +160,8 @@ impl Serve {
         // Templates of environment files leave unused variables empty.
         let given =
             |value: Option<String>| Some(value?.trim().to_owned()).filter(|it| !it.is_empty());
-        let mut builder = Service::with_peers(self.data_dir, self.peers);
+        let mut builder =
+            Service::with_peers(self.data_dir, self.peers).quarantine(self.quarantine);
         if let Some(address) = given(self.address) {
             builder = builder.address(address);
         }

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica};
+use raftbare_service::engine::ConsistencyCheck;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -48,6 +50,13 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
     problems().find(|it| {
         is_stall(it)
             || is_poison(it)
+            || matches!(
+                it,
+                Problem::Troubled {
+                    trouble: ConsistencyCheck::QUARANTINED,
+                    ..
+                }
+            )
             || matches!(it, Problem::LostData | Problem::NotJoined)
             || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
             || (matches!(
@@ -59,6 +68,16 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
             ) && status.is_only_server())
             || (has_no_majority && is_refusal(it))
     })
+}
+
+pub(crate) const DIVERGED_BACKUP: &str = "this backup has the state of a node that has diverged from the majority: take a backup at another member, too";
+
+/// Returns whether this node itself has diverged from the majority.
+pub(crate) fn has_diverged(status: &Status) -> bool {
+    let (node, trouble) = (NodeId::new(status.id), ConsistencyCheck::DIVERGED);
+    status
+        .problems
+        .contains(&Problem::Troubled { node, trouble })
 }
 
 /// Returns whether apply is halted at a poison command or at a failed step.

@@ -14,6 +14,7 @@ use super::target::Target;
 use crate::Stop;
 use crate::admin::protocol::{BackupHeader, Request};
 use crate::admin::verify::{self, Summary};
+use crate::cluster::problems::DIVERGED_BACKUP;
 use crate::net::frames::read_frame;
 use crate::net::stream::Stream;
 use crate::storage::atomic_file::temporary;
@@ -52,6 +53,15 @@ impl Backup {
                 "another cluster lists this node, so its volume may be missing, and it does not replace the backup {shown}: \
                  choose a new file name, or solve the problem in its status"
             )));
+        }
+        if header.has_diverged {
+            if replaces {
+                return Err(Failure::failed(format!(
+                    "this node has diverged from the majority, so it does not replace the backup {shown}: use another \
+                     member, or choose a new file name"
+                )));
+            }
+            print(format_args!("Warning: {DIVERGED_BACKUP}."));
         }
         let received = match header.len {
             Some(len) => receive_file(&mut session.stream, len, &staged.0).await,

@@ -1,10 +1,10 @@
-//! `transfer`, `remove` and `skip`: the subcommands that change a running cluster.
+//! `transfer`, `remove`, `resync` and `skip`: the subcommands that change a running cluster.
 
 use std::time::Duration;
 
 use super::output::{Failure, Outcome, print, spinner};
 use super::target::Target;
-use crate::admin::protocol::Request;
+use crate::admin::protocol::{RESYNC_TIMEOUT, Request};
 
 /// Longer than the usual timeout of a node, whose own error says more.
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
@@ -50,6 +50,46 @@ impl Remove {
             .await?;
         drop(progress);
         print(format_args!("Node {id} is removed. You can switch it off."));
+        Ok(())
+    }
+}
+
+/// The arguments of `resync`.
+#[derive(Debug, clap::Args)]
+pub struct Resync {
+    /// The node ID of the server whose state is wrong
+    id: u64,
+    /// Without a majority: the server whose state is right. If that is the diverged node itself, it keeps its state
+    #[arg(long, value_name = "ID")]
+    from: Option<u64>,
+    /// Confirm --from
+    #[arg(long, requires = "from")]
+    accept_data_loss: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Resync {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let (id, from) = (self.id, self.from);
+        let mut session = self.target.connect(service).await?;
+        if let Some(from) = from.filter(|_| !self.accept_data_loss) {
+            return Err(Failure::unconfirmed(&format!(
+                "--from declares the state of node {from} right, without evidence. If that state is wrong, the cluster \
+                 loses the effects of acknowledged writes"
+            )));
+        }
+        let progress = spinner(format!("resynchronizing node {id}"));
+        let file: Option<String> = session
+            .request(Request::Resync { id, from }, RESYNC_TIMEOUT)
+            .await?;
+        drop(progress);
+        print(match file {
+            Some(file) => {
+                format!("Node {id} is resynchronized. Its old state is on its machine, in {file}")
+            }
+            None => format!("Node {id} keeps its state, and no longer counts as diverged."),
+        });
         Ok(())
     }
 }

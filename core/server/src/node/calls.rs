@@ -15,6 +15,12 @@ impl<M: StateMachine + Send> Node<M> {
     pub(super) fn submit_call(&mut self, call: Call, then: Callback<M>, now_ms: u64) {
         let kind = Kind::of(&call);
         let begun = match call {
+            // The answer to a write would come from the diverged state, too.
+            Call::Write(_) | Call::ClientWrite(_) | Call::Read | Call::Query { is_fresh: true }
+                if self.maintenance.check().is_quarantined() =>
+            {
+                Err(Error::Quarantined)
+            }
             Call::Write(command) => self.engine.write(command, now_ms),
             Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
             Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),

@@ -18,6 +18,9 @@ impl<M: StateMachine + Send> Node<M> {
                 &self.diagnostics,
             ))),
             Inquiry::Read(_) if self.shutdown.is_some() => {}
+            Inquiry::Read(probe) if self.maintenance.check().is_quarantined() => {
+                let _ = probe.sender.send(false);
+            }
             Inquiry::Read(probe) => match self.engine.read(now_ms) {
                 Ok(id) => drop(self.read_probes.insert(id, probe)),
                 Err(_) => drop(probe.sender.send(false)),

@@ -17,6 +17,7 @@ impl<M: StateMachine + Send> Node<M> {
         while let Some(job) = self.engine.next_job() {
             match job {
                 Job::Store(batch) => self.disk.begin(Task::Store(batch)),
+                Job::SendChunk(..) if self.maintenance.check().withhold_snapshot() => {}
                 Job::SendChunk(to, chunk) => self.disk.begin(Task::SendChunk(to, chunk)),
                 Job::SaveCopy(new) | Job::Save(new, _) => {
                     self.backend.save_snapshot(&mut self.engine, new);
@@ -56,6 +57,12 @@ impl<M: StateMachine + Send> Node<M> {
         while let Some(export) = self.exports.pop_if(|_| is_decided) {
             let log = replica.node().log();
             match log.get_position_and_config(replica.applied()) {
+                _ if !export.is_for_new_cluster
+                    && self.maintenance.check().diverged_at().is_some() =>
+                {
+                    let error = io::Error::other("this node has diverged from the majority");
+                    let _ = export.sender.send(Err(error));
+                }
                 Some((end, _)) if engine.is_current() => self.backend.export(engine, end, export),
                 _ => {
                     let error = io::Error::other("this node applies no commands: see its status");

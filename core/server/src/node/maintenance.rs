@@ -3,7 +3,7 @@
 use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
-    Engine, Maintenance, PoisonRecovery, Stall, describe, read_command,
+    ConsistencyCheck, Engine, Maintenance, PoisonRecovery, Stall, describe, read_command,
 };
 use tracing::error;
 
@@ -24,6 +24,10 @@ impl LoggedMaintenance {
             steps: Maintenance::new(poison_recovery),
             logged_stall: None,
         }
+    }
+
+    pub(super) fn check(&mut self) -> &mut ConsistencyCheck {
+        self.steps.consistency_check_mut()
     }
 
     /// Call this before each turn.

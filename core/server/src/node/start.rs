@@ -30,6 +30,7 @@ use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::Input;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
 use crate::node::Node;
+use crate::node::divergence::Divergence;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
@@ -66,6 +67,7 @@ pub(crate) struct NodeConfig<M> {
     /// Opens the store. It runs on the node's thread.
     pub(crate) open: Open,
     pub(crate) allows_bootstrap: bool,
+    pub(crate) has_quarantine: bool,
     /// The directory of the store, inside the data directory.
     pub(crate) store_dir: PathBuf,
     /// The legacy protocol of a [custom](crate::custom) node. Other nodes have none.
@@ -252,13 +254,16 @@ fn create_node<M: StateMachine + Send>(
     let watchdog = watchdog.map_err(|error| Stop::cannot_start("a thread", error))?;
     let inquire = move |it| drop(channels.inbox.send(Input::Inquiry(it)));
     channels.monitor.attach(Box::new(inquire));
+    let mut maintenance = LoggedMaintenance::new(poison_recovery);
+    maintenance.check().set_quarantine(config.has_quarantine);
     let node = Node {
         engine,
         started: Instant::now(),
         inbox: channels.inputs,
         disk,
         backend,
-        maintenance: LoggedMaintenance::new(poison_recovery),
+        divergence: Divergence::start(&store_dir, maintenance.check()),
+        maintenance,
         witness_policy: config.witness_policy,
         diagnostics,
         tolerance: ToleranceTracker::new(),

@@ -98,10 +98,15 @@ impl<M: StateMachine + Send> Service<M> {
 }
 
 async fn request(peers: Arc<Peers>, id: u64, index: u64) -> Reply<bool> {
-    let address = check_server(&peers, id).await?;
-    let stream = protocol::connect(&address, Some(peers.identity.info()), peers.tls()).await;
-    let mut session = Session::begin(stream.map_err(|it| it.to_string())?).await?;
+    let mut session = connect(&peers, id).await?;
     session
         .request(Request::Interrupt { index }, REPLY_TIMEOUT)
         .await
+}
+
+/// Opens an admin session with another server.
+pub(super) async fn connect(peers: &Peers, id: u64) -> Reply<Session> {
+    let address = check_server(peers, id).await?;
+    let stream = protocol::connect(&address, Some(peers.identity.info()), peers.tls()).await;
+    Session::begin(stream.map_err(|it| it.to_string())?).await
 }

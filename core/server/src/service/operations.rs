@@ -8,12 +8,12 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, Refused, describe, read_command};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
+use tracing::warn;
 
 use super::Service;
-use crate::cluster::bootstrap;
 use crate::cluster::reachability::{check_removal, check_transfer};
+use crate::cluster::{bootstrap, problems};
 use crate::inbox::{Call, Exported, Inside, export, visit};
-use crate::storage::backup;
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::util::tasks::{job, task};
@@ -98,17 +98,16 @@ impl<M: StateMachine + Send> Service<M> {
                 file.display()
             )));
         }
-        let write = move || match exported {
-            Exported::Snapshot(end, state) => backup::write(&file, end, &state, M::SERVICE_NAME),
-            #[cfg(feature = "sqlite")]
-            Exported::Database(copy) => copy.back_up(&file),
-        };
+        let write = move || exported.back_up(&file, M::SERVICE_NAME);
         spawn_blocking(job(write)).await?
     }
 
     /// Returns a copy of the state with every write that was acknowledged so far.
     pub(crate) async fn export_backup(&self) -> io::Result<Exported> {
         self.read(|_| ()).await.map_err(io::Error::other)?;
+        if problems::has_diverged(&self.status()) {
+            warn!("{}", problems::DIVERGED_BACKUP);
+        }
         match export(&self.inbox, true).await {
             Some(exported) => exported,
             None => Err(io::Error::other(Error::Stopped(self.stopped().await))),
@@ -261,7 +260,7 @@ impl<M: StateMachine + Send> Service<M> {
     }
 }
 
-fn member(status: &Status, id: u64) -> Result<&Member, Error> {
+pub(super) fn member(status: &Status, id: u64) -> Result<&Member, Error> {
     let member = status.members.iter().find(|it| it.id == id);
     member.ok_or_else(|| Error::Invalid(format!("the cluster has no node {id}")))
 }

@@ -2,7 +2,7 @@
 //!
 //! The file `service` holds the service's [name](crate::StateMachine::SERVICE_NAME), and is absent if the service has no
 //! name. The file `database` exists if the state is in a database. The file `address` has the listed address with which a
-//! node with a peer list last started.
+//! node with a peer list last started. The file `diverged` has the index at which the state differed from the majority.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -11,11 +11,30 @@ use std::path::Path;
 use tracing::warn;
 
 use crate::storage::atomic_file::replace;
+use crate::storage::data_dir;
 use crate::{Stop, StopKind};
 
 const SERVICE: &str = "service";
 const DATABASE: &str = "database";
 const ADDRESS: &str = "address";
+const DIVERGED: &str = "diverged";
+
+pub(crate) fn diverged_at(store: &Path) -> Option<u64> {
+    let index = fs::read_to_string(store.join(DIVERGED)).ok()?;
+    Some(index.parse().unwrap_or(0))
+}
+
+/// Stores the verdict of the consistency check. A failure is only logged, because the members repeat their verdicts.
+pub(crate) fn set_diverged_at(store: &Path, index: Option<u64>) {
+    let path = store.join(DIVERGED);
+    let stored = match index {
+        Some(index) => replace(&path, &[index.to_string().as_bytes()]),
+        None => fs::remove_file(path).and_then(|()| data_dir::sync(store)),
+    };
+    if let Err(error) = stored {
+        warn!(%error, "cannot store whether this node has diverged");
+    }
+}
 
 pub(crate) fn remembered_address(store: &Path) -> Option<String> {
     fs::read_to_string(store.join(ADDRESS)).ok()

@@ -7,6 +7,7 @@ mod board;
 mod bootstrap;
 mod bootstrap_cases;
 mod clients;
+mod divergence;
 mod faults;
 mod joins;
 mod leader_tasks;

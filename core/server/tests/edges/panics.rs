@@ -127,7 +127,7 @@ async fn a_node_with_another_state_is_found() {
     let search = async || {
         first.write(push(2)).await.unwrap();
         match first.status().problems[..] {
-            [Problem::StatesDiffer { node, after, at }] => Some((node.get(), after, at)),
+            [Problem::StatesDiffer { node, after, at }, ..] => Some((node.get(), after, at)),
             _ => None,
         }
     };

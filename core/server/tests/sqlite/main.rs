@@ -5,6 +5,7 @@ mod commands;
 mod copies;
 mod damage;
 mod differential;
+mod divergence;
 mod files;
 mod finalization;
 mod imports;

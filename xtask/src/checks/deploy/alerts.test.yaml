@@ -104,6 +104,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="diverged"}', values: _x20 1x30 }
+      - { series: 'raftbare_problems_by_kind{job="jobs",instance="b",kind="diverged"}', values: _x20 1x30 }
+    alert_rule_test:
+      - { alertname: RaftbareNodeDiverged, eval_time: 10m }
+      - alertname: RaftbareNodeDiverged
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: jobs }
+            exp_annotations:
+              summary: A node of jobs has diverged from the majority. Run raftbare-ctl doctor before you replace any node.
+
+  - interval: 1m
+    input_series:
       - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="slow_disk"}', values: _x10 1 stale _x9 1x30 }
       - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="hung"}', values: 1x50 }
     alert_rule_test:

@@ -96,6 +96,41 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         }
     }
 
+    /// Computes a checksum of the node's current state.
+    pub(crate) fn idle_checksum(&mut self, engine: &Engine<M, Payload>) {
+        self.forward(engine);
+        self.run(|worker| {
+            let state = worker.state.as_ref();
+            if let Some((checksum, time)) =
+                state.and_then(|it| checksums::compute(it, worker.index))
+            {
+                worker.send_input(Input::IdleChecksum(checksum, time));
+            }
+            Ok(())
+        });
+    }
+
+    /// Tells the node if equal states can have different checksums.
+    pub(crate) fn test_checksums(&self) {
+        self.run(|worker| {
+            if worker.state.as_ref().is_some_and(checksums::is_unstable) {
+                worker.send_input(Input::UnstableChecksums);
+            }
+            Ok(())
+        });
+    }
+
+    /// Replaces the copy with the snapshot at this index, even if the copy is newer.
+    pub(crate) fn replace(&mut self, index: u64, spool: Spool) {
+        self.forwarded = index;
+        self.run(move |worker| {
+            // Drop the old copy first, to lower the peak of memory.
+            worker.state = None;
+            (worker.state, worker.index) = (read_snapshot(&spool).map_err(failure)?.ok(), index);
+            Ok(())
+        });
+    }
+
     /// Completes a read against the copy, once the copy has caught up with the node.
     pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>) {
         self.forward(engine);

@@ -63,6 +63,13 @@ impl Fetcher {
         &self.damaged
     }
 
+    /// Starts a transfer from this member at once, in place of a running transfer.
+    pub(super) fn restart(&mut self, donor: NodeId, now_ms: u64) {
+        self.cancel();
+        self.not_before_ms = 0;
+        self.begin(&[donor], now_ms);
+    }
+
     /// Starts a transfer from one of these members, unless a transfer is running or the backoff has not expired.
     pub(super) fn begin(&mut self, donors: &[NodeId], now_ms: u64) {
         self.damaged.retain(|it| donors.contains(it));

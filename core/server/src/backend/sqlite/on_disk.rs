@@ -7,10 +7,12 @@ use std::io::Write as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
+use std::task::Poll;
+use std::time::Instant;
 
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
-use raftbare_service::engine::{Done, Finalization, marker};
+use raftbare_service::engine::{Checksum, ConsistencyCheck, Done, Finalization, marker};
 
 use super::database::Database;
 use super::failed_command;
@@ -59,6 +61,8 @@ pub(super) struct SqliteBackend<D> {
     /// The members that run another version of SQLite, each with that version.
     other_libraries: Vec<(NodeId, u32)>,
     fetcher: Fetcher,
+    /// The outcome of the transfer for a resync, until the node takes it.
+    resync: Option<Poll<Result<(), String>>>,
     divergence: Divergence,
     /// Whether this node needs a newer database, and no member reports having one.
     lacks_donor: bool,
@@ -101,6 +105,7 @@ impl<D: Database> SqliteBackend<D> {
             id: NodeId::new(context.id),
             finalizer,
             lacks_donor: false,
+            resync: None,
             divergence: Divergence::new(NodeId::new(context.id), context.peers.clone()),
             other_libraries: Vec::new(),
             fetcher: Fetcher::new(context.peers, files.staged()),
@@ -118,7 +123,12 @@ impl<D: Database> SqliteBackend<D> {
     }
 
     /// Handles a failed command and finished transfers, fetches a database if needed, and drives pending migrations.
-    fn step(&mut self, engine: &mut SqliteEngine<D>, now_ms: u64) -> Result<()> {
+    fn step(
+        &mut self,
+        engine: &mut SqliteEngine<D>,
+        check: &ConsistencyCheck,
+        now_ms: u64,
+    ) -> Result<()> {
         let Some(open) = &mut self.open else {
             return Ok(());
         };
@@ -135,7 +145,9 @@ impl<D: Database> SqliteBackend<D> {
             .snapshot_position()
             .index
             .get();
-        if self.fetcher.has_newer(
+        if self.resync == Some(Poll::Pending) {
+            self.resync = Some(self.step_resync(engine, snapshot_index, now_ms)?);
+        } else if self.fetcher.has_newer(
             engine.applied().max(snapshot_index.saturating_sub(1)),
             now_ms,
         )? {
@@ -144,14 +156,15 @@ impl<D: Database> SqliteBackend<D> {
         if let Some((from, _, frame)) = self.held_snapshot.take_if(|it| it.1 <= engine.applied()) {
             engine.receive(from, &frame, now_ms);
         }
-        let donors = self.donors(engine, snapshot_index)?;
+        let mut donors = self.donors(engine, snapshot_index)?;
+        donors.retain(|id| !check.has_diverged(*id));
         self.fetcher.begin(&donors, now_ms);
         let needed = self
             .held_snapshot
             .as_ref()
             .map_or(snapshot_index, |it| it.1.max(snapshot_index));
         let needs_copy = engine.applied() < needed;
-        self.lacks_donor = needs_copy && engine.lacks_donor(needed);
+        self.lacks_donor = needs_copy && (donors.is_empty() || engine.lacks_donor(needed));
         engine.step_upgrade(now_ms);
         self.other_libraries = engine.other_libraries().collect();
         let commit = |engine: &_| self.open.as_mut()?.commit(engine);
@@ -161,6 +174,29 @@ impl<D: Database> SqliteBackend<D> {
             needs_copy || finalization == Finalization::Blocked,
         );
         Ok(())
+    }
+
+    /// Replaces the database once the copy for a resync has arrived. The log supplies the commands that the copy lacks.
+    fn step_resync(
+        &mut self,
+        engine: &mut SqliteEngine<D>,
+        snapshot_index: u64,
+        now_ms: u64,
+    ) -> Result<Poll<Result<(), String>>> {
+        Ok(
+            match self
+                .fetcher
+                .has_newer(snapshot_index.saturating_sub(1), now_ms)
+            {
+                Ok(true) => {
+                    self.replace(engine)?;
+                    Poll::Ready(Ok(()))
+                }
+                Ok(false) if self.fetcher.donor().is_some() => Poll::Pending,
+                Ok(false) => Poll::Ready(Err("the log has the reason".into())),
+                Err(error) => Poll::Ready(Err(error.to_string())),
+            },
+        )
     }
 
     /// Returns the members from which to fetch a database. The list is empty if this node needs no copy.
@@ -226,8 +262,14 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         has_it
     }
 
-    fn before_turn(&mut self, engine: &mut SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
-        self.step(engine, now_ms).map_err(DatabaseError::into_stop)
+    fn before_turn(
+        &mut self,
+        engine: &mut SqliteEngine<D>,
+        check: &ConsistencyCheck,
+        now_ms: u64,
+    ) -> Result<(), Stop> {
+        self.step(engine, check, now_ms)
+            .map_err(DatabaseError::into_stop)
     }
 
     fn after_turn(&mut self, engine: &SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
@@ -296,6 +338,33 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
                     open.wal.clone(),
                 ))));
         }
+    }
+
+    fn idle_checksum(&mut self, engine: &SqliteEngine<D>) {
+        let (writer, index, begun) = (&engine.machine().writer, engine.applied(), Instant::now());
+        if let Some(scrub) = &writer.scrub
+            && let Some(Some(value)) = writer.attempt(|it| scrub.peek(it))
+        {
+            let _ = self.inbox.send(Input::IdleChecksum(
+                Checksum { index, value },
+                begun.elapsed(),
+            ));
+        }
+    }
+
+    fn resync(
+        &mut self,
+        _: &mut SqliteEngine<D>,
+        donor: NodeId,
+        now_ms: u64,
+    ) -> Poll<Result<(), String>> {
+        if self.resync.is_none() {
+            self.fetcher.restart(donor, now_ms);
+            self.resync = Some(Poll::Pending);
+        }
+        self.resync
+            .take_if(|it| it.is_ready())
+            .unwrap_or(Poll::Pending)
     }
 
     fn add_problems(&self, problems: &mut Vec<Problem>) {

@@ -56,7 +56,7 @@ pub(super) struct Scrub {
 }
 
 /// Two scans take turns, in opposite directions. Inserts can outrun one of them, but then the other passes those rows.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct TableScrub {
     value: u32,
     /// The keys after which the forward and the backward scan resume.
@@ -116,6 +116,22 @@ impl Scrub {
             value: self.value,
         };
         Ok(checksums.map(|it| Checksums { total, ..it }))
+    }
+
+    /// Returns a checksum of all answers, and of the slices that are next. The scans stay where they are, so the next
+    /// periodic checksum confirms a difference.
+    pub(super) fn peek(&self, connection: &Connection) -> Result<Option<u32>> {
+        if self.tables.is_none() {
+            return Ok(None);
+        }
+        let mut copy = Self {
+            table: self.table.clone(),
+            tables: self.tables.clone(),
+            ..Self::default()
+        };
+        let mut hasher = Hasher::new_with_initial(self.value);
+        copy.read(connection, &mut hasher)?;
+        Ok(Some(hasher.finalize()))
     }
 
     fn read(&mut self, connection: &Connection, hasher: &mut Hasher) -> Result<Checksums> {

@@ -9,15 +9,6 @@ use super::{BINARY, Cluster, Config, Disk, Process, bytes_of, digest, snapshot_o
 
 const IDLE_MS: u64 = 1_000;
 
-pub(super) fn configure(mut maintenance: Maintenance, config: &Config, disk: &Disk) -> Maintenance {
-    let check = maintenance.consistency_check_mut();
-    check.set_quarantine(config.has_quarantine);
-    if let Some(index) = disk.diverged_at {
-        check.set_diverged_at(index);
-    }
-    maintenance
-}
-
 impl<M: RawMachine + Default> Process<M> {
     pub(super) fn check(&self) -> Option<&ConsistencyCheck> {
         self.maintenance

@@ -19,7 +19,6 @@ use raftbare_service::witness::{Frame, Reader};
 use super::config::Config;
 use super::copy::{ReadCopy, bytes_of, snapshot_of};
 use super::disk::Disk;
-use super::divergence;
 use super::witness::{SEAT, WITNESS};
 use crate::random::Random;
 
@@ -99,8 +98,7 @@ impl<M: RawMachine + Default> Process<M> {
         }
         let recovery = (config.has_maintenance).then(|| PoisonRecovery::new(&mut engine, &[]));
         Self {
-            maintenance: recovery
-                .map(|it| divergence::configure(Maintenance::new(it), config, disk)),
+            maintenance: recovery.map(|it| configure(Maintenance::new(it), config, disk)),
             diagnostics: (config.has_diagnostics)
                 .then(|| Diagnostics::new(engine.replica().node(), 0)),
             engine,
@@ -337,6 +335,15 @@ impl<M: RawMachine + Default> Process<M> {
             });
         }
     }
+}
+
+fn configure(mut maintenance: Maintenance, config: &Config, disk: &Disk) -> Maintenance {
+    let check = maintenance.consistency_check_mut();
+    check.set_quarantine(config.has_quarantine);
+    if let Some(index) = disk.diverged_at {
+        check.set_diverged_at(index);
+    }
+    maintenance
 }
 
 fn has_ended<J>(job: &(u64, Option<u64>, J), config: &Config, now_ms: u64) -> bool {

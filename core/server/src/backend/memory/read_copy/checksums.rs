@@ -42,17 +42,38 @@ impl Checksums {
         {
             return None;
         }
-        let (begun, mut hasher) = (Instant::now(), Hasher::new());
-        let add = |bytes: &[u8]| {
-            hasher.update(bytes);
-            Ok(())
-        };
-        write_snapshot(state, false, &mut Sink(add)).ok()?;
-        let (value, time) = (hasher.finalize(), begun.elapsed());
+        let begun = Instant::now();
+        let (checksum, time) = compute(state, index)?;
         self.period_ms = period_ms(time);
         self.not_before = begun + Duration::from_millis(self.period_ms / 4);
-        Some((Checksum { index, value }, time))
+        Some((checksum, time))
     }
+}
+
+/// Returns the checksum of a state, and how long it took.
+pub(super) fn compute<M: StateMachine>(
+    state: &Replicated<M>,
+    index: u64,
+) -> Option<(Checksum, Duration)> {
+    let (begun, mut hasher) = (Instant::now(), Hasher::new());
+    let add = |bytes: &[u8]| {
+        hasher.update(bytes);
+        Ok(())
+    };
+    write_snapshot(state, false, &mut Sink(add)).ok()?;
+    let value = hasher.finalize();
+    Some((Checksum { index, value }, begun.elapsed()))
+}
+
+/// Returns whether clones of a state have different checksums, as with a `HashMap`. A large state gets fewer clones, or none.
+pub(super) fn is_unstable<M: StateMachine>(state: &Replicated<M>) -> bool {
+    const MAX_CLONES: usize = 32;
+    const MAX_TOTAL_BYTES: usize = 64 << 20;
+    let clones = MAX_CLONES.min(MAX_TOTAL_BYTES / state.state_len().max(1));
+    let mut values = (0..clones).filter_map(|_| Some(compute(&state.duplicate()?, 0)?.0));
+    values
+        .next()
+        .is_some_and(|first| values.any(|it| it != first))
 }
 
 /// Returns the period for a checksum that takes this long. Checksums use at most 1 % of the time, or up to 10 % if the

@@ -12,7 +12,7 @@ const MAX_KEY_BYTES: usize = 1 << 20;
 /// The position of a scan. It is empty at the start.
 pub(super) type Key = Vec<KeyValue>;
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct KeyValue {
     value: Value,
     /// Whether `value` is a blob that stands for a text with invalid UTF-8, which rusqlite cannot bind.

@@ -1,0 +1,137 @@
+//! A node whose state in memory has diverged.
+
+use std::collections::HashSet;
+use std::fs;
+
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::{until, until_some};
+use raftbare_server::{Context, Error, Service, StateMachine, restore};
+use serde::{Deserialize, Serialize};
+
+use crate::numbers::{Cluster, agree, assert_invalid, push, running};
+
+fn named<M: StateMachine + Send>(node: &Service<M>, kind: &str) -> Vec<u64> {
+    let findings = node.status().findings().into_iter();
+    findings
+        .filter(|it| it.kind == kind)
+        .filter_map(|it| it.node)
+        .collect()
+}
+
+async fn until_diverged(cluster: &Cluster, ids: &[u64]) {
+    let is_named = || {
+        cluster
+            .nodes
+            .values()
+            .all(|it| named(it, "diverged") == ids)
+    };
+    until("all nodes have the verdict", is_named).await;
+}
+
+#[tokio::test]
+async fn a_quarantined_node_only_votes_until_its_resync() {
+    let mut cluster = Cluster::new(3).configure(|_, it| it.quarantine(true));
+    cluster.start_all().await;
+    cluster[1].write(push(0)).await.unwrap();
+    cluster[1].write((1, "differ at 1".into())).await.unwrap();
+    until_diverged(&cluster, &[1]).await;
+    assert_invalid(cluster[1].resync(2).await, "state of the majority");
+    assert_invalid(cluster[1].resync(9).await, "no node 9");
+
+    cluster.kill_all().await;
+    cluster.start(1).await;
+    assert_eq!(named(&cluster[1], "quarantined"), [1]);
+    cluster.start(2).await;
+    until("node 2 leads", || cluster[2].status().leader == Some(2)).await;
+    assert!(matches!(
+        cluster[1].read(|_| ()).await,
+        Err(Error::Excluded(_))
+    ));
+    assert!(matches!(
+        cluster[1].write(push(9)).await,
+        Err(Error::Excluded(_))
+    ));
+    assert!(cluster[1].backup(cluster.path("backup")).await.is_err());
+    assert!(cluster[1].monitor().ready().await.is_err());
+    assert_eq!(cluster.client([1, 2]).await.write(push(2)).await, Ok(2));
+
+    let earlier = cluster.path(1).join("diverged-1-1.backup");
+    fs::write(&earlier, "earlier").unwrap();
+    let file = cluster[2].resync(1).await.unwrap();
+    assert_eq!(fs::read(earlier).unwrap(), b"earlier");
+    assert_eq!(cluster[1].read(|it| it.0.clone()).await, Ok(vec![0, 1, 2]));
+    // A replay of the log would repeat the mistake.
+    cluster.kill(1).await;
+    cluster.start(1).await;
+    cluster.start(3).await;
+    until_diverged(&cluster, &[]).await;
+    assert_eq!(agree(&cluster).await, [0, 1, 2]);
+
+    restore(file, 7, cluster.path(7)).unwrap();
+    let restored = cluster.standalone(7).start().await.unwrap();
+    assert_eq!(
+        restored.read(|it| it.0[..3].to_vec()).await,
+        Ok(vec![0, 1, 1])
+    );
+}
+
+#[tokio::test]
+async fn by_default_a_diverged_node_serves_but_gives_its_state_to_nobody() {
+    let cluster = running(3).await;
+    cluster[1].write((1, "differ at 1".into())).await.unwrap();
+    until_diverged(&cluster, &[1]).await;
+    cluster[1].backup(cluster.path("backup")).await.unwrap();
+    logged("this backup has the state of a node that has diverged").await;
+    cluster[2].write((2, "panic at 3".into())).await.unwrap();
+    assert_eq!(cluster[3].read(|it| it.0.clone()).await, Ok(vec![0, 1, 2]));
+
+    let load = async {
+        loop {
+            cluster[2].write(push(3)).await.unwrap();
+        }
+    };
+    tokio::select! { file = cluster[1].resync(1) => drop(file.unwrap()), () = load => {} }
+    assert_eq!(agree(&cluster).await[..4], [0, 1, 2, 3]);
+    let is_equal = || named(&cluster[2], "states_differ").is_empty();
+    until("the checksums are equal", is_equal).await;
+}
+
+/// Each command picks one of two orders at random, so two of three nodes always agree.
+#[derive(Default, Serialize, Deserialize)]
+struct Unordered(HashSet<u8>);
+
+impl StateMachine for Unordered {
+    type Command = ();
+    type Answer = ();
+
+    fn apply(&mut self, (): (), _: &Context) {
+        self.0 = HashSet::from([1, 2]);
+    }
+}
+
+#[tokio::test]
+async fn the_order_of_a_hash_set_leaves_no_verdict() {
+    let cluster = raftbare_kit::Cluster::<Unordered>::running(3).await;
+    let differs = async || {
+        cluster[1].write(()).await.unwrap();
+        cluster[1].read(|_| ()).await.unwrap();
+        let index = cluster[1].status().applied;
+        let differs = || !named(&cluster[1], "states_differ").is_empty();
+        let is_equal = || {
+            cluster[1].status().members[1..]
+                .iter()
+                .all(|it| it.equal_at >= index)
+        };
+        until("the states are compared", || differs() || is_equal()).await;
+        differs().then_some(())
+    };
+    until_some("one node has another order", differs).await;
+    logged("equal states have different checksums").await;
+    let is_undecided = || {
+        cluster
+            .nodes
+            .values()
+            .all(|it| named(it, "diverged").is_empty())
+    };
+    until("nobody counts as diverged", is_undecided).await;
+}
