@@ -342,8 +342,11 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
 
     fn idle_checksum(&mut self, engine: &SqliteEngine<D>) {
         let (writer, index, begun) = (&engine.machine().writer, engine.applied(), Instant::now());
-        if let Some(scrub) = &writer.scrub
-            && let Some(Some(value)) = writer.attempt(|it| scrub.peek(it))
+        // A corrupt page must not stop an idle node: the page check reports it. No commands are uncommitted meanwhile,
+        // because an error can roll back the transaction.
+        if self.committed(engine).is_some()
+            && let Some(scrub) = &writer.scrub
+            && let Ok(Some(value)) = scrub.peek(&writer.connection)
         {
             let _ = self.inbox.send(Input::IdleChecksum(
                 Checksum { index, value },
