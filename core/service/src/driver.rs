@@ -266,8 +266,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             }
             Done::Loaded(snapshot, bytes) if self.applier.awaits(&snapshot) => {
                 let result = self.applier.state.load(&bytes);
-                self.end_load(&snapshot, result.map_err(Into::into));
                 self.snapshots.version = self.state().loaded_version();
+                self.end_load(&snapshot, result.map_err(Into::into));
             }
             Done::Decoded(snapshot, state) if self.applier.awaits(&snapshot) => {
                 self.end_load(&snapshot, state.as_ref().map(drop).map_err(|it| *it));

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use raftbare_kit::log::logged;
-use raftbare_kit::wait::{TIMEOUT, until};
+use raftbare_kit::wait::{TIMEOUT, until, until_ok};
 use raftbare_server::{
     Client, Context, Error, Problem, Service, StateMachine, Status, StopKind, ctl, decode, encode,
     restore,
@@ -235,7 +235,7 @@ async fn a_fix_a_new_field_and_a_new_command_leave_equal_states() {
         nodes.upgrade::<Counting>(&[3, 1, 2]).await;
         assert_invalid(
             nodes.start::<Clearing>(2).await.write(Command::Clear).await,
-            "needs version 3",
+            "needs version 3, which is not finalized",
         );
         nodes.upgrade::<Clearing>(&[3, 1]).await;
         is_done.set(true);
@@ -310,18 +310,22 @@ async fn a_held_upgrade_is_rolled_back_after_a_snapshot_and_then_finalized() {
     );
     let second = nodes.start::<Counting>(2).await;
     until("the hold shows", || second.status().is_upgrade_held).await;
-    let mut jobs = 1;
-    while second
-        .metrics()
-        .await
-        .contains("raftbare_snapshot_index 0\n")
-    {
+    // A snapshot is due after at most 20 MiB.
+    for _ in 0..42 {
+        let id = second.write(Command::Add("x".repeat(500_000))).await;
         second
-            .write(Command::Add("x".repeat(500_000)))
+            .write(Command::Finish(id.unwrap().unwrap()))
             .await
             .unwrap();
-        jobs += 1;
     }
+    for node in [1, 2].map(|id| nodes.get::<Counting>(id)) {
+        until_ok("there is a snapshot", async || {
+            let lacks_it = node.metrics().await.contains("raftbare_snapshot_index 0\n");
+            (!lacks_it).then_some(()).ok_or(String::new())
+        })
+        .await;
+    }
+    let second = nodes.get::<Counting>(2);
     let status = second.status();
     assert_eq!((status.version, status.binary_version), (0, 2));
     assert!(second.metrics().await.contains("raftbare_upgrade_held 1\n"));
@@ -334,7 +338,7 @@ async fn a_held_upgrade_is_rolled_back_after_a_snapshot_and_then_finalized() {
     nodes.start::<Jobs>(1).await;
     assert_eq!(
         nodes.start::<Jobs>(2).await.read(|it| it.jobs.len()).await,
-        Ok(jobs)
+        Ok(1)
     );
 
     nodes.start_with::<Counting>(1, true).await;
@@ -343,8 +347,6 @@ async fn a_held_upgrade_is_rolled_back_after_a_snapshot_and_then_finalized() {
         assert_eq!(second.finalize_upgrade().await, Ok(2));
         assert_eq!(second.status().version, 2);
     }
-    let first = nodes.start_with::<Clearing>(1, true).await;
-    assert_invalid(first.write(Command::Clear).await, "finalize-upgrade");
 }
 
 #[tokio::test]

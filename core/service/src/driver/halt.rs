@@ -48,8 +48,10 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     pub(super) fn end_load(&mut self, snapshot: &Snapshot, result: Result<(), Fault>) {
         self.applier
             .end_load(snapshot.position().index.get(), result);
-        if result == Err(Fault::Unreadable) {
-            self.stop = Some(Stop::UnreadableSnapshot);
+        match result {
+            Err(Fault::Unreadable) => self.stop = Some(Stop::UnreadableSnapshot),
+            Err(Fault::Newer(version)) => self.snapshots.version = version,
+            _ => {}
         }
     }
 

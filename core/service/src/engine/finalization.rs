@@ -202,7 +202,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let node = self.replica().node();
         let term = node.log().entries().get_term(LogIndex::new(self.applied()));
         let report = node.leader_id().and_then(|it| self.reports.of(it));
-        term == Some(node.current_term()) && (self.is_leader() || report.is_some())
+        term == Some(node.current_term())
+            && (self.is_leader() || report.is_some() || self.reports.has_waited())
     }
 
     fn any_member(&self, flag: u8) -> bool {

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! found ID ADDRESS...      one of the first nodes, which have these addresses
+//! hold ID ADDRESS...       the same, and the node holds upgrades
 //! join ID ADDRESS MEMBER   a new node
 //! restore ID ADDRESS       the only node of a new cluster, from the last backup
 //! ```
@@ -19,11 +20,29 @@ use crate::{State, total};
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(100);
 const BACKUP: &str = "sum.backup";
 
+/// Lets this file compile with releases before 0.1.5.
+#[allow(dead_code, reason = "today's builder has the method itself")]
+trait Hold: Sized {
+    fn hold_upgrades(self, _: bool) -> Self {
+        panic!("this release cannot hold an upgrade")
+    }
+}
+
+impl Hold for Builder<State> {}
+
 pub(crate) async fn run(arguments: &[&str]) -> Result<()> {
     let builder = |id: &str| anyhow::Ok(Service::builder(id.parse()?, id));
     match *arguments {
         ["found", id, ref all @ ..] => {
             serve(builder(id)?.first_nodes((1..).zip(all.to_vec()))).await
+        }
+        ["hold", id, ref all @ ..] => {
+            serve(
+                builder(id)?
+                    .first_nodes((1..).zip(all.to_vec()))
+                    .hold_upgrades(true),
+            )
+            .await
         }
         ["join", id, own, member] => serve(builder(id)?.address(own).join(member)).await,
         ["restore", id, own] => {

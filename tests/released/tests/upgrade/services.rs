@@ -144,6 +144,32 @@ fn a_cluster_with_sqlite_is_upgraded_and_rolled_back() {
     }
 }
 
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn a_held_database_returns_to_the_release_after_all_nodes_were_upgraded() {
+    let mut cluster = Cluster::with_sqlite();
+    for finalizes in [false, true] {
+        let mut nodes = [1, 2].map(|id| cluster.found(V0_1_4, id, 2));
+        cluster.expect_progress(&mut nodes);
+        nodes[0].kill();
+        nodes[0] = cluster.hold(1, 2);
+        cluster.expect_ctl("finalize-upgrade --dir 1", 1, "node 2 runs raftbare 0.1.4");
+        nodes[1].kill();
+        nodes[1] = cluster.found(Today, 2, 2);
+        cluster.expect_progress(&mut nodes);
+        cluster.expect_ctl("status --dir 2", 0, "An upgrade is held");
+        cluster.expect_ctl("backup held --replace --dir 2", 0, "needs version 2");
+        if finalizes {
+            cluster.expect_ctl("finalize-upgrade --dir 2", 0, "is finalized");
+        }
+        let sum = ask(&mut nodes[0], "read");
+        assert_eq!(ask(&mut nodes[0], "add 0"), sum + u64::from(finalizes));
+        for node in &mut nodes {
+            node.kill();
+        }
+    }
+}
+
 /// `add 0` adds 1 if its SQL has math functions.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]

@@ -61,6 +61,11 @@ impl Cluster {
         self.start(version, &format!("found {id}"), 1..=count)
     }
 
+    /// Like [`found`](Self::found), with today's program, which holds upgrades.
+    pub(crate) fn hold(&self, id: usize, count: usize) -> Process {
+        self.start(Version::Today, &format!("hold {id}"), 1..=count)
+    }
+
     pub(crate) fn join(&self, version: Version, id: usize, member: usize) -> Process {
         self.start(version, &format!("join {id}"), [id, member])
     }
