@@ -70,6 +70,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}. Read its /status before you stop a node."
 
+      - alert: RaftbareRollbackWindow
+        expr: raftbare_rollback_window_used_ratio >= 0.5
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has used half of its rollback window, or more. Finish the upgrade, or read its /status before you roll back."
+
       - alert: RaftbareProblem
         expr: raftbare_problems_by_kind{kind!="hung"} > 0
         for: 5m

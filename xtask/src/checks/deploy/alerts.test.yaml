@@ -167,3 +167,15 @@ tests:
           - exp_labels: { severity: critical, job: jobs, instance: a, kind: two_clusters }
             exp_annotations:
               summary: a reports two_clusters. Read its /status before you stop a node.
+
+  - interval: 1m
+    input_series:
+      - { series: 'raftbare_rollback_window_used_ratio{job="jobs",instance="a"}', values: 0.49x20 0.5x30 }
+    alert_rule_test:
+      - { alertname: RaftbareRollbackWindow, eval_time: 10m }
+      - alertname: RaftbareRollbackWindow
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: jobs, instance: a }
+            exp_annotations:
+              summary: a has used half of its rollback window, or more. Finish the upgrade, or read its /status before you roll back.
