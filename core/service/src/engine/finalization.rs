@@ -89,7 +89,7 @@ pub(super) struct Upgrade {
     /// Whether this process has started without any entry of a leader.
     has_started_empty: bool,
     /// Whether this process knows the finalized version. Before that, it may only be replaying an old log.
-    pub(super) is_informed: bool,
+    is_informed: bool,
     /// When the operator's order expires.
     order_end_ms: Option<u64>,
     barrier: Option<Barrier>,
@@ -196,6 +196,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     fn is_upgrade_pending(&self) -> bool {
         self.own_version() > self.finalized_version() || self.needs_new_format()
+    }
+
+    /// Returns whether the cluster is known to run in its finalized version, as opposed to being new or replaying its log.
+    pub(super) fn is_version_in_use(&self) -> bool {
+        self.gate != Gate::Open && self.upgrade.as_ref().is_some_and(|it| it.is_informed)
     }
 
     fn knows_finalized_version(&self) -> bool {

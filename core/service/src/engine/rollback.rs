@@ -6,7 +6,6 @@
 use raftbare::replica::{Payload, Problem, Trouble};
 
 use super::Engine;
-use super::finalization::Gate;
 use super::reports::Flags;
 use crate::driver::Schedule;
 use crate::raw::RawMachine;
@@ -154,8 +153,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn has_rollback_window(&self) -> bool {
         self.own_version() > self.finalized_version()
             && self.migrations().is_none()
-            && self.gate != Gate::Open
-            && self.upgrade.as_ref().is_some_and(|it| it.is_informed)
+            && self.is_version_in_use()
             && self.stall().is_none()
             && !self.is_rebuilding()
     }
