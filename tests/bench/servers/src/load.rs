@@ -41,6 +41,21 @@ pub(crate) struct Measured {
     pub(crate) cpu_ms: f64,
 }
 
+impl Measured {
+    /// Summarizes the durations of at least one request.
+    pub(crate) fn new(mut times: Vec<Duration>, elapsed: Duration, cpu_seconds: f64) -> Self {
+        times.sort_unstable();
+        let at = |percent: usize| times[times.len() * percent / 100].as_secs_f64() * 1e3;
+        let count = times.len() as f64;
+        Self {
+            per_second: count / elapsed.as_secs_f64(),
+            p50_ms: at(50),
+            p99_ms: at(99),
+            cpu_ms: cpu_seconds * 1e3 / count,
+        }
+    }
+}
+
 /// Lets all clients work for this time.
 pub(crate) async fn measure(servers: &Servers, work: Work, seconds: f64) -> Result<Measured> {
     let leader = servers.leader().await?;
@@ -60,15 +75,11 @@ pub(crate) async fn measure(servers: &Servers, work: Work, seconds: f64) -> Resu
     for client in clients.collect::<Vec<_>>() {
         times.extend(client.await??);
     }
-    let (count, seconds) = (times.len() as f64, begun.elapsed().as_secs_f64());
-    times.sort_unstable();
-    let at = |percent: usize| times[times.len() * percent / 100].as_secs_f64() * 1e3;
-    Ok(Measured {
-        per_second: count / seconds,
-        p50_ms: at(50),
-        p99_ms: at(99),
-        cpu_ms: (servers.cpu_seconds() - cpu) * 1e3 / count,
-    })
+    Ok(Measured::new(
+        times,
+        begun.elapsed(),
+        servers.cpu_seconds() - cpu,
+    ))
 }
 
 /// Sends requests until the end, at least one. Returns how long each took.
@@ -89,4 +100,10 @@ async fn run(mut to: Connection, client: usize, work: Work, end: Instant) -> Res
 
 fn key(client: usize, number: usize) -> String {
     format!("{client}-{number}")
+}
+
+pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<_> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }

@@ -1,22 +1,25 @@
-//! The key-value server and the README's program next to etcd. New clusters of three nodes do the same work in turns.
+//! The key-value server and the README's program next to etcd and the floor. New clusters of three nodes do the same work in turns.
 
 mod etcd;
+mod floor;
 mod load;
 mod locks;
 mod servers;
+mod watch;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context as _, Result};
 use clap::Parser;
-use load::{Measured, Work};
+use load::{Measured, Work, median};
 use raftbare_bench::plot::{self, Bars};
 use servers::{Kind, Servers};
 
 #[derive(Debug, Parser)]
 #[command(
     name = "cargo xtask bench --servers --",
-    about = "Compare the key-value server and the README's program with etcd"
+    about = "Compare the key-value server and the README's program with etcd, and with the least that a request can cost"
 )]
 struct Options {
     /// How often each server does each work. The table shows medians
@@ -34,6 +37,9 @@ struct Options {
     /// A directory on the disk to measure. The stores are removed afterwards [default: the system's temporary directory]
     #[arg(long)]
     dir: Option<PathBuf>,
+    /// The etcd to compare with, of version 3.4 or newer
+    #[arg(long, default_value = "etcd", value_name = "PATH")]
+    etcd: PathBuf,
     /// The program `raftbare-kv`. Repeat this to compare it with another build
     #[arg(long)]
     raftbare: Vec<PathBuf>,
@@ -45,6 +51,13 @@ struct Options {
     svg: Option<PathBuf>,
 }
 
+impl Options {
+    fn new_directory(&self) -> Result<tempfile::TempDir> {
+        let dir = self.dir.clone().unwrap_or_else(std::env::temp_dir);
+        tempfile::tempdir_in(&dir).with_context(|| dir.display().to_string())
+    }
+}
+
 struct Program {
     kind: Kind,
     name: String,
@@ -52,15 +65,32 @@ struct Program {
 }
 
 impl Program {
+    /// Finds an etcd, and names it with its version.
+    fn etcd(file: &Path) -> Result<Self> {
+        let shown = file.display();
+        let output = Command::new(file).arg("--version").output().with_context(|| {
+            format!("cannot run {shown}: pass --etcd PATH, or run `apt install etcd-server` on Debian")
+        })?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        let version = text
+            .lines()
+            .find_map(|it| it.strip_prefix("etcd Version: "));
+        let version =
+            version.with_context(|| format!("{shown} is no etcd server: correct --etcd"))?;
+        Ok(Self {
+            kind: Kind::Etcd,
+            name: format!("etcd {version}"),
+            // The nodes run in other directories, but a bare name is looked up in `PATH`.
+            file: match file.components().count() {
+                1 => file.to_owned(),
+                _ => std::path::absolute(file)?,
+            },
+        })
+    }
+
     async fn measure(&self, work: Work, options: &Options) -> Result<Measured> {
-        let dir = options.dir.clone().unwrap_or_else(std::env::temp_dir);
-        let directory = tempfile::tempdir_in(&dir).with_context(|| dir.display().to_string())?;
-        let servers = match Servers::start(self.kind, &self.file, directory.path()).await {
-            etcd if self.kind == Kind::Etcd => {
-                etcd.context("etcd must be installed: `apt install etcd-server` on Debian")?
-            }
-            other => other?,
-        };
+        let directory = options.new_directory()?;
+        let servers = Servers::start(self.kind, &self.file, directory.path()).await?;
         let measured = load::measure(&servers, work, options.seconds).await;
         servers.stop().await.and(measured)
     }
@@ -69,11 +99,7 @@ impl Program {
 #[tokio::main]
 async fn main() -> Result<()> {
     let options = Options::parse();
-    let mut all = vec![Program {
-        kind: Kind::Etcd,
-        name: "etcd".into(),
-        file: "etcd".into(),
-    }];
+    let mut all = vec![Program::etcd(&options.etcd)?];
     for (kind, files) in [
         (Kind::Raftbare, &options.raftbare),
         (Kind::Locks, &options.locks),
@@ -90,12 +116,15 @@ async fn main() -> Result<()> {
             });
         }
     }
-    println!("| | clients | server | per second | ratio | p50 ms | p99 ms | CPU ms each |");
-    println!("|---|---:|---|---:|---:|---:|---:|---:|");
+    println!(
+        "| | clients | server | per second | to etcd | p50 ms | to the floor | p99 ms | CPU ms each |"
+    );
+    println!("|---|---:|---|---:|---:|---:|---:|---:|---:|");
     let mut bars = Vec::new();
     for work in works(&options) {
         bars.push(compare(&all, work, &options).await?);
     }
+    watch::print_table(options.new_directory()?.path()).await?;
     if let Some(file) = options.svg {
         let title = "Requests per second, in relation to etcd";
         let names: Vec<_> = all.iter().map(|it| &*it.name).collect();
@@ -116,45 +145,49 @@ fn works(options: &Options) -> Vec<Work> {
 
 /// Measures one work on all servers, prints a row for each, and returns their speeds.
 async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars> {
-    let mut measured: Vec<_> = all.iter().map(|_| Vec::new()).collect();
+    let names = all.iter().map(|it| &*it.name);
+    let names = Vec::from_iter(names.chain((work.clients == 1).then_some("floor")));
+    let mut measured: Vec<_> = names.iter().map(|_| Vec::new()).collect();
     for round in 0..options.rounds {
         eprint!("\r{work}: round {} of {} ", round + 1, options.rounds);
         // The order turns from round to round.
-        for place in (0..all.len()).map(|it| (it + round) % all.len()) {
-            let one = all[place].measure(work, options).await;
-            let name = &all[place].name;
-            measured[place].push(one.with_context(|| format!("{name}, {work}"))?);
+        for place in (0..names.len()).map(|it| (it + round) % names.len()) {
+            let one = match all.get(place) {
+                Some(program) => program.measure(work, options).await,
+                None => floor::measure(options.new_directory()?.path(), work, options.seconds)
+                    .map_err(Into::into),
+            };
+            measured[place].push(one.with_context(|| format!("{}, {work}", names[place]))?);
         }
     }
     eprintln!();
     let mut speeds = Vec::new();
-    for (program, rows) in all.iter().zip(&measured) {
-        let ratio = median(
-            rows.iter()
-                .zip(&measured[0])
-                .map(|(own, etcd)| own.per_second / etcd.per_second),
-        );
-        speeds.push(ratio);
+    for (name, rows) in names.iter().zip(&measured) {
         let of = |value: fn(&Measured) -> f64| median(rows.iter().map(value));
-        println!(
-            "| {} | {} | {} | {:.0} | {ratio:.2} | {:.2} | {:.2} | {:.2} |",
-            work.name(),
-            work.clients,
-            program.name,
+        let ratio = |place: usize, value: fn(&Measured) -> f64| {
+            let pairs = rows.iter().zip(measured.get(place).into_iter().flatten());
+            median(pairs.map(|(own, other)| value(own) / value(other)))
+        };
+        let speed = ratio(0, |it| it.per_second);
+        speeds.push(speed);
+        let row = format!(
+            "{:.0} | {speed:.2} | {:.3} | {:.2} | {:.2} | {:.3}",
             of(|it| it.per_second),
             of(|it| it.p50_ms),
+            ratio(all.len(), |it| it.p50_ms),
             of(|it| it.p99_ms),
             of(|it| it.cpu_ms),
         );
+        println!(
+            "| {} | {} | {name} | {} |",
+            work.name(),
+            work.clients,
+            row.replace("NaN", "")
+        );
     }
+    speeds.truncate(all.len());
     Ok(Bars {
         label: work.to_string(),
         speeds,
     })
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<_> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
