@@ -42,6 +42,9 @@ pub trait StoreFile: fmt::Debug + Send {
 
     /// Fsyncs the file's data.
     fn sync(&mut self) -> io::Result<()>;
+
+    /// Asks the kernel to drop the synced pages of this file from its cache. This is only a hint.
+    fn evict(&mut self) {}
 }
 
 /// A directory of the real file system.
@@ -158,6 +161,13 @@ impl StoreFile for DiskFile {
         match self.syncs {
             true => self.file.sync_data(),
             false => Ok(()),
+        }
+    }
+
+    #[cfg(target_os = "linux")]
+    fn evict(&mut self) {
+        if self.syncs {
+            let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
         }
     }
 }

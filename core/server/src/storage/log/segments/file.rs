@@ -6,6 +6,8 @@ use crate::storage::log::record::{self, HEADER, Record};
 use crate::storage::log::{Directory, StoreError, StoreFile};
 
 const PAGE: usize = 4 << 10;
+/// A longer write gains little from small folios.
+const SMALL_WRITE: usize = 64 << 10;
 
 /// A file that holds a segment, or is free for reuse.
 #[derive(Debug)]
@@ -16,6 +18,9 @@ pub(super) struct SegmentFile {
     len: usize,
     /// Whether this process has created the file, so that its directory entry needs an fsync.
     pub(super) is_new: bool,
+    /// Whether the page cache can hold the free part of the file in large folios. A small write dirties a whole folio, which
+    /// takes longer, and for which the kernel charges the process up to 2 MB.
+    has_large_folios: bool,
 }
 
 impl SegmentFile {
@@ -26,6 +31,7 @@ impl SegmentFile {
             name,
             file,
             is_new: false,
+            has_large_folios: true,
         })
     }
 
@@ -35,6 +41,7 @@ impl SegmentFile {
             name,
             len: 0,
             is_new: true,
+            has_large_folios: false,
         })
     }
 
@@ -68,6 +75,12 @@ impl SegmentFile {
             false => page_end,
         };
         bytes.resize(end - start, 0);
+        // A file that is written from its start can be a recycled one.
+        self.has_large_folios |= start == 0;
+        if bytes.len() <= SMALL_WRITE && std::mem::take(&mut self.has_large_folios) {
+            self.file.evict();
+        }
+        self.has_large_folios |= end > page_end;
         self.file.write(start as u64, bytes)?;
         self.file.sync()?;
         self.len = self.len.max(end);

@@ -154,3 +154,26 @@ fn a_file_whose_growth_was_interrupted_is_accepted() {
         );
     }
 }
+
+/// This can fail only on a file system with large folios.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_kernel_charges_a_few_pages_for_a_small_write() {
+    let charged = || -> Option<usize> {
+        let text = std::fs::read_to_string("/proc/thread-self/io").ok()?;
+        text.lines()
+            .find_map(|it| it.strip_prefix("write_bytes: ")?.parse().ok())
+    };
+    let (path, sizes) = (tempfile::tempdir().unwrap(), Sizes::default());
+    let dir = DiskDirectory::open(path.path(), true).unwrap();
+    let mut segments = Segments::new(sizes);
+    append(&mut segments, &dir, 1, 100, 0);
+    for life in ["new", "reopened"] {
+        let Some(before) = charged() else { return };
+        (0..50).for_each(|_| append(&mut segments, &dir, 1, 3_000, 0));
+        let each = (charged().unwrap() - before) / 50;
+        assert!(each < 200 << 10, "{life}: {each} bytes");
+        segments = Segments::open(&dir, sizes, |_| Ok(1)).unwrap();
+        segments.make_durable(&dir).unwrap();
+    }
+}
