@@ -3,6 +3,7 @@
 //! May import `service` and the modules before it in `lib.rs`.
 
 mod calls;
+mod commit_notice;
 mod divergence;
 mod inquiries;
 mod jobs;
@@ -36,6 +37,7 @@ use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::{Callback, Export, Input, Inside, LastStep, ReadProbe};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
+use crate::node::commit_notice::CommitNotice;
 use crate::node::divergence::Divergence;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
@@ -99,6 +101,7 @@ struct Node<M> {
     exports: Vec<Export>,
     bootstrap: Bootstrap,
     quorum_probe: QuorumProbe,
+    commit_notice: CommitNotice,
     /// Problems found in the last round of peer discovery.
     discovery_problems: Vec<Problem>,
     recording: Recorders,
@@ -130,7 +133,8 @@ impl<M: StateMachine + Send> Node<M> {
         let end_ms = self
             .engine
             .deadline(now_ms)
-            .min(self.diagnostics.deadline());
+            .min(self.diagnostics.deadline())
+            .min(self.commit_notice.deadline());
         let mut wait = Duration::from_millis(end_ms.saturating_sub(now_ms));
         if self.shutdown.is_some() {
             wait = wait.min(SHUTDOWN_POLL);
@@ -297,6 +301,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.maintenance.step(&mut self.engine, now_ms);
         self.witness_policy
             .step(&mut self.engine, &self.network.links, now_ms);
+        self.commit_notice.step(self.engine.replica_mut(), now_ms);
         let send = |to: NodeId, frame: Frame| {
             if !self.witness_links.send(to.get(), frame.content()) {
                 self.network.links.send(to.get(), frame);

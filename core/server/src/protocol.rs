@@ -20,9 +20,6 @@ pub(crate) const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
 /// During a long poll, a node sends an empty frame this often, if the client's handshake allows that.
 pub(crate) const WATCH_KEEPALIVE: Duration = Duration::from_millis(500);
 
-/// A watched query runs at most this often.
-pub(crate) const WATCH_PAUSE: Duration = Duration::from_millis(10);
-
 /// The maximum length of a frame between a client and a node.
 pub(crate) const MAX_FRAME: usize = 64 << 20;
 /// The maximum length of a command, an answer or a state in such a frame.

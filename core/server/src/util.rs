@@ -12,3 +12,4 @@ pub(crate) mod queue_limit;
 pub(crate) mod running_command;
 pub(crate) mod signals;
 pub(crate) mod tasks;
+pub(crate) mod watch_pace;

@@ -283,6 +283,7 @@ fn create_node<M: StateMachine + Send>(
         stale_reads: Vec::new(),
         exports: Vec::new(),
         bootstrap,
+        commit_notice: Default::default(),
         quorum_probe: QuorumProbe::new(connections.quorum.clone()),
         discovery_problems: Vec::new(),
         recording,

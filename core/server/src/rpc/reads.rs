@@ -10,9 +10,10 @@ use tokio::time::{sleep, timeout};
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, Completion};
 use crate::protocol::format::Format;
-use crate::protocol::{Response, WATCH_PAUSE, WATCH_TIMEOUT, When};
+use crate::protocol::{Response, WATCH_TIMEOUT, When};
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::Budget;
+use crate::util::watch_pace::WatchPace;
 
 /// The longest time that a read is throttled. After two seconds, a client would try another node.
 const MAX_DELAY: Duration = Duration::from_secs(1);
@@ -113,9 +114,11 @@ impl<M: StateMachine + Send> Connections<M> {
         let mut response = self
             .find(&query, when != When::Old, format, max_delay)
             .await;
+        let mut pace = WatchPace::new();
         while matches!(response, Response::Found { digest, .. } if when == When::Changed(digest)) {
             drop(response);
-            sleep(WATCH_PAUSE).await;
+            pace.spend(Instant::now());
+            pace.ready().await;
             let left = || WATCH_TIMEOUT.saturating_sub(begun.elapsed());
             seen = match timeout(left(), self.index_after(seen)).await {
                 Ok(Some(index)) if !left().is_zero() => index,

@@ -188,7 +188,7 @@ impl<M: StateMachine + Send> Service<M> {
             return self.interrupt_and_skip(index).await;
         }
         self.request_skip(index).await?;
-        self.wait_for(|status| status.applied >= index).await
+        self.wait_for_applied(index).await
     }
 
     pub(super) async fn request_skip(&self, index: u64) -> Result<(), Error> {

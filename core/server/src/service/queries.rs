@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use raftbare_service::{Queries, StateMachine};
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::Instant;
 
 use super::Service;
 use crate::Error;
 use crate::cluster::problems::exclusion;
 use crate::inbox::Call;
-use crate::protocol::WATCH_PAUSE;
+use crate::util::watch_pace::WatchPace;
 
 impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
     /// Runs a linearizable query: its state contains every write acknowledged so far, on any node.
@@ -55,11 +55,21 @@ impl<M: StateMachine + Send> Service<M> {
         self.changes(Arc::new(move |state| Ok(read(state))))
     }
 
+    /// Waits until this node has applied the log entry with this index. Later stale reads on this node include that entry.
+    ///
+    /// To learn the index of a write, return [`Context::index`](crate::Context::index) in its answer. Fails with
+    /// [`Error::TimedOut`] after the [timeout](crate::Builder::timeout), and with [`Error::Stopped`] if this node stops first.
+    #[doc(alias("wait_applied", "read_your_writes", "barrier"))]
+    pub async fn wait_for_applied(&self, index: u64) -> Result<(), Error> {
+        self.wait_for(|status| status.applied >= index).await
+    }
+
     fn changes<T>(&self, read: Read<M, T>) -> Changes<'_, M, T> {
         Changes {
             service: self,
             read,
             is_quorum_lost: self.quorum.is_lost.subscribe(),
+            pace: WatchPace::new(),
             index: 0,
             value: None,
         }
@@ -75,6 +85,7 @@ pub struct Changes<'a, M: StateMachine + Send, T> {
     service: &'a Service<M>,
     read: Read<M, T>,
     is_quorum_lost: watch::Receiver<bool>,
+    pace: WatchPace,
     index: u64,
     value: Option<T>,
 }
@@ -91,7 +102,7 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
         loop {
             let (read, is_fresh) = (self.read.clone(), self.value.is_none());
             if !is_fresh {
-                sleep(WATCH_PAUSE).await;
+                self.pace.ready().await;
                 let (mut status, index) = (self.service.status.clone(), self.index);
                 // If the node has stopped or is excluded, the call below returns the error.
                 tokio::select! {
@@ -111,6 +122,7 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
             let (index, value) = call.await?;
             let value = value.map_err(Error::Invalid)?;
             self.index = index;
+            self.pace.spend(Instant::now());
             if self.value.as_ref() != Some(&value) {
                 return Ok(self.value.insert(value));
             }

@@ -64,3 +64,26 @@ async fn a_client_tells_a_quiet_state_from_a_lost_link() {
     let (found, ()) = tokio::join!(timeout(BEFORE_RENEWAL, remote.next()), cut);
     assert_eq!(found, Ok(Ok("1".into())));
 }
+
+#[tokio::test]
+async fn a_stale_read_includes_the_index_that_was_waited_for() {
+    let cluster = running(3).await;
+    let leader = cluster.leader().await;
+    let id = leader % 3 + 1;
+    cluster.proxy(id).set(Link::Stalled);
+    cluster[leader].write(push(1)).await.unwrap();
+    let index = cluster[leader].status().applied;
+    let early = timeout(
+        Duration::from_millis(100),
+        cluster[id].wait_for_applied(index),
+    );
+    assert!(early.await.is_err());
+    cluster.proxy(id).set(Link::Open);
+    cluster[id].wait_for_applied(index).await.unwrap();
+    assert_eq!(cluster[id].peek(|it| it.0.clone()).await, Ok(vec![0, 1]));
+    let (waited, _) = tokio::join!(
+        cluster[id].wait_for_applied(u64::MAX),
+        cluster[id].shutdown()
+    );
+    assert!(matches!(waited, Err(Error::Stopped(_))), "{waited:?}");
+}
