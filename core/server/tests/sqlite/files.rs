@@ -50,7 +50,7 @@ async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
         &three.stopped().await,
         StopKind::Damaged,
         3,
-        "another program has changed it. If `status()` of another member shows",
+        "another program has changed it. A failing disk can look the same",
     );
     assert!(matches!(
         three.write(add("lost")).await,
@@ -137,7 +137,7 @@ async fn a_directory_that_is_not_whole_or_of_another_kind_is_refused() {
         &refusal::<Scripts>(&cluster, 1).await,
         StopKind::MissingData,
         3,
-        "has no log: call `restore`",
+        "has no log: put the directory `store` back",
     );
 
     fs::remove_dir_all(cluster.path(1)).unwrap();
