@@ -1,6 +1,7 @@
-//! Hidden interfaces that the key-value server uses, and that released versions have exported.
+//! Hidden interfaces that the key-value server and the simulator use, and that released versions have exported.
 //!
 //! May import every other module. No other module imports this one.
 
 pub mod custom;
 pub mod internal;
+pub mod simulated;

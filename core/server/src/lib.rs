@@ -134,7 +134,7 @@ pub use client::{Client, Watch, WatchQuery};
 pub use cluster::fault_tolerance::FaultTolerance;
 pub use cluster::status::{Finding, Member, Status};
 #[doc(hidden)]
-pub use compat::{custom, internal};
+pub use compat::{custom, internal, simulated};
 pub use error::{Error, Stop, StopKind};
 #[cfg(feature = "tls")]
 pub use net::tls::Tls;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::protocol::{Request, Session};
-use crate::doctor::{Answer, MemberView, Observation, View};
+use crate::doctor::{Answer, Observation, View};
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
 use crate::util::tasks::task;
@@ -87,20 +87,7 @@ impl Observer {
                 };
             }
         };
-        let member = |(id, address)| MemberView {
-            id,
-            address,
-            store: if id == peer.id { peer.store } else { 0 },
-            is_voter: true,
-            is_witness: false,
-        };
-        let mut view = View {
-            id: peer.id,
-            store: peer.store,
-            cluster: peer.cluster,
-            members: nodes.into_iter().map(member).collect(),
-            ..View::default()
-        };
+        let mut view = View::of_handshake(&peer, nodes);
         if self.own.is_some() {
             match dial(address, &Hello::Admin(self.own.clone()), &details, tls).await {
                 Ok((stream, Ok(_), _)) => {

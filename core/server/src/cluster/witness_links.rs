@@ -9,13 +9,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
-use raftbare::replica::{Payload, Problem, Replica};
+use raftbare::replica::{Payload, Problem, Replica, Trouble};
+use raftbare::witness::Record;
 use raftbare_service::engine::{MemberState, Membership};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
 use tracing::warn;
 
-use crate::cluster::troubles::{ID_USED, SURPLUS};
+use crate::cluster::troubles::{
+    ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SURPLUS,
+};
 
 mod endpoint;
 mod serial;
@@ -149,21 +152,40 @@ impl WitnessLinks {
             let (nodes, trouble) = (self.used_ids.iter().copied().map(NodeId::new), ID_USED);
             problems.extend(nodes.map(|node| Problem::Troubled { node, trouble }));
         }
-        let is_ahead = |link: &Link| {
-            let needed = link.report.record.map(|it| it.position_for(node.id()));
-            needed > Some(node.log().last_position())
-        };
-        if node.leader_id().is_none() && self.links.values().any(is_ahead) {
-            let is_only = replica.servers().count() == 1;
-            let is_missing =
-                |&node: &NodeId| is_only || problems.contains(&Problem::Unreachable { node });
-            let missing: Vec<_> = replica.servers().filter(is_missing).collect();
-            problems.extend(
-                missing
-                    .into_iter()
-                    .map(|node| Problem::WitnessAhead { node }),
-            );
-        }
+        add_ahead(
+            replica,
+            self.links.values().filter_map(|it| it.report.record),
+            problems,
+        );
+    }
+}
+
+/// Reports the missing servers, if a witness knows entries that this node lacks.
+pub(crate) fn add_ahead<P: Payload>(
+    replica: &Replica<P>,
+    records: impl IntoIterator<Item = Record>,
+    problems: &mut Vec<Problem>,
+) {
+    let node = replica.node();
+    let is_ahead = |it: Record| it.position_for(node.id()) > node.log().last_position();
+    if node.leader_id().is_none() && records.into_iter().any(is_ahead) {
+        let is_only = replica.servers().count() == 1;
+        let is_missing =
+            |&node: &NodeId| is_only || problems.contains(&Problem::Unreachable { node });
+        let missing: Vec<_> = replica.servers().filter(is_missing).collect();
+        problems.extend(
+            missing
+                .into_iter()
+                .map(|node| Problem::WitnessAhead { node }),
+        );
+    }
+}
+
+/// Returns the trouble that server `own` reports about a witness that server `by` has dismissed.
+pub(crate) fn dismissal(by: u64, own: u64) -> Trouble {
+    match by == own {
+        true => RECOVERY_UNFINISHED,
+        false => RECOVERED_ELSEWHERE,
     }
 }
 

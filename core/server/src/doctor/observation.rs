@@ -1,11 +1,14 @@
 //! [`Observation`]: the input of the doctor. It is also a message of the admin protocol.
 
+use std::collections::BTreeMap;
+
 use raftbare::replica::{Payload, Problem};
-use raftbare_service::StateMachine;
+use raftbare_service::RawMachine;
 use raftbare_service::engine::{Engine, MemberState, Membership};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::status::problem_kind::shown;
+use crate::net::handshake::PeerInfo;
 use crate::{Finding, Status};
 
 /// What was found at the address of a server. Witnesses are known only from the problems of the servers.
@@ -80,7 +83,7 @@ pub struct MemberView {
 
 impl View {
     /// Returns the view of a simulated server with these problems.
-    pub fn of_engine<M: StateMachine, P: Payload>(
+    pub fn of_engine<M: RawMachine, P: Payload>(
         engine: &Engine<M, P>,
         membership: &Membership,
         problems: &[Problem],
@@ -105,6 +108,24 @@ impl View {
             last_entry: (last.term.get(), last.index.get()),
             members: members.collect(),
             ..Self::common(membership, problems, serves)
+        }
+    }
+
+    /// Returns what a handshake tells: the peer, and the addresses of the servers that it lists.
+    pub(crate) fn of_handshake(peer: &PeerInfo, nodes: BTreeMap<u64, String>) -> Self {
+        let member = |(id, address)| MemberView {
+            id,
+            address,
+            store: if id == peer.id { peer.store } else { 0 },
+            is_voter: true,
+            is_witness: false,
+        };
+        Self {
+            id: peer.id,
+            store: peer.store,
+            cluster: peer.cluster,
+            members: nodes.into_iter().map(member).collect(),
+            ..Self::default()
         }
     }
 

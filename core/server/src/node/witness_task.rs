@@ -16,9 +16,9 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{info, warn};
 
-use crate::cluster::troubles::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
+use crate::cluster::troubles::SUPERSEDED;
 use crate::cluster::witness_links::{
-    SpawnTask, Verdict, WitnessEndpoint, WitnessReport, WitnessStream,
+    SpawnTask, Verdict, WitnessEndpoint, WitnessReport, WitnessStream, dismissal,
 };
 use crate::inbox::Input;
 use crate::rpc::connection::Connections;
@@ -163,10 +163,7 @@ impl<M: StateMachine + Send> WitnessTask<M> {
                 self.log(format!(
                     "`recover` on node {server} has dismissed the witness"
                 ));
-                match server == self.node.identity.id() {
-                    true => troubled(RECOVERY_UNFINISHED),
-                    false => troubled(RECOVERED_ELSEWHERE),
-                }
+                troubled(dismissal(server, self.node.identity.id()))
             }
             Verdict::Superseded => {
                 self.log("the witness has left the membership that this node knows".into());
