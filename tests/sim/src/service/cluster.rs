@@ -171,6 +171,20 @@ impl<M: RawMachine + Default> Cluster<M> {
         self.start(id);
     }
 
+    /// Returns the state of a running node as a backup has it: without members, and downgraded if possible.
+    pub fn backup(&self, id: u64) -> Vec<u8> {
+        BINARY.set(self.hosts[&id].config.binary);
+        let state = self.running(id).expect("the node runs").engine.replicated();
+        state.downgraded(true).ok().flatten().unwrap_or_else(|| {
+            let mut bytes = Vec::new();
+            let saved = state.save_head(true, &mut bytes);
+            saved
+                .and_then(|()| state.machine().save(&mut bytes))
+                .expect("the state can be encoded");
+            bytes
+        })
+    }
+
     /// Puts bytes on the network.
     pub fn send(&mut self, from: u64, to: u64, bytes: Vec<u8>) {
         let packet = Packet {
@@ -245,13 +259,21 @@ impl<M: RawMachine + Default> Cluster<M> {
         true
     }
 
+    /// Returns the process of node `id`, if node `to` can get its state.
+    fn donor(&self, id: u64, to: u64) -> Option<&Process<M>> {
+        let is_cut = [(id, to), (to, id)]
+            .iter()
+            .any(|it| self.network.cuts.contains(it));
+        self.running(id).filter(|it| !is_cut && !it.has_diverged())
+    }
+
     /// Returns the index and the snapshot of a state that would take this process past a poison command. The transfer
     /// takes no time.
     fn donated_state(&self, process: &Process<M>) -> Option<(u64, Vec<u8>)> {
         let engine = &process.engine;
         let donor = &engine
             .donors()
-            .find_map(|it| self.running(it.get()).filter(|it| !it.has_diverged()))?
+            .find_map(|it| self.donor(it.get(), engine.replica().node().id().get()))?
             .engine;
         let fits = donor.is_current() && engine.can_adopt(donor.applied());
         BINARY.set(self.hosts[&donor.replica().node().id().get()].config.binary);

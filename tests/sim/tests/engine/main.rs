@@ -9,6 +9,7 @@ mod maintenance;
 mod members;
 mod migrations;
 mod narrow;
+mod operator;
 mod panics;
 mod quorum_time;
 mod rollbacks;

@@ -66,8 +66,8 @@ impl<M: RawMachine + Default> Cluster<M> {
                 .unwrap_or_default(),
         );
         let donor = self
-            .running(donor.get())
-            .filter(|it| it.engine.is_current() && !it.has_diverged());
+            .donor(donor.get(), id)
+            .filter(|it| it.engine.is_current());
         let donated = donor.map(|it| (it.engine.applied(), snapshot_of(it.engine.replicated())));
         let host = self.hosts.get_mut(&id)?;
         BINARY.set(host.config.binary);

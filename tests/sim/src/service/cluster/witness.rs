@@ -56,6 +56,11 @@ impl Board {
         }
     }
 
+    /// Returns whether the witness has power, and is not frozen.
+    pub fn is_up(&self) -> bool {
+        self.engine.is_some() && !self.is_frozen
+    }
+
     pub fn record(&self) -> Record {
         Record::decode(&self.flash).expect("it was stored whole")
     }
