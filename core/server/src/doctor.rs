@@ -24,12 +24,15 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
     let servers = Server::all(observations);
     let mut diagnosis = Diagnosis::default();
     // No other step is safe until it is clear which cluster continues.
-    if !split::two_clusters(&servers, &mut diagnosis) && !split::removed(&servers, &mut diagnosis) {
+    if !split::two_clusters(observations, &servers, &mut diagnosis)
+        && !split::removed(&servers, &mut diagnosis)
+    {
         match Census::take(observations, &servers) {
             Some(census) => {
                 missing::members(&census, &mut diagnosis);
                 reported::problems(&census, &mut diagnosis);
                 missing::peers(&census, &mut diagnosis);
+                missing::second_server(observations, &census, &mut diagnosis);
                 diagnosis.sort();
                 missing::quorum(&census, &mut diagnosis);
             }

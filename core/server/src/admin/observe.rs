@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 
 use super::protocol::{Request, Session};
 use crate::doctor::{Answer, Observation, View};
-use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
+use crate::net::handshake::{Details, Hello, PeerInfo, dial};
 use crate::net::tls::Tls;
 use crate::util::tasks::task;
 
@@ -88,7 +88,7 @@ impl Observer {
             }
         };
         let mut view = View::of_handshake(&peer, nodes);
-        if self.own.is_some() {
+        if let Some(own) = &self.own {
             match dial(address, &Hello::Admin(self.own.clone()), &details, tls).await {
                 Ok((stream, Ok(_), _)) => {
                     if let Ok(mut session) = Session::begin(stream).await {
@@ -98,7 +98,7 @@ impl Observer {
                             .unwrap_or(view);
                     }
                 }
-                Ok((_, Err(Refusal::Removed(id)), _)) => view.removed.push(id),
+                Ok((_, Err(refusal), _)) => view.add_refusal(&refusal, own),
                 _ => {}
             }
         }

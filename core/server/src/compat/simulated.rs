@@ -12,8 +12,8 @@ use crate::Stop;
 use crate::cluster::witness_links::{self, Verdict};
 use crate::cluster::{bootstrap, problems, troubles};
 use crate::doctor::View;
+use crate::net::handshake::encode;
 use crate::net::handshake::verify_peer::Identity;
-use crate::net::handshake::{Refusal, encode};
 use crate::storage::open::failure;
 
 /// One end of a handshake.
@@ -50,9 +50,7 @@ impl Peer {
             };
         };
         let mut view = View::of_handshake(&info, other.0.member_addresses());
-        if let Refusal::Removed(id) = refusal {
-            view.removed.push(id);
-        }
+        view.add_refusal(&refusal, &self.0.info());
         view
     }
 

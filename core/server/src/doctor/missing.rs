@@ -62,6 +62,31 @@ pub(super) fn peers(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     }
 }
 
+/// Explains why a witness stays in use although no member is missing, as when a replacement has failed to join.
+pub(super) fn second_server(
+    observations: &[Observation],
+    census: &Census<'_>,
+    diagnosis: &mut Diagnosis,
+) {
+    let servers = census.members().filter(|it| !it.is_witness).count();
+    if servers > 1 || !census.reference.reports(&["witness_in_use"]) {
+        return;
+    }
+    let fact =
+        "the witness has only one server, so no write has a copy until a second server joins";
+    diagnosis.cause("server_missing", None, fact);
+    for silent in observations
+        .iter()
+        .filter(|it| matches!(it.answer, Answer::Silent(_)))
+    {
+        let rejoin = Step::new(Action::Rejoin.here(), &silent.address);
+        diagnosis.step(
+            Step::start(None, &silent.address)
+                .or(Condition::Lost, census.serves().then_some(rejoin)),
+        );
+    }
+}
+
 fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Option<Step>) {
     let (id, address) = (member.id, &member.address);
     let step = |action| census.step(action, id);

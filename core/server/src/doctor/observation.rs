@@ -8,7 +8,7 @@ use raftbare_service::engine::{Engine, MemberState, Membership};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::status::problem_kind::shown;
-use crate::net::handshake::PeerInfo;
+use crate::net::handshake::{PeerInfo, Refusal};
 use crate::{Finding, Status};
 
 /// What was found at the address of a server. Witnesses are known only from the problems of the servers.
@@ -57,6 +57,8 @@ pub struct View {
     pub peers: Vec<String>,
     /// The node IDs of former members.
     pub removed: Vec<u64>,
+    /// The store ID of the asking node, if this node has refused it as foreign.
+    pub refuses: Option<u64>,
     /// The log index of a command that `skip` can drop.
     pub halted_at: Option<u64>,
     /// The node's problems.
@@ -126,6 +128,15 @@ impl View {
             cluster: peer.cluster,
             members: nodes.into_iter().map(member).collect(),
             ..Self::default()
+        }
+    }
+
+    /// Adds what it tells that this server has refused the asking node.
+    pub(crate) fn add_refusal(&mut self, refusal: &Refusal, asking: &PeerInfo) {
+        match refusal {
+            Refusal::Removed(id) => self.removed.push(*id),
+            Refusal::OtherCluster(_) | Refusal::IdUsed(_) => self.refuses = Some(asking.store),
+            _ => {}
         }
     }
 

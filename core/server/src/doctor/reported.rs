@@ -166,6 +166,8 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         }
         _ => match problem.remedy.action {
             Action::RunDoctor | Action::Wait => return Vec::new(),
+            // A resync is refused while it would rule out a rollback.
+            Action::Resync => step(Action::Resync).or(Condition::Persists, replace()),
             Action::CheckDisk => step(Action::CheckDisk).or(Condition::Lost, replace()),
             Action::CorrectAllBinaries => Step::new(problem.remedy, ""),
             action => census.step(action, problem.remedy.node.unwrap_or(by.id)),

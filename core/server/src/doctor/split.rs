@@ -1,11 +1,15 @@
 //! The rules for servers that do not belong together.
 
 use super::census::{Server, is_majority};
-use super::{Condition, Diagnosis, MemberView, View};
+use super::{Answer, Condition, Diagnosis, MemberView, Observation, View};
 use crate::Action;
 
 /// Returns whether the servers belong to several clusters. Only the operator knows which of them has the wanted data.
-pub(super) fn two_clusters(servers: &[Server<'_>], diagnosis: &mut Diagnosis) -> bool {
+pub(super) fn two_clusters(
+    observations: &[Observation],
+    servers: &[Server<'_>],
+    diagnosis: &mut Diagnosis,
+) -> bool {
     let mut clusters = Vec::<Vec<Server<'_>>>::new();
     for server in servers.iter().filter(|it| it.has_data()) {
         let fits = |it: &&mut Vec<Server<'_>>| {
@@ -41,15 +45,21 @@ pub(super) fn two_clusters(servers: &[Server<'_>], diagnosis: &mut Diagnosis) ->
             diagnosis.step(node.step(Action::Stop).only_if(unwanted));
         }
     }
+    let has_silent = observations
+        .iter()
+        .any(|it| matches!(it.answer, Answer::Silent(_)));
     // All stops come first, so that no node joins a cluster that is given up.
     for (cluster, nodes) in clusters.iter().enumerate() {
         for node in nodes {
-            let mut listed = servers
+            // A handshake does not tell the stores of the members, and a silent node can belong to yet another cluster.
+            let others = servers
                 .iter()
-                .filter(|it| is_apart(it, node))
-                .flat_map(|it| &it.members);
+                .filter(|it| is_apart(it, node) || is_apart(node, it));
+            let mut listed = others.flat_map(|it| &it.members);
+            let may_have_volume =
+                has_silent || listed.any(|it| it.address == node.address && it.store != node.store);
             let rejoin = node.step(Action::Rejoin);
-            let step = match listed.any(|it| it.address == node.address && !node.is(it)) {
+            let step = match may_have_volume {
                 true => node.step(Action::MountVolume).or(Condition::Lost, rejoin),
                 false => rejoin,
             };
@@ -65,13 +75,23 @@ fn is_apart(a: &View, b: &View) -> bool {
     let has_other_origin = match a.cluster.zip(b.cluster) {
         Some((a, b)) => a != b,
         // Within one cluster, a node ID never gets a second store.
-        None => a.members.iter().any(|it| it.id == b.id && !b.is(it)),
+        None => {
+            a.members.iter().any(|it| it.id == b.id && !b.is(it))
+                || a.refuses == Some(b.store)
+                || !(knows(a, b) || knows(b, a))
+        }
     };
     // `recover` keeps the cluster ID, and removes members that can go on without the recovered node.
     let voters = b.members.iter().filter(|it| it.is_voter);
     let is_removed = |it: &&MemberView| a.members.iter().all(|kept| kept.id != it.id);
     has_other_origin
         || (a.removed.contains(&b.id) && (b.serves() || is_majority(voters, is_removed)))
+}
+
+/// Returns whether `a` lists, or has removed, `b` or one of its members.
+fn knows(a: &View, b: &View) -> bool {
+    let mut ids = b.members.iter().map(|it| it.id).chain([b.id]);
+    ids.any(|id| a.removed.contains(&id) || a.members.iter().any(|it| it.id == id))
 }
 
 /// Finds running servers that are no longer members. Returns whether the asking node is one, so that its view is useless.
