@@ -123,7 +123,8 @@ impl ConsistencyCheck {
         }
         self.resync = Resync::Choosing {
             from,
-            applied: engine.applied(),
+            // From an earlier state, this node would repeat the command at which it has diverged.
+            applied: engine.applied().max(self.diverged_at().unwrap_or(0)),
             end_ms: now_ms.saturating_add(DONOR_TIMEOUT_MS),
         };
         Ok(())
