@@ -19,7 +19,8 @@ pub(super) const NO_VOTE: &[&str] = &[
 ];
 pub(super) const BAD_DISK: &[&str] = &["store_stalled", "stalled_disk", "witness_storage_failed"];
 /// The node's data directory is no complete copy.
-pub(super) const BAD_COPY: &[&str] = &["store_missing", "database_corrupt", "no_donor", "diverged"];
+pub(super) const BAD_COPY: &[&str] = &["store_missing", "database_corrupt", "no_donor"];
+pub(super) const DIVERGED: &[&str] = &["diverged"];
 
 /// A server that has answered.
 #[derive(Clone, Copy)]
@@ -197,7 +198,7 @@ impl<'a> Census<'a> {
             .filter(|it| it.id != id && it.is_voter && self.can_commit(it));
         voters
             .filter_map(|it| self.server(it.id))
-            .find(|it| it.serves() && !self.has(it.id, &[BAD_COPY]))
+            .find(|it| it.serves() && !self.has(it.id, &[BAD_COPY, DIVERGED]))
     }
 
     /// Returns whether the cluster keeps its data and a quorum without node `id`, before and after a removal.

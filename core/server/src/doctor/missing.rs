@@ -1,6 +1,6 @@
 //! The rules for what is missing: members, a quorum, or the whole cluster.
 
-use super::census::{BAD_COPY, Census, LOST_DATA, NO_VOTE, SILENT, Server, is_majority};
+use super::census::{BAD_COPY, Census, DIVERGED, LOST_DATA, NO_VOTE, SILENT, Server, is_majority};
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step};
 use crate::Action;
 
@@ -187,7 +187,9 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         it.has_data() && !census.has(it.id, &[BAD_COPY]) && !it.reports(&["fetching_database"])
     };
     let survivors = Vec::from_iter(survivors.filter(is_usable));
-    let last_resort = match survivors.iter().rev().max_by_key(|it| it.last_entry) {
+    // A diverged state continues only if it is the last one.
+    let rank = |it: &&Server<'_>| (!census.has(it.id, &[DIVERGED]), it.last_entry);
+    let last_resort = match survivors.iter().rev().max_by_key(rank) {
         _ if survivors.iter().any(|it| it.serves.is_none()) => {
             fact += ". A survivor does not report its log, so only `recover` without its flag can compare the survivors";
             None

@@ -74,7 +74,7 @@ fn selected_seeds() -> Option<Range<u64>> {
 
 #[test]
 fn following_the_remedies_is_safe_and_heals() {
-    let count = std::env::var_os("RAFTBARE_LONG").map_or(500, |_| 10_000);
+    let count = std::env::var_os("RAFTBARE_LONG").map_or(800, |_| 10_000);
     let seeds = selected_seeds().unwrap_or(0..count);
     let (mut coverage, mut failures, mut most_rounds) = (Coverage::default(), Vec::new(), 0);
     for seed in seeds.clone() {

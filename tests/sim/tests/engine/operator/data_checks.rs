@@ -106,11 +106,13 @@ impl World {
         );
     }
 
-    /// Even with the data-loss flag, the doctor gives up no write that has survived.
+    /// Even with the data-loss flag, the doctor gives up no write that has survived, except on a diverged node.
     pub(super) fn check_survivor(&self, machine: usize) {
+        let sound = self
+            .servers()
+            .filter(|it| Some(self.id(*it)) != self.binary_checks.odd_node);
         assert!(
-            self.copies(self.servers())
-                .is_subset(&self.copies([machine])),
+            self.copies(sound).is_subset(&self.copies([machine])),
             "m{machine} is not the best survivor"
         );
     }

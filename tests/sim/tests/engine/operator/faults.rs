@@ -2,7 +2,6 @@
 
 use std::mem::take;
 
-use raftbare::NodeId;
 use raftbare_server::Action;
 use raftbare_sim::service::cluster::{Binary, Thread};
 
@@ -58,7 +57,10 @@ const FAULTS: &[Fault] = &[
 impl World {
     pub(super) fn inject_fault(&mut self) {
         self.faults_left -= 1;
-        let weighted = FAULTS.iter().flat_map(|it| std::iter::repeat_n(it, it.1));
+        let enabled = (0..)
+            .zip(FAULTS)
+            .filter(|it| self.setup.fault_mask >> it.0 & 1 == 1);
+        let weighted = enabled.flat_map(|(_, it)| std::iter::repeat_n(it, it.1));
         let (name, _, inject) = self.pick(&Vec::from_iter(weighted));
         let machine = self.any_server();
         self.tell(format_args!(
@@ -137,24 +139,27 @@ impl World {
         }
     }
 
-    /// One volume of a voter always survives: without it, only a backup helps.
-    fn lose_volume(&mut self, machine: usize) {
-        let disks = self
-            .servers()
-            .filter_map(|it| Some(open(self.id(it), self.wanted_disk(it)?)));
-        let replicas = Vec::from_iter(disks);
+    /// Returns whether another voter has a volume that a remedy can find. No node knows of a volume that a restored
+    /// directory hides.
+    fn has_other_volume(&self, machine: usize) -> bool {
+        let replicas = Vec::from_iter(
+            self.servers()
+                .filter_map(|it| Some((it, open(self.id(it), self.wanted_disk(it)?)))),
+        );
         let newest = replicas
             .iter()
-            .map(|it| it.node())
+            .map(|it| it.1.node())
             .max_by_key(|it| it.log().last_position());
-        let survives = replicas.iter().map(|it| it.node()).any(|node| {
-            node.id() != NodeId::new(self.id(machine))
-                && newest
-                    .into_iter()
-                    .chain([node])
-                    .all(|it| it.config().voters.contains(&node.id()))
-        });
-        if survives {
+        replicas.iter().any(|(other, replica)| {
+            let mut views = newest.into_iter().chain([replica.node()]);
+            *other != machine
+                && self.history(*other).is_none_or(|it| it == self.wanted)
+                && views.all(|it| it.config().voters.contains(&replica.node().id()))
+        })
+    }
+
+    fn lose_volume(&mut self, machine: usize) {
+        if self.has_other_volume(machine) {
             self.unmount(machine);
             self.machines[machine].unmounted = None;
         } else {
@@ -231,10 +236,7 @@ impl World {
 
     /// Somebody tries to repair a member with a backup. The old cluster is still wanted.
     fn restore_one(&mut self, machine: usize) {
-        if self
-            .servers()
-            .any(|it| it != machine && self.is_wanted(it) && !self.machines[it].joins)
-        {
+        if self.has_other_volume(machine) {
             self.unmount(machine);
             self.restore(machine);
         }
@@ -252,7 +254,8 @@ impl World {
     fn recover_hastily(&mut self, machine: usize) {
         if self.chance(600) {
             self.partition(machine);
-            self.pause();
+            let ms = self.cluster.random.below(4_000);
+            self.pass(ms);
         }
         self.kill(machine);
         let others = self.servers_where(|it| self.is_up(it));

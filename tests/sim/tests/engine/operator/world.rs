@@ -54,6 +54,8 @@ pub(super) struct Setup {
     pub(super) snapshot_after: u64,
     /// Whether the operator begins with the status of a single node, instead of the doctor.
     pub(super) reads_status: bool,
+    /// A bit for each kind of fault. With fewer kinds, a seed combines the same ones more often.
+    pub(super) fault_mask: u32,
 }
 
 pub(super) struct World {
@@ -98,7 +100,10 @@ impl World {
             quarantines: random.chance(500),
             snapshot_after: [30, 100, 1_000][random.below(3) as usize],
             reads_status: random.chance(500),
+            fault_mask: random.next_u64() as u32 | 1,
         };
+        let delay_ms = [1, 1, 10, 30][random.below(4) as usize];
+        cluster.network.delay_ms = (delay_ms, delay_ms);
         DOWNGRADES.set(setup.downgrades);
         (
             config.has_maintenance,
@@ -111,7 +116,7 @@ impl World {
         (driver.has_copy, driver.election_ms) = (true, 400);
         (driver.replica.snapshot_after, driver.replica.keep_bytes) = (setup.snapshot_after, 300);
         Self {
-            faults_left: random.between(2, 7),
+            faults_left: random.between(2, 10),
             setup,
             planted,
             cluster,
