@@ -69,6 +69,9 @@ pub struct Status {
     /// The term and the index of the last log entry.
     #[serde(skip)]
     pub(crate) last_entry: (u64, u64),
+    /// The second set of voters, during joint consensus.
+    #[serde(skip)]
+    pub(crate) new_voters: Vec<u64>,
 }
 
 /// A member of a cluster.
@@ -124,6 +127,7 @@ impl Status {
             has_vote: false,
             is_lagging: false,
             last_entry: (0, 0),
+            new_voters: Vec::new(),
         }
     }
 
@@ -151,6 +155,7 @@ impl Status {
         (self.role, self.leader, self.term, self.applied) = new;
         let last = node.log().last_position().index.get();
         self.last_entry = (node.log().last_position().term.get(), last);
+        self.new_voters = node.config().new_voters.iter().map(|it| it.get()).collect();
         let is_witness = |id| engine.replica().is_witness(id);
         let is_voter = |id| node.config().voters.contains(&NodeId::new(id));
         let writes_left = |id| witness_links.get(id).and_then(|it| it.1.writes_left);

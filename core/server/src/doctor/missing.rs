@@ -169,7 +169,13 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     let is_lost = |it: &MemberView| {
         census.is_missing(it) || census.has(it.id, &[&["witness_storage_failed"]])
     };
-    let has_majority = is_majority(census.members().filter(|it| it.is_voter), |it| !is_lost(it));
+    let new_voters = &census.reference.new_voters;
+    let has_majority = is_majority(census.members().filter(|it| it.is_voter), |it| !is_lost(it))
+        && (new_voters.is_empty()
+            || is_majority(
+                census.members().filter(|it| new_voters.contains(&it.id)),
+                |it| !is_lost(it),
+            ));
     let is_awaited = |it| is_lost(it) && census.has(it.id, &[&["witness_ahead"]]);
     let awaited = census.members().find(|it| is_awaited(it));
     let mut fact = match awaited {

@@ -55,6 +55,8 @@ pub struct View {
     pub members: Vec<MemberView>,
     /// The peer list, if the node has one. Each of its addresses is meant to be a member.
     pub peers: Vec<String>,
+    /// During joint consensus, the node IDs of the second set of voters, which also needs a majority.
+    pub new_voters: Vec<u64>,
     /// The node IDs of former members.
     pub removed: Vec<u64>,
     /// The store ID of the asking node, if this node has refused it as foreign.
@@ -108,6 +110,7 @@ impl View {
             leader: node.leader_id().map(raftbare::NodeId::get),
             term: node.current_term().get(),
             last_entry: (last.term.get(), last.index.get()),
+            new_voters: node.config().new_voters.iter().map(|it| it.get()).collect(),
             members: members.collect(),
             ..Self::common(membership, problems, serves)
         }
@@ -154,6 +157,7 @@ impl View {
             leader: status.leader,
             term: status.term,
             last_entry: status.last_entry,
+            new_voters: status.new_voters.clone(),
             members: members.collect(),
             halted_at: status.long_command.or(common.halted_at),
             ..common

@@ -229,3 +229,12 @@ fn each_listed_peer_is_meant_to_be_a_member() {
     listing().empty(2).with(2, |it| it.id = 3).gives("not_joined: Wait");
     alone().empty(2).with(2, |it| it.id = 3).gives("not_joined: Rejoin2");
 }
+
+#[test]
+#[rustfmt::skip]
+fn a_lost_quorum_is_no_dead_end() {
+    cluster("sl").all(|it| it.new_voters = vec![1, 2]).down(2).leaderless()
+        .gives("member_silent unknown: Start2 | MajorityLost Recover1");
+    cluster("ss").down(2).leaderless().troubled(1, 1, raftbare_service::engine::ConsistencyCheck::DIVERGED)
+        .gives("member_silent diverged unknown: Start2 | MajorityLost Recover1; Resync1");
+}

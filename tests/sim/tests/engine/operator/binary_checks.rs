@@ -6,7 +6,7 @@ use raftbare_service::engine::version_in_snapshot;
 use raftbare_sim::service::cluster::{Binary, Process};
 
 use super::coverage::Check;
-use super::ledger::is_odd_in;
+use super::ledger::{Ledger, is_odd_in};
 use super::world::World;
 
 #[derive(Default)]
@@ -118,6 +118,17 @@ impl World {
         let Some(odd) = self.binary_checks.odd_node else {
             return;
         };
+        // After a panic, the node can adopt the right state, which ends its verdict. If it restarts before its next
+        // snapshot, it diverges anew.
+        let has_adopted = |it: &Process<Ledger>| {
+            it.panic.is_some()
+                && !it.has_diverged()
+                && it.engine.is_current()
+                && !it.engine.machine().is_odd
+        };
+        if self.cluster.running(odd).is_some_and(has_adopted) {
+            self.binary_checks.known_odd = None;
+        }
         let others = self.servers_where(|it| self.id(it) != odd && self.is_wanted(it));
         let is_odd = |it| {
             self.engine(it).is_some_and(|it| it.machine().is_odd)

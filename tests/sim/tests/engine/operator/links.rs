@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use raftbare::NodeId;
 use raftbare::replica::Problem;
+use raftbare::{LogPosition, NodeId};
 use raftbare_server::Stop;
 use raftbare_server::simulated::Peer;
 use raftbare_service::engine::{Change, Membership, membership_in_log};
@@ -166,9 +166,10 @@ impl World {
             return;
         }
         // A node without data joins the cluster that the operator names.
-        if self.links(machine).membership.members().is_empty()
-            && self.links(machine).expected_cluster.is_none()
+        if !self.is_wanted(machine)
+            && self.disk(machine).stored().last_position() == LogPosition::ZERO
         {
+            self.links_mut(machine).expected_cluster = None;
             self.machines[machine]
                 .volume
                 .as_mut()
