@@ -3,10 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftbare_server::Action;
+use serde::Deserialize as _;
+use serde::de::value::{Error, MapDeserializer};
 
-/// The kinds of remedies that simulated faults call for. The operator on real nodes covers the others.
-const REMEDIES: &str = "Wait RunDoctor Start Stop FreeDiskSpace CheckDisk CheckNetwork ReduceLoad MountVolume InstallVersion \
-    CorrectBinary FinalizeUpgrade Backup Remove Replace Rejoin Resync Skip Recover";
+/// Only the operator on real nodes exercises these kinds of remedies. The simulator must exercise all others.
+const ON_REAL_NODES: [&str; 5] = ["correct_settings", "replace_database", "restart", "restart_machine", "restore"];
+
+/// Returns all kinds of remedies. No `match` can, because `Action` is non-exhaustive, but an error of serde lists them.
+fn kinds() -> Vec<String> {
+    let unknown = MapDeserializer::<_, Error>::new([("action", "?")].into_iter());
+    let error = Action::deserialize(unknown).expect_err("no such action").to_string();
+    error.split('`').skip(3).step_by(2).map(String::from).collect()
+}
 
 /// A check that applies only in some seeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,9 +49,10 @@ impl Coverage {
     }
 
     pub(super) fn assert_complete(&self) {
-        for kind in REMEDIES.split(' ') {
-            assert!(self.remedies.contains_key(kind), "no seed follows {kind}");
-        }
+        let mut missing = kinds();
+missing.retain(|kind| !self.remedies.keys().any(|it| it.eq_ignore_ascii_case(&kind.replace('_', ""))));
+missing.sort();
+assert_eq!(missing, ON_REAL_NODES, "no seed follows these remedies");
         for check in [
             Check::TwoClusters,
             Check::Fence,

@@ -1,4 +1,4 @@
-//! Faults of machines, binaries and people. None of them ends by itself.
+//! Faults of machines, binaries and people. A broken part stays broken until a remedy names it.
 
 use std::mem::take;
 
@@ -6,7 +6,7 @@ use raftbare_server::Action;
 use raftbare_sim::service::cluster::{Binary, Thread};
 
 use super::actions::Order;
-use super::ledger::{FATAL, ODD};
+use super::ledger::{FATAL, ODD, damage};
 use super::offline::open;
 use super::world::{BOARD, World};
 
@@ -26,6 +26,7 @@ const FAULTS: &[Fault] = &[
     ("stalled disk", 1, |world, it| {
         world.config(it).disk_ms = 1 << 40
     }),
+    ("damaged snapshot for a lagging node", 1, World::damage_snapshot),
     ("starved process", 1, World::starve),
     ("lost volume", 4, World::lose_volume),
     ("failure of the witness", 2, World::break_witness),
@@ -91,6 +92,17 @@ impl World {
             let thread = self.pick(&[Thread::Stopped, Thread::Suspended]);
             self.cluster.process(self.id(machine)).thread = thread;
         }
+    }
+
+    /// The leader's next snapshot would repair this, so the clients pause.
+    fn damage_snapshot(&mut self, lagging: usize) {
+        self.kill(lagging);
+        self.pass(8_000);
+        self.clients.idle_until_ms = self.cluster.now_ms + 15_000;
+        if let Some(leader) = self.cluster.leader() {
+            damage(&mut self.cluster.host(leader).disk.snapshot);
+        }
+        self.start(lagging);
     }
 
     fn starve(&mut self, machine: usize) {

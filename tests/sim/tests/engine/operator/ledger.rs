@@ -40,9 +40,20 @@ pub(super) fn numbers_in(snapshot: &[u8]) -> BTreeSet<u16> {
     words.take(count.into()).collect()
 }
 
+/// Returns where the state begins: with its version, an unused byte, and whether it is odd.
+fn start_in(snapshot: &[u8]) -> Option<usize> {
+    Some(snapshot.len() - 2 * usize::from(number_in(snapshot)?) - 5)
+}
+
 pub(super) fn is_odd_in(snapshot: &[u8]) -> bool {
-    number_in(snapshot)
-        .is_some_and(|count| snapshot[snapshot.len() - 2 * usize::from(count) - 3] == 1)
+    start_in(snapshot).is_some_and(|it| snapshot[it + 2] == 1)
+}
+
+/// Changes the checksum of a snapshot, but not its meaning.
+pub(super) fn damage(snapshot: &mut [u8]) {
+    if let Some(start) = start_in(snapshot) {
+        snapshot[start + 1] = 1;
+    }
 }
 
 pub(super) struct Ledger {
@@ -63,7 +74,7 @@ impl Default for Ledger {
 
 impl Ledger {
     fn encode(&self, version: u32) -> Vec<u8> {
-        let mut bytes = vec![version as u8, self.is_odd.into()];
+        let mut bytes = vec![version as u8, 0, self.is_odd.into()];
         bytes.extend(self.numbers.iter().flat_map(|it| it.to_le_bytes()));
         bytes.extend((self.numbers.len() as u16).to_le_bytes());
         bytes
@@ -101,7 +112,7 @@ impl RawMachine for Ledger {
             version,
             "a snapshot names the wrong version"
         );
-        (self.is_odd, self.numbers) = (bytes[1] == 1, numbers_in(bytes));
+        (self.is_odd, self.numbers) = (is_odd_in(bytes), numbers_in(bytes));
         Ok(())
     }
 
