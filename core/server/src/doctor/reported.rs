@@ -112,6 +112,10 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             let finalize = Step::new(Action::FinalizeUpgrade.here(), "");
             return vec![is_ready.then(|| finalize.run_at(census.reference.address))];
         }
+        // Without a donor, only a replay of its own log can leave the command out.
+        "command_not_skipped" if !census.serves() && !by.reports(&["store_missing"]) => {
+            step(Action::Restart)
+        }
         "member_halted" => step(Action::CorrectBinary),
         "listed_elsewhere" => step(Action::MountVolume).only_if(Condition::VolumeMissing),
         "no_donor" if census.other_copy(id).is_some() => wait(),

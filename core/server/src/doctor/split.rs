@@ -56,8 +56,9 @@ pub(super) fn two_clusters(
                 .iter()
                 .filter(|it| is_apart(it, node) || is_apart(node, it));
             let mut listed = others.flat_map(|it| &it.members);
-            let may_have_volume =
-                has_silent || listed.any(|it| it.address == node.address && it.store != node.store);
+            let is_new = node.members.len() == 1 && node.removed.is_empty();
+            let may_have_volume = (is_new && has_silent)
+                || listed.any(|it| it.address == node.address && it.store != node.store);
             let rejoin = node.step(Action::Rejoin);
             let step = match may_have_volume {
                 true => node.step(Action::MountVolume).or(Condition::Lost, rejoin),

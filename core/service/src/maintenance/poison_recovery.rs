@@ -289,7 +289,19 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub fn can_adopt(&self, index: u64) -> bool {
         let start = self.replica().node().log().snapshot_position().index.get();
         let is_in_log = (start..=self.replica().applied().get()).contains(&index);
-        is_in_log && self.stall().is_some_and(|it| it.index <= index)
+        is_in_log
+            && self
+                .stall()
+                .is_some_and(|it| it.index <= index && !self.is_skipped_after(it.index, index))
+    }
+
+    /// Returns whether an entry after `index` skips this command. A donor that has not reached that entry may have applied
+    /// the command with a corrected binary, and will then need this node's state.
+    fn is_skipped_after(&self, command: u64, index: u64) -> bool {
+        let last = self.replica().node().log().last_position().index.get();
+        (index..=last).skip(1).any(
+            |at| matches!(self.entry_at(at), Some(Entry::Skip { index, .. }) if index == command),
+        )
     }
 
     /// Continues with the state of a [donor](Self::donors). Returns the old state.

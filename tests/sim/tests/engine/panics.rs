@@ -167,3 +167,22 @@ fn the_report_of_a_member_with_version_0_1_4_is_no_evidence() {
     assert_eq!(fleet.write(1, POISON, 7), Err(Error::TimedOut));
     assert_kept(fleet, version(0));
 }
+
+#[test]
+fn a_leader_that_has_proposed_a_skip_adopts_no_state_with_the_command() {
+    let mut fleet = Fleet::new([BAD; 3]);
+    fleet.write(1, 0, 0).unwrap();
+    fleet.begin(1, POISON, 1).unwrap();
+    while fleet.engine(1).stall().is_none() {
+        fleet.pass(1);
+    }
+    let index = stalled_at(&fleet, 1);
+    assert!(fleet.engine(1).can_adopt(index));
+    let end = |fleet: &mut Fleet| fleet.engine(1).replica().node().log().last_position();
+    let before = end(&mut fleet);
+    while end(&mut fleet) == before {
+        fleet.pass(1);
+    }
+    assert_eq!(stalled_at(&fleet, 1), index);
+    assert!(!fleet.engine(1).can_adopt(index));
+}

@@ -59,7 +59,9 @@ impl World {
         let outcome = match (action, order.machine.filter(|it| self.id(*it) == id)) {
             (Action::Wait | Action::RunDoctor, _) => Outcome::Done,
             (Action::Remove | Action::Replace, machine) => {
-                let is_removed = self.change_members(run_at, &Change::Remove(id));
+                let is_known =
+                    self.is_up(run_at) && self.links(run_at).membership.get(id).is_some();
+                let is_removed = is_known && self.change_members(run_at, &Change::Remove(id));
                 // The simulator has only one witness, so none takes its place.
                 if let Some(machine) =
                     machine.filter(|it| is_removed && action == Action::Replace && *it != BOARD)
@@ -220,7 +222,11 @@ impl World {
     }
 
     fn mount(&mut self, machine: usize) -> Outcome {
-        if self.is_wanted(machine) {
+        let is_original = self
+            .history(machine)
+            .is_some_and(|it| self.histories[it].origin == 0);
+        if self.is_wanted(machine) || is_original {
+            self.start(machine);
             return Outcome::NoChange;
         }
         let Some((volume, disk)) = self.machines[machine].unmounted.take() else {

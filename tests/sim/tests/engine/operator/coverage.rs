@@ -6,14 +6,27 @@ use raftbare_server::Action;
 use serde::Deserialize as _;
 use serde::de::value::{Error, MapDeserializer};
 
-/// Only the operator on real nodes exercises these kinds of remedies. The simulator must exercise all others.
-const ON_REAL_NODES: [&str; 5] = ["correct_settings", "replace_database", "restart", "restart_machine", "restore"];
+/// The operator on real nodes exercises these kinds of remedies. The simulator must exercise all others.
+const ON_REAL_NODES: [&str; 5] = [
+    "correct_settings",
+    "replace_database",
+    "restart",
+    "restart_machine",
+    "restore",
+];
 
 /// Returns all kinds of remedies. No `match` can, because `Action` is non-exhaustive, but an error of serde lists them.
 fn kinds() -> Vec<String> {
     let unknown = MapDeserializer::<_, Error>::new([("action", "?")].into_iter());
-    let error = Action::deserialize(unknown).expect_err("no such action").to_string();
-    error.split('`').skip(3).step_by(2).map(String::from).collect()
+    let error = Action::deserialize(unknown)
+        .expect_err("no such action")
+        .to_string();
+    error
+        .split('`')
+        .skip(3)
+        .step_by(2)
+        .map(String::from)
+        .collect()
 }
 
 /// A check that applies only in some seeds.
@@ -50,9 +63,20 @@ impl Coverage {
 
     pub(super) fn assert_complete(&self) {
         let mut missing = kinds();
-missing.retain(|kind| !self.remedies.keys().any(|it| it.eq_ignore_ascii_case(&kind.replace('_', ""))));
-missing.sort();
-assert_eq!(missing, ON_REAL_NODES, "no seed follows these remedies");
+        assert!(
+            ON_REAL_NODES
+                .iter()
+                .all(|kind| missing.iter().any(|it| it == kind)),
+            "{missing:?} is incomplete"
+        );
+        missing.retain(|kind| {
+            !self
+                .remedies
+                .keys()
+                .any(|it| it.eq_ignore_ascii_case(&kind.replace('_', "")))
+        });
+        missing.retain(|it| !ON_REAL_NODES.contains(&it.as_str()));
+        assert!(missing.is_empty(), "no seed follows {missing:?}");
         for check in [
             Check::TwoClusters,
             Check::Fence,

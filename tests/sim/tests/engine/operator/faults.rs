@@ -26,7 +26,11 @@ const FAULTS: &[Fault] = &[
     ("stalled disk", 1, |world, it| {
         world.config(it).disk_ms = 1 << 40
     }),
-    ("damaged snapshot for a lagging node", 1, World::damage_snapshot),
+    (
+        "damaged snapshot for a lagging node",
+        1,
+        World::damage_snapshot,
+    ),
     ("starved process", 1, World::starve),
     ("lost volume", 4, World::lose_volume),
     ("failure of the witness", 2, World::break_witness),
