@@ -264,7 +264,8 @@ impl<M: RawMachine + Default> Cluster<M> {
         let is_cut = [(id, to), (to, id)]
             .iter()
             .any(|it| self.network.cuts.contains(it));
-        self.running(id).filter(|it| !is_cut && !it.has_diverged())
+        self.running(id)
+            .filter(|it| it.has_run && !is_cut && !it.has_diverged())
     }
 
     /// Returns the index and the snapshot of a state that would take this process past a poison command. The transfer

@@ -66,6 +66,8 @@ pub struct Process<M> {
     /// The result of the last [resync](Self::resync), once it has ended.
     pub resync_result: Option<Result<(), ResyncError>>,
     pub(super) inbox: Vec<(u64, Vec<u8>)>,
+    /// Before its first turn, an engine has not asked for its snapshot yet. A server exports no state then.
+    pub(super) has_run: bool,
     started_ms: u64,
     /// The next wake-up. It is computed after each turn, as on a server: asked later, the engine would postpone a
     /// wake-up that is due.
@@ -112,6 +114,7 @@ impl<M: RawMachine + Default> Process<M> {
             resync_result: None,
             inbox: Vec::new(),
             started_ms: now_ms,
+            has_run: false,
             deadline_ms: 0,
             is_scheduled: true,
             times: Times::default(),
@@ -196,7 +199,7 @@ impl<M: RawMachine + Default> Process<M> {
     /// Handles the inputs, runs the maintenance steps and the engine, and begins jobs, in the same order as a server.
     pub(super) fn turn(&mut self, config: &Config, disk: &mut Disk, random: &mut Random) -> Turn {
         let (mut turn, now_ms) = (Turn::default(), self.now_ms);
-        self.has_input = false;
+        (self.has_input, self.has_run) = (false, true);
         self.end_jobs(config, disk, &mut turn);
         for (from, bytes) in core::mem::take(&mut self.inbox) {
             self.receive(from, &bytes);
