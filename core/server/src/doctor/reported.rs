@@ -143,9 +143,10 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
                 .other_copy(by.id)
                 .map(|it| it.step(Action::Transfer).run_at(by.address));
             let replace = census.take_out(Action::Replace, by.id);
+            let restore = (transfer.is_none() && by.serves()).then(|| by.step(Action::Restore));
             return vec![
                 backup(by),
-                Some(by.step(Action::CheckDisk)),
+                Some(by.step(Action::CheckDisk).or(Condition::AllLost, restore)),
                 transfer,
                 replace,
             ];

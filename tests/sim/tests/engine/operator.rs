@@ -74,7 +74,7 @@ fn selected_seeds() -> Option<Range<u64>> {
 
 #[test]
 fn following_the_remedies_is_safe_and_heals() {
-    let count = std::env::var_os("RAFTBARE_LONG").map_or(800, |_| 10_000);
+    let count = std::env::var_os("RAFTBARE_LONG").map_or(1_000, |_| 10_000);
     let seeds = selected_seeds().unwrap_or(0..count);
     let (mut coverage, mut failures, mut most_rounds) = (Coverage::default(), Vec::new(), 0);
     for seed in seeds.clone() {
@@ -89,7 +89,7 @@ fn following_the_remedies_is_safe_and_heals() {
                 failures.push(format!("seed {seed}: {failure}"));
             }
         }
-        if seed % 1_000 == 999 {
+        if seed % 1_000 == 999 && seed + 1 < seeds.end {
             // The test harness captures only the print macros.
             let _ = writeln!(
                 stderr(),
@@ -112,12 +112,16 @@ fn following_the_remedies_is_safe_and_heals() {
 }
 
 fn assert_found(planted: Planted, check: &str) {
-    let fails = |seed: &u64| {
-        run(*seed, Some(planted))
-            .1
-            .is_err_and(|it| it.contains(check))
+    let applies = |seed| {
+        planted != Planted::GrantOutlivesRecover || World::new(seed, None).setup.servers == 2
     };
-    let seed = (0..500)
+    let fails = |seed: &u64| {
+        applies(*seed)
+            && run(*seed, Some(planted))
+                .1
+                .is_err_and(|it| it.contains(check))
+    };
+    let seed = (0..2_000)
         .find(fails)
         .expect("no seed finds the planted fault");
     println!("seed {seed} finds {planted:?}");

@@ -59,8 +59,10 @@ impl World {
         let outcome = match (action, order.machine.filter(|it| self.id(*it) == id)) {
             (Action::Wait | Action::RunDoctor, _) => Outcome::Done,
             (Action::Remove | Action::Replace, machine) => {
-                let is_known =
-                    self.is_up(run_at) && self.links(run_at).membership.get(id).is_some();
+                let is_known = self.is_up(run_at)
+                    && self
+                        .engine(run_at)
+                        .is_some_and(|it| it.replica().node().config().contains(NodeId::new(id)));
                 let is_removed = is_known && self.change_members(run_at, &Change::Remove(id));
                 // The simulator has only one witness, so none takes its place.
                 if let Some(machine) =
@@ -168,6 +170,12 @@ impl World {
                 Outcome::Done
             }
             Action::Recover => self.recover_and_rejoin(machine, order.without_witness),
+            Action::Restore => {
+                self.servers().for_each(|it| self.kill(it));
+                self.restore(machine);
+                self.wanted = self.history(machine).expect("it was restored");
+                self.let_others_join(machine)
+            }
             action => panic!("no simulated fault calls for {action:?}"),
         }
     }
@@ -254,7 +262,7 @@ impl World {
         self.start_and_watch(machine);
     }
 
-    /// The remedy says to stop all servers first, and the command says to let the others join afterwards.
+    /// The remedy says to stop all servers first.
     fn recover_and_rejoin(&mut self, machine: usize, without_witness: bool) -> Outcome {
         self.servers().for_each(|it| self.kill(it));
         self.check_survivor(machine);
@@ -262,6 +270,11 @@ impl World {
             self.tell(format_args!("recover refuses: {reason}"));
             return Outcome::NoChange;
         }
+        self.let_others_join(machine)
+    }
+
+    /// `recover` and `restore` print this instruction.
+    fn let_others_join(&mut self, machine: usize) -> Outcome {
         self.start_and_watch(machine);
         self.servers()
             .filter(|it| *it != machine)

@@ -49,6 +49,10 @@ pub(super) fn is_odd_in(snapshot: &[u8]) -> bool {
     start_in(snapshot).is_some_and(|it| snapshot[it + 2] == 1)
 }
 
+pub(super) fn is_damaged(snapshot: &[u8]) -> bool {
+    start_in(snapshot).is_some_and(|it| snapshot[it + 1] == 1)
+}
+
 /// Changes the checksum of a snapshot, but not its meaning.
 pub(super) fn damage(snapshot: &mut [u8]) {
     if let Some(start) = start_in(snapshot) {

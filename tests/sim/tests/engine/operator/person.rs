@@ -3,11 +3,12 @@
 //! The operator knows only what a person on the spot knows: whether a process runs, whether a volume still exists, which
 //! cluster is wanted, and what the developers say about a command or a state.
 
+use raftbare::LogPosition;
 use raftbare_server::Action;
 use raftbare_server::doctor::{Condition, Diagnosis, Health, Step};
 
 use super::actions::{Order, Outcome};
-use super::ledger::FATAL;
+use super::ledger::{FATAL, is_damaged};
 use super::world::{BOARD, World, machine_at};
 
 impl World {
@@ -124,7 +125,12 @@ impl World {
                         .filter_map(|it| it.remedy.node)
                         .all(|id| self.is_lost(id))
             }
-            Condition::AllLost => self.servers().all(|it| self.wanted_disk(it).is_none()),
+            Condition::AllLost => self
+                .servers()
+                .filter_map(|it| self.wanted_disk(it))
+                .all(|it| {
+                    is_damaged(&it.snapshot) || it.stored().last_position() == LogPosition::ZERO
+                }),
             Condition::NoCorrectBinary => engine
                 .and_then(|it| it.stalled_command())
                 .is_some_and(|it| it.1[0] == FATAL),
