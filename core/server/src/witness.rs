@@ -163,7 +163,8 @@ impl WitnessBuilder {
 
     /// Accepts the servers' links, and joins the cluster if so configured. Returns only on a fatal error.
     async fn run(self, started: oneshot::Sender<()>) -> Result<(), Stop> {
-        let voter = Arc::new(Voter::open(&self.data_dir, self.tls.clone())?);
+        let join_id = self.join.as_ref().map(|it| it.0);
+        let voter = Arc::new(Voter::open(&self.data_dir, join_id, self.tls.clone())?);
         let settings = Settings {
             id: "the address of this witness",
             listen: "`listen`",

@@ -85,7 +85,11 @@ impl WitnessLinks {
         });
         let mut endpoints: BTreeMap<_, _> = listed.collect();
         replica.set_witnesses(endpoints.keys().copied().map(NodeId::new));
-        endpoints.extend(self.configured.clone());
+        let mut configured = self.configured.clone();
+        // A witness can be a member under another node ID than the configured one. A second link would call it foreign.
+        configured
+            .retain(|id, at| endpoints.contains_key(id) || endpoints.values().all(|it| it != at));
+        endpoints.extend(configured);
         self.links
             .retain(|id, link| endpoints.get(id) == Some(&link.endpoint));
         for (id, endpoint) in endpoints {

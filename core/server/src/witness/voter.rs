@@ -48,10 +48,16 @@ struct State {
     engine: Engine,
     files: Files,
     recording: Recorders,
+    /// The node ID with which this witness joins by itself.
+    join_id: Option<u64>,
 }
 
 impl Voter {
-    pub(super) fn open(data_dir: &Path, tls: Option<Tls>) -> Result<Self, Stop> {
+    pub(super) fn open(
+        data_dir: &Path,
+        join_id: Option<u64>,
+        tls: Option<Tls>,
+    ) -> Result<Self, Stop> {
         let (files, record) = Files::open(data_dir).map_err(|error| {
             let dir = data_dir.display();
             Stop::of_file(error)
@@ -61,6 +67,7 @@ impl Voter {
             engine: Engine::restart(record),
             files,
             recording: Recorders::default(),
+            join_id,
         };
         state.recording.find_watcher()?;
         state.record_start();
@@ -203,6 +210,12 @@ impl State {
             return Ok(Vec::new());
         }
         let had_seat = self.engine.node().is_some();
+        // With the node ID from the servers' settings, the witness would refuse its own data directory.
+        if let Some(id) = self.join_id.filter(|_| !had_seat)
+            && matches!(frame.clone().open(0, 0), Some(Frame::Offer(seat)) if seat.id != id)
+        {
+            return Ok(Vec::new());
+        }
         let watched = (!self.recording.recorders.is_empty()).then(|| frame.clone());
         let step = self.engine.receive(frame, now_ms);
         if let Some(record) = &step.record {
@@ -248,5 +261,32 @@ impl State {
             it.flush();
         });
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftbare_service::witness::Seat;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_witness_that_joins_takes_no_other_node_id() {
+        let directory = tempfile::tempdir().unwrap();
+        let voter = Voter::open(directory.path(), Some(4), None).unwrap();
+        let (near, far) = tokio::io::duplex(1024);
+        let [mut near, mut far] =
+            [near, far].map(|it| WitnessStream::new(tokio::io::BufReader::new(Box::new(it))));
+        for (id, expected) in [(3, None), (4, Some(4))] {
+            let offer = Frame::Offer(Seat {
+                cluster: 7,
+                id,
+                store: 8,
+            });
+            near.send(&offer.encode(0, 0)).await.unwrap();
+            let frame = far.receive().await.unwrap();
+            voter.with(|it| it.handle_frame(frame, 0)).unwrap();
+            assert_eq!(voter.record().unwrap().map(|it| it.seat.id), expected);
+        }
     }
 }
