@@ -180,13 +180,12 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Returns whether a member can take part in a commit now.
+    /// Returns whether a member can take part in a commit now. A member without its store still can, although it is no copy.
     fn can_commit(&self, member: &MemberView) -> bool {
         let others = [
             "member_silent",
             "member_rejects_entries",
             "member_rejects_snapshot",
-            "store_missing",
         ];
         !self.is_missing(member) && !self.has(member.id, &[BLOCKED, BAD_DISK, &others])
     }

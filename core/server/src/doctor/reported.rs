@@ -44,6 +44,7 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
     let anywhere = |kinds| census.servers.iter().any(|it| it.reports(kinds));
     match &*problem.kind {
         _ if is_missing(id) => true,
+        "unreachable" if is_only_configured(census, by, id) => false,
         "no_leader" | "witness_in_use" | "witness_ahead" | "snapshot_damaged" | "not_joined" => {
             true
         }
@@ -72,6 +73,11 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
     }
 }
 
+/// Returns whether node `id` is in the settings of an up-to-date server, but was never a member, such as a new witness.
+fn is_only_configured(census: &Census<'_>, by: Server<'_>, id: u64) -> bool {
+    by.serves() && census.member(id).is_none() && !census.reference.removed.contains(&id)
+}
+
 fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<Step>> {
     let id = problem.node.unwrap_or(by.id);
     let step = |action| census.step(action, id);
@@ -90,6 +96,9 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         .filter(|_| !census.serves())
         .map(|index| by.step(Action::Skip { index }));
     let only = match &*problem.kind {
+        "unreachable" if is_only_configured(census, by, id) => {
+            Step::start(Some(id), "").or(Condition::Lost, step(Action::Rejoin))
+        }
         // Both nodes have answered the doctor.
         "member_silent" | "unreachable" => step(Action::CheckNetwork),
         "refused_by" | "never_joined" => step(Action::CorrectSettings),
@@ -100,7 +109,14 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             wait()
         }
         "hung" => step(Action::Restart).or(Condition::Persists, step(Action::CorrectBinary)),
-        "long_command" => by.step(Action::Wait).or(Condition::NoCorrectBinary, skip),
+        "long_command" => {
+            let can_restart = !by.reports(&["store_missing"]) || census.other_copy(id).is_some();
+            let wait = by.step(Action::Wait).or(Condition::NoCorrectBinary, skip);
+            wait.or(
+                Condition::Persists,
+                can_restart.then(|| by.step(Action::Restart)),
+            )
+        }
         "command_panicked" | "command_unreadable" => {
             step(Action::CorrectBinary).or(Condition::NoCorrectBinary, skip)
         }

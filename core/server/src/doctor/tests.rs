@@ -150,6 +150,15 @@ fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
         .gives("member_silent database_corrupt: CheckDisk1 | AllLost Restore1; Start2");
     cluster("sss").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; Replace1 via2");
     cluster("s").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; MountVolume1 | AllLost Restore1");
+    cluster("sss").down(3).troubled(2, 2, STORE_MISSING)
+        .gives("member_silent store_missing: Backup2; Start3 | Lost Replace3 via1; MountVolume2");
+}
+
+#[test]
+#[rustfmt::skip]
+fn waiting_is_not_the_only_advice_for_what_can_last() {
+    cluster("sss").troubled(2, 2, LONG_COMMAND).gives("long_command: Wait2 | Persists Restart2");
+    cluster("ss").says(1, Problem::Unreachable { node: node(3) }).gives("unreachable: Start | Lost Rejoin");
 }
 
 #[test]
