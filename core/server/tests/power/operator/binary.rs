@@ -13,7 +13,7 @@ use raftbare_server::sqlite::Sqlite;
 use raftbare_server::{Builder, Context, Service, StateMachine, Witness, cli, ctl};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 
 use crate::bugs;
 use crate::node::SHIM;
@@ -186,15 +186,14 @@ fn serve<M: Numbers>(
     node.run(print_status::<M>, async move |service, _| {
         let lineage = find_lineage(&service, writer.lineage).await;
         Event::Serves { lineage }.print();
-        let mut next = Instant::now();
-        for number in writer.first_number.. {
-            let order = tokio::select! {
-                Some(order) = orders.recv() => order,
-                () = sleep_until(next) => {
-                    next = Instant::now() + PAUSE;
-                    Order::Write { number, ballast: 0 }
-                }
-            };
+        let steady = service.clone();
+        tokio::spawn(async move {
+            for number in writer.first_number.. {
+                obey(steady.clone(), lineage, Order::Write { number, ballast: 0 }).await;
+                sleep(PAUSE).await;
+            }
+        });
+        while let Some(order) = orders.recv().await {
             tokio::spawn(obey(service.clone(), lineage, order));
         }
         Ok(())
@@ -215,7 +214,7 @@ fn print_status<M: Numbers>(builder: Builder<M>) -> Builder<M> {
                 version: status.version,
             })
             .print();
-            thread::sleep(PAUSE / 4);
+            thread::sleep(PAUSE / 2);
         }
     });
     builder

@@ -6,7 +6,7 @@ use raftbare_server::Action;
 
 use super::advice::{Advice, Step};
 use super::binary::Order;
-use super::knowledge::is_wanted;
+use super::knowledge::{has_copy, is_wanted};
 use super::site::{HOSTS, Site};
 
 /// Returns whether three voters work and agree. If so, they must have the acknowledged writes.
@@ -104,4 +104,11 @@ pub(super) fn check_loss(site: &Site, step: &Step) -> Result<(), String> {
         true => Ok(()),
         false => Err(format!("the advice gives up writes without need: {step}")),
     }
+}
+
+/// Returns whether the wanted data is on a volume, or in a process that has lost its volume.
+pub(super) fn has_any_copy(site: &Site) -> bool {
+    let has_data =
+        |host| site[host].serves && site.mounted(host).lineage == Some(site.history.wanted);
+    has_copy(site) || site.servers().any(has_data)
 }

@@ -1,6 +1,7 @@
 //! [`Operator`]: asks for advice and follows it, until the cluster is healthy.
 
-use std::time::Instant;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
 
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::{Action, Remedy};
@@ -12,12 +13,15 @@ use super::{checks, knowledge};
 
 /// The most steps that one round may need. Waiting is limited by [`TIMEOUT`] instead.
 const MAX_STEPS: usize = 25;
+/// A step has not helped if it is still advised after this time.
+const PATIENCE: Duration = Duration::from_secs(8);
 
 pub(super) struct Operator<'a> {
     site: &'a mut Site,
     /// Plants a fault in the doctor's advice.
     tamper: fn(&mut Advice),
     followed: Vec<Remedy>,
+    first_tried: HashMap<Remedy, Instant>,
     /// Where the doctor runs next.
     next_host: u64,
 }
@@ -29,6 +33,7 @@ impl<'a> Operator<'a> {
             site,
             tamper,
             followed: Vec::new(),
+            first_tried: HashMap::new(),
             next_host,
         }
     }
@@ -119,7 +124,12 @@ impl<'a> Operator<'a> {
                 .filter(|it| knowledge::holds(self.site, advice, it)),
         );
         for step in chosen {
-            let persists = self.followed.contains(&step.remedy);
+            let persists = self
+                .first_tried
+                .entry(step.remedy)
+                .or_insert_with(Instant::now)
+                .elapsed()
+                > PATIENCE;
             let outcome = self.take(advice, step)?;
             let alternative = step.alternatives.iter().find(|it| match it.only_if {
                 Some(Condition::Lost) => outcome == Outcome::Impossible,
@@ -128,6 +138,7 @@ impl<'a> Operator<'a> {
             });
             let instead = alternative.map(|it| self.take(advice, it)).transpose()?;
             if instead == Some(Outcome::Done) {
+                self.first_tried.clear();
                 break;
             }
         }
@@ -146,7 +157,7 @@ impl<'a> Operator<'a> {
                 .note(format_args!("STEP {}: {step}", self.followed.len() + 1));
             self.followed.push(step.remedy);
         }
-        if had_copy && !knowledge::has_copy(self.site) {
+        if had_copy && !checks::has_any_copy(self.site) {
             return Err(format!("the advice wipes the last copy: {step}"));
         }
         Ok(outcome)

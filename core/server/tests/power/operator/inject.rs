@@ -37,8 +37,10 @@ pub(super) fn inject(site: &mut Site, fault: Fault) {
         }
         Fault::Unmounted(host) => restart(site, host, |it| _ = it.mount_empty(host)),
         Fault::Deleted(host) => {
-            let _ = fs::remove_dir_all(site.mounted(host).path.join("store"));
-            site.volume(host).is_gone = true;
+            let volume = site.volume(host);
+            let trash = volume.path.join("trash");
+            volume.is_gone |= fs::rename(volume.path.join("store"), &trash).is_ok();
+            let _ = fs::remove_dir_all(trash);
         }
         Fault::DamagedStore(host) => restart(site, host, |site| {
             let volume = site.volume(host);
@@ -52,6 +54,11 @@ pub(super) fn inject(site: &mut Site, fault: Fault) {
         Fault::NeighborsVolume(host) => {
             let neighbor = host % site.setup.servers() + 1;
             restart(site, host, |it| it.mount(host, it[neighbor].volume));
+            site.pass(30_000, |it| {
+                it[host].standing.voters > 0
+                    || !it[host].is_running
+                    || it.mounted(host).node.is_none()
+            });
             site.start(neighbor);
         }
         Fault::OtherClustersVolume(host) => {

@@ -111,7 +111,9 @@ impl Story {
 }
 
 fn round(random: &mut Random, setup: Setup) -> Vec<Fault> {
-    let mut faults = Vec::from_iter(random.chance(200).then_some(Fault::Compaction));
+    // A state in memory needs four times as much log.
+    let compacts = random.chance(if setup.has_sqlite { 200 } else { 50 });
+    let mut faults = Vec::from_iter(compacts.then_some(Fault::Compaction));
     for _ in 0..=random.below(3) {
         faults.push(fault(random, setup));
         faults.push(Fault::Pause(*random.pick(&[0, 300, 1_500, 4_000]).unwrap()));
