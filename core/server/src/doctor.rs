@@ -30,8 +30,8 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
         match Census::take(observations, &servers) {
             Some(census) => {
                 missing::members(&census, &mut diagnosis);
-                reported::problems(&census, &mut diagnosis);
                 missing::peers(&census, &mut diagnosis);
+                reported::problems(&census, &mut diagnosis);
                 missing::second_server(observations, &census, &mut diagnosis);
                 diagnosis.sort();
                 missing::quorum(&census, &mut diagnosis);
