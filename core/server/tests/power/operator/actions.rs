@@ -135,6 +135,7 @@ fn perform_on(site: &mut Site, advice: &Advice, step: &Step, host: u64) -> Outco
 
 fn run(site: &mut Site, step: &Step) -> Outcome {
     let host = site.host_at(step.run_at.as_ref().unwrap()).unwrap();
+    site.history.is_finalized |= step.remedy.action == Action::FinalizeUpgrade;
     let flag = if step.remedy.can_lose_data() {
         " --accept-data-loss"
     } else {

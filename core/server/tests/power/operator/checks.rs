@@ -11,8 +11,8 @@ use super::site::{HOSTS, Site};
 
 /// Returns whether three voters work and agree. If so, they must have the acknowledged writes.
 pub(super) fn is_healed(site: &mut Site) -> Result<bool, String> {
-    // No story writes enough to be told to finalize.
-    if site.setup.holds_upgrades && site.servers().any(|it| site[it].standing.version > 1) {
+    let is_held = site.setup.holds_upgrades && !site.history.is_finalized;
+    if is_held && site.servers().any(|it| site[it].standing.version > 1) {
         return Err("the held upgrade is finalized".into());
     }
     let works = |host| {

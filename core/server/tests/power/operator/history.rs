@@ -15,6 +15,8 @@ pub(super) struct History {
     pub(super) volumes_hit: u64,
     /// Whether this round has a command that no binary can apply.
     pub(super) has_poison: bool,
+    /// Whether the operator has run `finalize-upgrade`.
+    pub(super) is_finalized: bool,
     /// The commands of this round that a node has applied wrongly.
     pub(super) distorted: Vec<u32>,
     acknowledged: BTreeMap<u32, BTreeSet<u32>>,
