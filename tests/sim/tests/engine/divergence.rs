@@ -244,3 +244,14 @@ fn the_verdict_ends_with_the_last_other_voter() {
     remove(&mut fleet, 2);
     assert_diverged(&fleet, &[]);
 }
+
+#[test]
+fn a_resync_needs_a_donor_that_is_past_the_divergence() {
+    let mut fleet = fleet(false);
+    // As while all nodes replay their logs.
+    let index = fleet.engine(3).applied() + 5;
+    fleet.host(3).disk.diverged_at = Some(index);
+    fleet.restart(3);
+    fleet.pass(1_000);
+    assert_eq!(resync(&mut fleet, 3, None), Err(ResyncError::NoDonor));
+}

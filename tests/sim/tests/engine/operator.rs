@@ -26,7 +26,7 @@ use std::io::{Write as _, stderr};
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use coverage::Coverage;
+use coverage::{Check, Coverage};
 use planted::Planted;
 use world::World;
 
@@ -49,6 +49,10 @@ fn run(seed: u64, planted: Option<Planted>) -> (World, Result<usize, String>) {
             world.pass(2_000);
             !world.follow_advice() && world.illness().is_none()
         });
+        if rounds.is_none() && world.has_only_a_damaged_copy() {
+            world.checked.insert(Check::OnlyADamagedCopy);
+            return 0;
+        }
         rounds.unwrap_or_else(|| panic!("the remedies do not heal: {:?}", world.illness()))
     }));
     (world, result.map_err(|it| message(&*it)))

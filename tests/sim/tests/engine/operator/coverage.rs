@@ -37,6 +37,8 @@ pub(super) enum Check {
     Rollback,
     Finalization,
     OddState,
+    /// The seed is exempt from healing.
+    OnlyADamagedCopy,
 }
 
 #[derive(Debug, Default)]

@@ -76,7 +76,7 @@ impl World {
     }
 
     /// Returns the acknowledged writes of the wanted cluster that are on these machines.
-    fn copies(&self, machines: impl IntoIterator<Item = usize>) -> BTreeSet<u16> {
+    pub(super) fn copies(&self, machines: impl IntoIterator<Item = usize>) -> BTreeSet<u16> {
         let history = &self.histories[self.wanted];
         let writes = |it| {
             Some(

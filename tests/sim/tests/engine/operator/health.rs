@@ -2,7 +2,7 @@
 
 use raftbare_server::doctor::Health;
 
-use super::ledger::PLAIN;
+use super::ledger::{PLAIN, is_damaged};
 use super::world::{BOARD, DISK_MS, World};
 
 impl World {
@@ -41,6 +41,15 @@ impl World {
             let health = self.doctor(members[0]).map(|it| it.health);
             (health != Some(Health::Healthy)).then(|| "the doctor finds a problem".into())
         })
+    }
+
+    /// Returns whether an acknowledged write is left only on a volume with a damaged snapshot. Healing is not promised then.
+    pub(super) fn has_only_a_damaged_copy(&self) -> bool {
+        let (damaged, sound): (Vec<_>, Vec<_>) = self.servers().partition(|it| {
+            self.wanted_disk(*it)
+                .is_some_and(|it| is_damaged(&it.snapshot))
+        });
+        !self.copies(damaged).is_subset(&self.copies(sound))
     }
 
     /// A binary with a bug may stay: a cluster that skips or adopts its way past each panic needs no operator.
