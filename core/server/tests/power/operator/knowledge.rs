@@ -2,7 +2,7 @@
 
 use super::advice::{Advice, Condition, Step};
 use super::binary::Order;
-use super::site::{HOSTS, Site, Volume, WITNESS};
+use super::site::{Site, Volume, WITNESS};
 use crate::bugs::WRONG;
 
 /// Returns whether the condition of a step holds. `Lost` and `Persists` depend on the operator's attempts instead.
@@ -17,7 +17,7 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
         Condition::MajorityLost => advice.steps.iter().all(|it| !can_bring_back(site, it)),
         Condition::AllLost => !has_copy(site),
         Condition::NoCorrectBinary => {
-            site.history.has_poison && HOSTS.into_iter().all(|it| site[it].bugs.is_empty())
+            site.history.has_poison && host.is_some_and(|it| site[it].bugs.is_empty())
         }
         Condition::VolumeMissing => {
             host.is_some_and(|it| unmounted_volume(site, it, None).is_some())
