@@ -200,10 +200,10 @@ impl ConsistencyCheck {
                 let keeps_state = from == Some(engine.replica().node().id());
                 match self.choose_donor(engine, from.filter(|_| !keeps_state), applied) {
                     Some(_) if keeps_state => {
-                        self.resync = Resync::Ended(Err(ResyncError::BadDonor))
+                        self.resync = Resync::Ended(Err(ResyncError::BadDonor));
                     }
                     Some(donor) if engine.driver.suspend_snapshots() => {
-                        self.resync = Resync::Copying(donor)
+                        self.resync = Resync::Copying(donor);
                     }
                     None if now_ms > end_ms && keeps_state => {
                         // The last checksums of the lost members would renew the verdict.
@@ -211,7 +211,7 @@ impl ConsistencyCheck {
                         self.complete_resync(engine);
                     }
                     None if now_ms > end_ms => {
-                        self.resync = Resync::Ended(Err(ResyncError::NoDonor))
+                        self.resync = Resync::Ended(Err(ResyncError::NoDonor));
                     }
                     _ => {}
                 }
