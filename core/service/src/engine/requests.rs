@@ -301,6 +301,11 @@ impl Requests {
         });
     }
 
+    /// Returns whether this is the session of this process, as opposed to that of a remote client.
+    pub(super) fn is_own(&self, session: u64) -> bool {
+        self.session == session
+    }
+
     /// Completes a committed write. `response` is `None` if the session has expired.
     pub(super) fn on_write_result(
         &mut self,

@@ -312,8 +312,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return;
         }
         let response = response.as_deref();
-        self.requests
-            .on_write_result(session, seq, response, &mut self.responses);
+        // A remote client's command can be older than this process. If it has panicked in an earlier process, the leader may
+        // be skipping it on that evidence. So a follower passes on only the leader's result.
+        if self.upgrade.is_none() || self.is_leader() || self.requests.is_own(session) {
+            self.requests
+                .on_write_result(session, seq, response, &mut self.responses);
+        }
         if let Some(from) = self.leader_state.take_write_origin(session, seq) {
             let frame = Frame::WriteResult {
                 session,

@@ -2,7 +2,7 @@
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
-use raftbare_service::engine::Error;
+use raftbare_service::engine::{ClientWrite, Error};
 use raftbare_sim::service::cluster::Binary;
 
 use crate::fleet::{FATAL, Fleet, POISON, version};
@@ -185,4 +185,45 @@ fn a_leader_that_has_proposed_a_skip_adopts_no_state_with_the_command() {
     }
     assert_eq!(stalled_at(&fleet, 1), index);
     assert!(!fleet.engine(1).can_adopt(index));
+}
+
+/// Node 2 reports that it has never applied the command, and then gets a corrected binary and the client's retry.
+#[test]
+fn a_command_that_is_being_skipped_is_not_acknowledged() {
+    for restart_ms in (100..500).step_by(50) {
+        let mut fleet = Fleet::with([BAD; 3], |it| {
+            it.options.driver.replica.max_call_entries = 1;
+        });
+        fleet.write(1, 0, 0).unwrap();
+        let send = |fleet: &mut Fleet| {
+            let write = ClientWrite {
+                session: 7,
+                number: 1,
+                open_from: 1,
+                command: vec![POISON, 1],
+            };
+            fleet
+                .call(2, |it, now_ms| it.write_for_client(write, now_ms))
+                .unwrap()
+        };
+        // The last report that the leader needs is late.
+        fleet.network.cuts.insert((3, 1));
+        send(&mut fleet);
+        while fleet.engine(2).stall().is_none() {
+            fleet.pass(1);
+        }
+        fleet.pass(restart_ms);
+        fleet.deploy(2, version(0));
+        fleet.answers.clear();
+        fleet.network.cuts = [(2, 1)].into();
+        let retry = send(&mut fleet);
+        fleet.pass(600);
+        fleet.network.cuts.clear();
+        let is_acknowledged = fleet.answer(2, retry).is_ok();
+        assert_eq!(
+            fleet.settle().contains(&[1, 0]),
+            is_acknowledged,
+            "{restart_ms} ms"
+        );
+    }
 }
