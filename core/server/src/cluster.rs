@@ -11,6 +11,7 @@ pub(crate) mod peer_list;
 pub(crate) mod problems;
 pub(crate) mod quorum_probe;
 pub(crate) mod reachability;
+pub(crate) mod removal;
 pub(crate) mod status;
 pub(crate) mod troubles;
 pub(crate) mod witness_links;

@@ -18,6 +18,7 @@ mod witness_task;
 
 use std::collections::HashMap;
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
@@ -80,6 +81,7 @@ struct Node<M> {
     started: Instant,
     inbox: Receiver<Input<M>>,
     disk: Disk,
+    store_dir: PathBuf,
     backend: Box<dyn Backend<M>>,
     maintenance: LoggedMaintenance,
     divergence: Divergence,

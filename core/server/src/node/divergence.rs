@@ -23,7 +23,6 @@ const IDLE_MS: u64 = 1_000;
 const IDLE_FACTOR: u32 = 20;
 
 pub(super) struct Divergence {
-    store_dir: PathBuf,
     /// Whether the store says that this node has diverged.
     has_marker: bool,
     pub(super) checksum_time: Duration,
@@ -46,7 +45,6 @@ impl Divergence {
             check.set_diverged_at(index);
         }
         Self {
-            store_dir: store_dir.into(),
             has_marker: index.is_some(),
             checksum_time: Duration::ZERO,
             resync: None,
@@ -60,7 +58,7 @@ impl<M: StateMachine + Send> Node<M> {
         let (check, own) = (self.maintenance.check(), &mut self.divergence);
         if own.has_marker != check.diverged_at().is_some() {
             own.has_marker = !own.has_marker;
-            markers::set_diverged_at(&own.store_dir, check.diverged_at());
+            markers::set_diverged_at(&self.store_dir, check.diverged_at());
             if own.has_marker {
                 self.backend.test_checksums();
             }
@@ -87,10 +85,10 @@ impl<M: StateMachine + Send> Node<M> {
                     reply,
                     backup: None,
                     file: None,
-                })
+                });
             }
             Err(error) => {
-                drop(reply.send(Err(explain(error, self.engine.replica().node().id(), from))))
+                drop(reply.send(Err(explain(error, self.engine.replica().node().id(), from))));
             }
         }
     }
@@ -162,10 +160,7 @@ impl<M: StateMachine + Send> Node<M> {
             is_for_new_cluster: true,
             sender,
         });
-        let (store_dir, id) = (
-            self.divergence.store_dir.clone(),
-            self.engine.replica().node().id(),
-        );
+        let (store_dir, id) = (self.store_dir.clone(), self.engine.replica().node().id());
         let write = async move {
             let exported = exported.await.map_err(io::Error::other)??;
             let write = move || {
@@ -217,7 +212,7 @@ fn explain(error: ResyncError, id: NodeId, from: Option<u64>) -> String {
             "node {id} applies no commands: solve that problem first, with `raftbare-ctl doctor`"
         ),
         (ResyncError::Upgrading, _) => format!(
-            "node {id} cannot store a state that its previous binary can read: finalize the upgrade or roll it back first"
+            "node {id} cannot store a state that its previous binary can read: install that binary there, and repeat the resync"
         ),
     }
 }

@@ -26,6 +26,7 @@ use crate::cluster::fault_tolerance::ToleranceTracker;
 use crate::cluster::join::{self, join};
 use crate::cluster::peer_list::waiting;
 use crate::cluster::quorum_probe::QuorumProbe;
+use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::Input;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
@@ -206,6 +207,10 @@ fn create_node<M: StateMachine + Send>(
         engine.hold_upgrades();
     }
     let node = engine.replica().node();
+    // This input precedes all frames and the first turn. `start` succeeds, as for a node that has yet to learn of its removal.
+    if let Err(stop) = removal::check(&store_dir, node) {
+        let _ = channels.inbox.send(Input::Failed(stop));
+    }
     start_recording(&mut recording, config.record, &network, node)?;
     // Before the bootstrap, so that the history shows a single node taking the lead.
     let diagnostics = Diagnostics::new(node, 0);
@@ -288,6 +293,7 @@ fn create_node<M: StateMachine + Send>(
         discovery_problems: Vec::new(),
         recording,
         work: Work::default(),
+        store_dir,
         #[cfg(feature = "http")]
         _http_server: config.http_server,
     };
@@ -488,6 +494,7 @@ fn run_until_stopped<M: StateMachine + Send>(
         )
         .advise(Action::CorrectBinary)
     });
+    removal::remember(&node.store_dir, node.engine.replica().node(), &stop);
     node.status.send_modify(Status::stop);
     admin.stop(&stop);
     let _closing = LongWork::begin();

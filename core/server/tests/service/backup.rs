@@ -235,4 +235,13 @@ async fn one_of_three_nodes_goes_on_alone() {
         assert!(text.contains("was removed from the cluster"), "{text}");
     }
     assert_eq!(cluster[1].write(103).await, Ok(104));
+    // They remember that when nobody can tell them, until they are recovered themselves.
+    cluster.kill_all().await;
+    let lost = cluster.builder(2).start().await.unwrap();
+    assert!(
+        matches!(lost.write(0).await, Err(raftbare_server::Error::Stopped(it)) if it.kind() == StopKind::Removed)
+    );
+    raftbare_server::recover(2, cluster.path(2), &[1, 3]).unwrap();
+    cluster.start(2).await;
+    cluster[2].write(0).await.unwrap();
 }
