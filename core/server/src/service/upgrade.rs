@@ -6,8 +6,8 @@ use raftbare_service::StateMachine;
 use tokio::time::sleep;
 
 use super::Service;
-use crate::Error;
 use crate::inbox::Inside;
+use crate::{Action, Error, Finding};
 
 const POLL: Duration = Duration::from_millis(20);
 
@@ -16,12 +16,23 @@ impl<M: StateMachine + Send> Service<M> {
     /// roll back afterwards.**
     ///
     /// You can call this on any node, and repeat it: if nothing is left to finalize, it only returns the version. It fails with
-    /// [`Error::Invalid`], which names the member, if a server is down, runs an older binary, or has not applied the log. If a
-    /// failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
+    /// [`Error::Invalid`], which names the member, if a server is down, runs an older binary, has diverged, or has not applied
+    /// the log. If a failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
     pub async fn finalize_upgrade(&self) -> Result<u32, Error> {
         self.read(|_| ()).await?;
         let end = Instant::now().checked_add(self.timeout);
         let cannot = |reason: &str| format!("cannot finalize the upgrade, because {reason}");
+        let status = self.status();
+        let diverged = status
+            .findings()
+            .into_iter()
+            .find(|it| it.remedy.action == Action::Resync);
+        if let Some(Finding { fact, .. }) = diverged.filter(|_| status.is_upgrade_held) {
+            let fact = format!("{fact}. The new binary can be the cause");
+            return Err(Error::Invalid(cannot(
+                &Action::RunDoctor.here().after(fact),
+            )));
+        }
         let order = move |it: Inside<'_, M>| {
             let is_done = it.engine.finalize_upgrade(it.now_ms);
             is_done.map_err(|it| cannot(&it.to_string()))

@@ -50,6 +50,11 @@ impl<const V: u32, F: AsMut<[u64]> + Default + Serialize + DeserializeOwned + 's
             u64::MAX
         };
         let command = match command {
+            Command::Add(text)
+                if text == "lost at 1" && std::thread::current().name()?.ends_with('1') =>
+            {
+                return None;
+            }
             Command::Add(text) => queue::Command::Add(text),
             Command::Take { lease_ms } => queue::Command::Take {
                 lease_ms: lease_ms.min(max),
@@ -415,4 +420,29 @@ async fn a_rolled_back_node_replaces_a_snapshot_that_it_cannot_read() {
     until("it has a state", || old.status().applied >= applied).await;
     assert_eq!(old.read(|it| it.jobs.len()).await, Ok(1));
     old.backup(cluster.path("of-the-read-copy")).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_held_upgrade_is_not_finalized_while_a_node_has_diverged() {
+    let mut nodes = Nodes::with_job(3).await;
+    for id in 1..=3 {
+        nodes.start_with::<Counting>(id, true).await;
+    }
+    let second = nodes.get::<Counting>(2);
+    second
+        .write(Command::Add("lost at 1".into()))
+        .await
+        .unwrap();
+    let is_named = || {
+        second
+            .status()
+            .findings()
+            .iter()
+            .any(|it| it.kind == "diverged")
+    };
+    until("node 1 is named", || {
+        is_named() && second.status().is_upgrade_held
+    })
+    .await;
+    assert_invalid(second.finalize_upgrade().await, "node 1 has diverged");
 }

@@ -49,7 +49,7 @@ pub enum Obstacle {
     NotUpgraded(NodeId, u32),
     /// The member runs release 0.1.4, which lacks the new format of the database.
     OldRelease(NodeId),
-    /// Apply is halted on the member.
+    /// Apply is halted on the member, or would be without the state of a donor.
     Halted(NodeId),
     /// The runtime's checks have rejected a migration step.
     StepRejected,
@@ -224,10 +224,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let is_ordered = orders
             || (self.reports.iter())
                 .any(|(_, it)| it.flags.has(Flags::ORDERS) && it.version == self.own_version());
-        let holds = self.upgrade_mut().holds || (is_pending && self.failed_command().is_some());
+        // No order overrides a binary that cannot replay the log.
+        let holds = (self.upgrade_mut().holds && !is_ordered)
+            || (is_pending && self.failed_command().is_some());
         let before = self.reports.flags;
         self.reports.flags.set(Flags::ORDERS, orders);
-        self.reports.flags.set(Flags::HOLDS, holds && !is_ordered);
+        self.reports.flags.set(Flags::HOLDS, holds);
         if self.reports.flags != before {
             self.report_to_all(false);
         }
@@ -257,6 +259,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .or(silent.map(Obstacle::Silent))
             .or(self.member_without_hashes().map(Obstacle::OldRelease))
             .or(halted.map(|it| Obstacle::Halted(it.0)))
+            .or(self.failed_command().map(|_| Obstacle::Halted(id)))
             .or(is_rejected.then_some(Obstacle::StepRejected))
     }
 

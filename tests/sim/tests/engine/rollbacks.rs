@@ -70,7 +70,7 @@ fn troubles(fleet: &Fleet, id: u64) -> Vec<Trouble> {
 
 fn finalize(fleet: &mut Fleet, id: u64) -> Result<(), Obstacle> {
     for _ in 0..500 {
-        if fleet.call(id, |it, now_ms| it.finalize_upgrade(now_ms))? {
+        if fleet.call(id, raftbare_service::engine::Engine::finalize_upgrade)? {
             return Ok(());
         }
         fleet.pass(10);
@@ -96,6 +96,12 @@ fn a_binary_that_needed_a_donor_stores_nothing_and_is_not_finalized() {
     assert_eq!(fleet.adoptions, 3);
     write(&mut fleet, 1);
     assert_eq!(troubles(&fleet, 2), [RollbackWindow::REPLAY_FAILED]);
+    deploy(&mut fleet, &[1], version(1));
+    let order =
+        |fleet: &mut Fleet, id| fleet.call(id, raftbare_service::engine::Engine::finalize_upgrade);
+    assert_eq!(order(&mut fleet, 2), Err(Obstacle::Halted(NodeId::new(2))));
+    assert_eq!(order(&mut fleet, 1), Ok(false));
+    fleet.pass(3_000);
     roll_back(&mut fleet, 3);
 }
 
@@ -269,7 +275,7 @@ fn an_order_survives_a_leader_change() {
     let mut fleet = held_cluster();
     make_leader(&mut fleet, 1);
     assert_eq!(
-        fleet.call(2, |it, now_ms| it.finalize_upgrade(now_ms)),
+        fleet.call(2, raftbare_service::engine::Engine::finalize_upgrade),
         Ok(false)
     );
     make_leader(&mut fleet, 3);
