@@ -9,9 +9,10 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use raftbare_kit::{Cluster, wait};
+use raftbare_server::remedy::Action;
 use raftbare_server::sqlite::rusqlite::{Connection, Result as SqlResult};
 use raftbare_server::sqlite::{Database, Sqlite};
-use raftbare_server::{Action, Context, Problem, Service, StateMachine, StopKind, Tls, Witness};
+use raftbare_server::{Context, Problem, Service, StateMachine, StopKind, Tls, Witness};
 use serde_json::Value;
 
 /// The tests take turns: until its `exec`, a child process holds the locks and ports of another test's nodes.

@@ -52,7 +52,7 @@ struct Readme;
 // The modules, from the bottom up. Each one imports only from those before it.
 
 // What an operator must do.
-mod remedy;
+pub mod remedy;
 
 // The error types of the public API.
 mod error;
@@ -142,7 +142,9 @@ pub use raftbare::Role;
 pub use raftbare::replica::{Problem, Trouble};
 pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode, encode};
-pub use remedy::{Action, Remedy};
+// The core has an `Action`, too, and an application can import all names of both crates.
+use remedy::Action;
+pub use remedy::Remedy;
 pub use service::{Changes, Service};
 pub use telemetry::monitor::{Monitor, StatusChanges, Unhealthy};
 pub use witness::{Witness, WitnessBuilder};

@@ -1,6 +1,6 @@
 //! [`Remedy`]: what an operator must do, as data. Its sentence and its command are derived from it.
-//!
-//! This module imports no other module of the crate.
+
+// This module imports no other module of the crate.
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 /// If a remedy is impossible, for example because the machine is gone, run `raftbare-ctl doctor`.
 ///
 /// ```
-/// use raftbare_server::Action;
+/// use raftbare_server::remedy::Action;
 ///
 /// let remedy = Action::Transfer.at(2);
 /// assert_eq!(remedy.to_string(), "transfer the leadership to node 2");
@@ -165,13 +165,13 @@ impl Action {
     /// Returns the instruction for the node with this name.
     pub(crate) fn sentence(self, node: &str) -> String {
         let template = match self {
-            Self::Wait => "wait",
+            Self::Wait => "wait, and check again in a minute",
             Self::RunDoctor => "keep all data directories, and run the doctor at a running node",
             Self::Start => "start NODE if it is down, or resume it if it is paused",
             Self::Restart => "restart NODE",
             Self::Stop => "stop NODE, and keep its data directory",
             Self::FreeDiskSpace => "free some space, then start NODE again",
-            Self::CheckDisk => "check the disk of NODE, and move other work off it",
+            Self::CheckDisk => "check the disk of NODE for faults and for other load",
             Self::RestartMachine => "restart the machine before you start NODE again",
             Self::CheckNetwork => "check the network, the firewall and the address of NODE",
             Self::ReduceLoad => "give NODE more resources, or less work",
@@ -187,15 +187,15 @@ impl Action {
             Self::Transfer => "transfer the leadership to NODE",
             Self::Remove => "remove NODE",
             Self::Replace => {
-                "remove NODE, then move its data directory aside, and let it join with a node ID that was never used"
+                "remove NODE, then move its data directory aside, and start it as a new member, under a new node ID"
             }
             Self::Rejoin => {
-                "stop NODE, move its data directory aside, and let it join with a node ID that was never used"
+                "stop NODE, move its data directory aside, and start it as a new member, under a new node ID"
             }
             Self::ReplaceDatabase => {
                 "stop NODE, move its files `state.sqlite*` aside, and start it again, so that it copies a member's database"
             }
-            Self::Resync => "resynchronize NODE from the majority",
+            Self::Resync => "correct the cause, then resynchronize NODE from the majority",
             Self::Skip { index } => {
                 &format!("skip command {index}, which drops it even if it was acknowledged")
             }

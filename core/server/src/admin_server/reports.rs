@@ -10,9 +10,9 @@ use tokio::time::timeout;
 use super::AdminConfig;
 use crate::admin::observe::Observer;
 use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, State};
-use crate::cluster::reachability;
 use crate::cluster::status::named_trouble;
 use crate::cluster::troubles::LISTED_ELSEWHERE;
+use crate::cluster::{problems, reachability};
 use crate::doctor::{Answer, Observation, View};
 use crate::net::peers::Peers;
 use crate::util::lock::lock;
@@ -25,7 +25,8 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(super) async fn of_node<M: StateMachine + Send>(service: &Service<M>) -> NodeReport {
     let state = match timeout(READ_TIMEOUT, service.read(|_| ())).await {
-        Ok(Ok(())) => State::Ok,
+        // An excluded node refuses its clients.
+        Ok(Ok(())) if problems::exclusion(&service.status()).is_none() => State::Ok,
         _ => State::NotServing,
     };
     NodeReport {

@@ -50,7 +50,7 @@ pub(super) fn peers(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         {
             let fact = format!(
                 "{address} is in the peer list, but is no member and does not answer: {reason}. If it is retired, take it \
-                 off the list"
+                 off the list. If it exits because it was removed, its data counts as lost below"
             );
             diagnosis.cause("peer_absent", None, fact);
             // Its data directory can be that of the wanted cluster, so it must show itself first.
@@ -287,7 +287,7 @@ pub(super) fn cluster(
                 format!("{address} is no peer: {reason}"),
             ),
             Answer::Server(_) if expects_data => {
-                diagnosis.step(Step::new(Action::MountVolume.here(), address))
+                diagnosis.step(Step::new(Action::MountVolume.here(), address));
             }
             Answer::Server(_) => {}
         }

@@ -23,6 +23,10 @@ pub struct Observation {
 /// The result of asking an address.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[allow(
+    clippy::large_enum_variant,
+    reason = "there is one for each node, and most are views"
+)]
 pub enum Answer {
     /// Nothing responds, for this reason.
     Silent(String),

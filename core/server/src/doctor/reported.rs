@@ -60,7 +60,9 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
                     .server(id)
                     .is_some_and(|it| it.reports(&["fetching_database"]))
         }
-        "member_halted" => census.server(id).is_none_or(|it| it.serves.is_some()),
+        "member_halted" => {
+            census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&["outdated"])
+        }
         // A binary that halts must not spread.
         "not_upgraded" => is_out(id) || anywhere(HALTED) || anywhere(&["replay_failed"]),
         "hung" => by.reports(&["long_command"]),
@@ -132,7 +134,10 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         "command_not_skipped" if !census.serves() && !by.reports(&["store_missing"]) => {
             step(Action::Restart)
         }
-        "member_halted" => step(Action::CorrectBinary),
+        // A node without a state may not know the asker as a member, and its binary can be too old or too new.
+        "member_halted" => {
+            step(Action::RunDoctor).or(Condition::Persists, step(Action::CorrectBinary))
+        }
         "listed_elsewhere" => step(Action::MountVolume).only_if(Condition::VolumeMissing),
         "no_donor" if census.other_copy(id).is_some() => wait(),
         "no_donor" => step(Action::MountVolume).or(Condition::AllLost, restore()),

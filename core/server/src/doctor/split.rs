@@ -26,8 +26,8 @@ pub(super) fn two_clusters(
     }
     let mut fact = format!(
         "these nodes form {} separate clusters, as after a restore, a recovery or a start without a volume. Each can have \
-         writes that the others lack, and the doctor cannot know which data you want. Compare their data, and keep all data \
-         directories. If they are meant to be separate, correct their addresses instead",
+         writes that the others lack, and the doctor cannot know which data you want. Compare their backups, continue with exactly \
+         one cluster, and keep all data directories. If they are meant to be separate, correct their addresses instead",
         clusters.len()
     );
     for (cluster, nodes) in clusters.iter().enumerate() {

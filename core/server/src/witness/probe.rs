@@ -50,10 +50,10 @@ pub(super) async fn run(voter: Arc<Voter>, data_dir: PathBuf) {
             let (dir, remedy) = (data_dir.display(), Action::CheckDisk.here());
             match (result, storage) {
                 (Err(error), _) => {
-                    warn!(%dir, %error, "{}", remedy.after("the witness cannot write"))
+                    warn!(%dir, %error, "{}", remedy.after("the witness cannot write"));
                 }
                 (_, Storage::Slow) => {
-                    warn!(%dir, store_ms, "{}", remedy.after("the disk of the witness is slow"))
+                    warn!(%dir, store_ms, "{}", remedy.after("the disk of the witness is slow"));
                 }
                 _ => info!(%dir, store_ms, "the disk of the witness has recovered"),
             }

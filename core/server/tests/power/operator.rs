@@ -182,7 +182,7 @@ fn search() {
     };
     thread::scope(|scope| {
         (0..crate::number("RAFTBARE_OPERATOR_WORKERS", WORKERS))
-            .for_each(|_| drop(scope.spawn(work)))
+            .for_each(|_| drop(scope.spawn(work)));
     });
     println!("{:?}", counts.0.lock().unwrap());
     let failed = failed.into_inner().unwrap();

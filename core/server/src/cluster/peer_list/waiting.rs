@@ -85,7 +85,7 @@ impl WaitLog {
 /// Replaces the advice to use `join` and a new node ID, neither of which a node with a peer list has.
 pub(crate) fn advise(id: u64, stop: Stop) -> Stop {
     const REJOIN: &str = "move its data directory aside, and start it again with the same settings: it then joins under a \
-         new node ID. Keep the old directory until the cluster works, because it can have writes that the cluster lacks";
+         new node ID. Keep the old directory, because it can have writes that the cluster lacks";
     let text = if stop == Refusal::Removed(id).to_stop() {
         format!(
             "node {id} was removed from the cluster: by an operator, by `recover`, or because an empty node replaced it while \

@@ -90,7 +90,7 @@ fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
         ConsistencyCheck::QUARANTINED => ("quarantined", Action::Resync,
             "is quarantined, because it has diverged: it votes, but does not serve"),
         ConsistencyCheck::UNDECIDED => ("divergence_undecided", Action::RunDoctor,
-            "differs from another member, and no majority shows which state is right"),
+            "differs from another member, and no majority shows which state is right. If their backups show that, `resync --from` can name the right node"),
         RollbackWindow::CLOSING => return as_defined("rollback_closing", DOCTOR),
         RollbackWindow::CLOSED => return as_defined("rollback_closed", DOCTOR),
         RollbackWindow::DOWNGRADE_FAILED => return as_defined("downgrade_failed", Action::CorrectBinary.at(node.get())),

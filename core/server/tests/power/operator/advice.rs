@@ -71,7 +71,7 @@ impl Advice {
             .as_array()
             .unwrap()
         {
-            let mut step = Step::new(&problem["remedy"], site.address(host));
+            let mut step = Step::new(&problem["remedy"], &site.address(host));
             if let Some(node) = step.remedy.node.filter(|it| all["asked"] != *it) {
                 step.address = member(&node.into())
                     .and_then(|it| it["address"].as_str())
@@ -87,7 +87,7 @@ impl Advice {
         Some(advice)
     }
 
-    pub(super) fn of_stop(log: &str, address: String) -> Result<Self, String> {
+    pub(super) fn of_stop(log: &str, address: &str) -> Result<Self, String> {
         let action = log
             .rsplit_once("remedy=")
             .and_then(|it| it.1.split_whitespace().next());
@@ -106,7 +106,7 @@ impl Advice {
 
     /// Returns what the doctor says if no node is running.
     pub(super) fn start_all(site: &Site) -> Self {
-        let start = |host| Step::new(&json!({ "action": "start" }), site.address(host));
+        let start = |host| Step::new(&json!({ "action": "start" }), &site.address(host));
         Self {
             steps: site.servers().map(start).collect(),
             ..Self::default()
@@ -137,7 +137,7 @@ impl Step {
         site.host_at(&self.address).or(witness)
     }
 
-    fn new(remedy: &Value, address: String) -> Self {
+    fn new(remedy: &Value, address: &str) -> Self {
         from_value(
             json!({ "remedy": remedy, "address": address, "run_at": address, "alternatives": [] }),
         )

@@ -42,7 +42,7 @@ pub(super) enum Binary {
 }
 
 /// The application of a server.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Writer {
     pub(super) first_number: u32,
     /// The lineage of the volume, unless its node has yet to join.

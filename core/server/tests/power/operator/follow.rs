@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use raftbare_kit::wait::TIMEOUT;
-use raftbare_server::{Action, Remedy};
+use raftbare_server::Remedy;
+use raftbare_server::remedy::Action;
 
 use super::actions::{Outcome, perform};
 use super::advice::{Advice, Condition, Step};
@@ -66,7 +67,7 @@ impl<'a> Operator<'a> {
         let mut has_acted = false;
         for host in HOSTS {
             if let Some(log) = self.site[host].last_words.take() {
-                let advice = Advice::of_stop(&log, self.site.address(host))?;
+                let advice = Advice::of_stop(&log, &self.site.address(host))?;
                 self.site
                     .note(format_args!("host {host} has exited{advice}"));
                 let is_done = self.follow(&advice)?;

@@ -64,7 +64,7 @@ fn is_usable(site: &Site, volume: &Volume) -> bool {
 
 /// Returns whether a step concerns a missing member whose volume still exists.
 fn can_bring_back(site: &Site, step: &Step) -> bool {
-    use raftbare_server::Action::{MountVolume, Start};
+    use raftbare_server::remedy::Action::{MountVolume, Start};
     let mut usable = site.volumes.iter().filter(|it| is_usable(site, it));
     matches!(step.remedy.action, Start | MountVolume)
         && match step.host(site) {

@@ -326,10 +326,10 @@ impl Site {
                     }
                     Event::Serves { lineage } => {
                         (host.serves, volume.lineage, volume.lacks_database) =
-                            (true, Some(lineage), false)
+                            (true, Some(lineage), false);
                     }
                     Event::Acknowledged { lineage, number } => {
-                        self.history.acknowledge(lineage, number)
+                        self.history.acknowledge(lineage, number);
                     }
                     Event::State(state) => host.state = Some(state),
                 }

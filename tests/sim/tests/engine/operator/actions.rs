@@ -3,7 +3,7 @@
 use std::mem::{replace, take};
 
 use raftbare::NodeId;
-use raftbare_server::Action;
+use raftbare_server::remedy::Action;
 use raftbare_service::engine::Change;
 use raftbare_sim::service::cluster::{Binary, WITNESS};
 

@@ -39,7 +39,9 @@ impl World {
             self.checked.insert(Check::Rollback);
         }
         if new.version > old {
-            let applied = self.engine(machine).map_or(0, |it| it.applied());
+            let applied = self
+                .engine(machine)
+                .map_or(0, raftbare_service::engine::Engine::applied);
             self.binary_checks
                 .unproven
                 .entry((id, new.version))

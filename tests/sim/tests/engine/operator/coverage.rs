@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftbare_server::Action;
+use raftbare_server::remedy::Action;
 use serde::Deserialize as _;
 use serde::de::value::{Error, MapDeserializer};
 

@@ -2,7 +2,7 @@
 
 use std::mem::take;
 
-use raftbare_server::Action;
+use raftbare_server::remedy::Action;
 use raftbare_sim::service::cluster::{Binary, Thread};
 
 use super::actions::Order;
@@ -20,11 +20,11 @@ const FAULTS: &[Fault] = &[
     ("partition", 2, World::partition),
     ("broken link", 1, World::break_link),
     ("full disk", 2, |world, it| {
-        world.config(it).is_disk_full = true
+        world.config(it).is_disk_full = true;
     }),
     ("slow disk", 1, |world, it| world.config(it).disk_ms = 700),
     ("stalled disk", 1, |world, it| {
-        world.config(it).disk_ms = 1 << 40
+        world.config(it).disk_ms = 1 << 40;
     }),
     (
         "damaged snapshot for a lagging node",
@@ -35,18 +35,18 @@ const FAULTS: &[Fault] = &[
     ("lost volume", 4, World::lose_volume),
     ("failure of the witness", 2, World::break_witness),
     ("idle clients", 1, |world, _| {
-        world.clients.idle_until_ms = world.cluster.now_ms + 8_000
+        world.clients.idle_until_ms = world.cluster.now_ms + 8_000;
     }),
     ("command that always panics", 2, |world, it| {
-        _ = world.begin_write(it, FATAL, 0)
+        _ = world.begin_write(it, FATAL, 0);
     }),
     ("nondeterminism", 3, World::diverge),
     ("build that panics", 2, |world, it| {
-        world.roll_out(it, 0, true)
+        world.roll_out(it, 0, true);
     }),
     ("upgrade", 3, |world, it| world.roll_out(it, 1, false)),
     ("upgrade that cannot replay the log", 2, |world, it| {
-        world.roll_out(it, 1, true)
+        world.roll_out(it, 1, true);
     }),
     ("rollback", 2, World::roll_back),
     ("wrong directory", 1, World::unmount),

@@ -4,8 +4,8 @@
 //! cluster is wanted, and what the developers say about a command or a state.
 
 use raftbare::LogPosition;
-use raftbare_server::Action;
 use raftbare_server::doctor::{Condition, Diagnosis, Health, Step};
+use raftbare_server::remedy::Action;
 
 use super::actions::{Order, Outcome};
 use super::ledger::{FATAL, is_damaged};

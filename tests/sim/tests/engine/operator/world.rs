@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use raftbare_server::{Action, Stop, simulated};
+use raftbare_server::remedy::Action;
+use raftbare_server::{Stop, simulated};
 use raftbare_service::engine::{Change, Engine, Member, NodeInfo};
 use raftbare_sim::service::cluster::{Binary, Cluster, Config, Disk, SEAT, Thread, WITNESS};
 
