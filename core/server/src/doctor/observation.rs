@@ -67,6 +67,8 @@ pub struct View {
     pub refuses: Option<u64>,
     /// The log index of a command that `skip` can drop.
     pub halted_at: Option<u64>,
+    /// Whether the node runs a new binary whose upgrade is held.
+    pub is_upgrade_held: bool,
     /// The node's problems.
     pub problems: Vec<Finding>,
     /// The absolute path of the node's admin socket.
@@ -113,6 +115,7 @@ impl View {
             id: node.id().get(),
             leader: node.leader_id().map(raftbare::NodeId::get),
             term: node.current_term().get(),
+            is_upgrade_held: engine.is_upgrade_held(),
             last_entry: (last.term.get(), last.index.get()),
             new_voters: node.config().new_voters.iter().map(|it| it.get()).collect(),
             members: members.collect(),
@@ -160,6 +163,7 @@ impl View {
             id: status.id,
             leader: status.leader,
             term: status.term,
+            is_upgrade_held: status.is_upgrade_held,
             last_entry: status.last_entry,
             new_voters: status.new_voters.clone(),
             members: members.collect(),

@@ -192,8 +192,13 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         }
         _ => match problem.remedy.action {
             Action::RunDoctor | Action::Wait => return Vec::new(),
-            // A resync is refused while it would rule out a rollback.
-            Action::Resync => step(Action::Resync).or(Condition::Persists, replace()),
+            Action::Resync => {
+                // A resync is refused while it would rule out a rollback, and a replacement would replay the same log with the
+                // same new binary.
+                let is_new = census.server(id).is_some_and(|it| it.is_upgrade_held);
+                let resync = step(Action::Resync).or(Condition::Persists, replace());
+                return vec![is_new.then(|| step(Action::CorrectBinary)), Some(resync)];
+            }
             Action::CheckDisk => step(Action::CheckDisk).or(Condition::Lost, replace()),
             Action::CorrectAllBinaries => Step::new(problem.remedy, ""),
             action => census.step(action, problem.remedy.node.unwrap_or(by.id)),

@@ -247,3 +247,10 @@ fn a_lost_quorum_is_no_dead_end() {
     cluster("ss").down(2).leaderless().troubled(1, 1, raftbare_service::engine::ConsistencyCheck::DIVERGED)
         .gives("member_silent diverged unknown: Start2 | MajorityLost Recover1; Resync1");
 }
+
+#[test]
+#[rustfmt::skip]
+fn a_divergence_during_a_hold_needs_another_binary_first() {
+    cluster("sss").all(|it| it.is_upgrade_held = true).troubled(1, 2, raftbare_service::engine::ConsistencyCheck::DIVERGED)
+        .gives("diverged: CorrectBinary2; Resync2 | Persists Replace2");
+}
