@@ -106,8 +106,8 @@ pub enum Command {
 #[derive(Clone, Copy)]
 struct Application {
     service: &'static str,
-    /// `None` for the generic tool.
-    version: Option<u32>,
+    /// The oldest and the newest version. `None` for the generic tool.
+    versions: Option<(u32, u32)>,
     /// `None` for a state in memory.
     #[cfg(feature = "sqlite")]
     schema: Option<Schema>,
@@ -119,7 +119,7 @@ impl Command {
     pub fn run(self) -> ExitCode {
         self.run_as(Application {
             service: "",
-            version: None,
+            versions: None,
             #[cfg(feature = "sqlite")]
             schema: Some(Schema::UNKNOWN),
         })
@@ -127,12 +127,12 @@ impl Command {
 
     /// Like [`run`](Self::run), but refuses nodes, data and backups with another
     /// [`SERVICE_NAME`](StateMachine::SERVICE_NAME) than that of `M`. `import` and `vacuum` use the steps and the SQL
-    /// functions of `M`, and `restore` refuses a backup that needs a newer version.
+    /// functions of `M`, and `restore` refuses a backup of a version that `M` cannot read.
     #[must_use]
     pub fn run_for<M: StateMachine + Send>(self) -> ExitCode {
         self.run_as(Application {
             service: M::SERVICE_NAME,
-            version: Some(M::VERSION),
+            versions: Some((M::OLDEST_VERSION, M::VERSION)),
             #[cfg(feature = "sqlite")]
             schema: backend::of::<M>().schema,
         })
@@ -169,7 +169,7 @@ impl Command {
             Self::Backup(it) => it.run(service).await,
             Self::Verify(it) => it.run(service),
             Self::Skip(it) => it.run(service).await,
-            Self::Restore(it) => it.run(service, application.version).await,
+            Self::Restore(it) => it.run(service, application.versions).await,
             Self::Recover(it) => it.run(service).await,
             #[cfg(feature = "sqlite")]
             Self::Import(it) => it.run(application.schema).await,

@@ -182,7 +182,9 @@ impl Action {
             Self::InstallVersion { version } => &format!("install version {version} on NODE"),
             Self::CorrectBinary => "install the previous binary on NODE, or a corrected one",
             Self::CorrectAllBinaries => "install the same corrected binary on all servers",
-            Self::FinalizeUpgrade => "finalize the upgrade, which rules out a rollback",
+            Self::FinalizeUpgrade => {
+                "finalize the upgrade, which rules out a rollback, unless you want to roll back now"
+            }
             Self::Backup => "keep NODE running, and take a backup there",
             Self::Transfer => "transfer the leadership to NODE",
             Self::Remove => "remove NODE",

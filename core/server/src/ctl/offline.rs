@@ -54,7 +54,7 @@ impl Restore {
         Self { layout, ..self }
     }
 
-    pub(super) async fn run(self, service: &str, version: Option<u32>) -> Outcome {
+    pub(super) async fn run(self, service: &str, versions: Option<(u32, u32)>) -> Outcome {
         check_stopped(&self.data_dir).await?;
         let (shown, id) = (self.file.display(), self.id);
         let cannot =
@@ -71,9 +71,10 @@ impl Restore {
         let summary = restorable(&self.file).map_err(cannot)?;
         self.service
             .check(service, &format!("the backup {shown}"), &summary.service)?;
-        if let Some(own) = version.filter(|it| *it < summary.version) {
+        if let Some((oldest, own)) = versions.filter(|it| !(it.0..=it.1).contains(&summary.version))
+        {
             let text = format!(
-                "it needs version {}, and this binary has version {own}: restore it with the newer binary",
+                "it needs version {}, and this binary reads the versions {oldest} to {own}: restore it with a binary of its version",
                 summary.version
             );
             return Err(cannot(Stop::store(StopKind::UnreadableData, text)).into());
