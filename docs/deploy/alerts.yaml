@@ -58,7 +58,7 @@ groups:
           summary: "{{ $labels.instance }} has another state than a member. Its /status names that member."
 
       - alert: RaftbareNodeDiverged
-        expr: max by (job) (raftbare_problems_by_kind{kind="diverged"}) > 0
+        expr: max by (job) (raftbare_problems_by_kind{kind=~"diverged|quarantined"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:

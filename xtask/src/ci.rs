@@ -180,7 +180,7 @@ mod tests {
         assert_eq!(chosen("--only host"), ["rust"]);
         assert_eq!(
             chosen("--long --from released-boards"),
-            ["released-boards", "deploy", "incidents"]
+            ["released-boards", "deploy", "incidents", "operator"]
         );
         assert_eq!(chosen("--long --skip docs,kv").len(), all.len() - 2);
     }

@@ -50,7 +50,7 @@ async fn it_joins_and_votes_after_it_was_killed() {
     let dir = cluster.path("witness");
     let own = ["--address", &address, "--dir", dir.to_str().unwrap()];
     let joining = |id| [&own[..], &["--join", &member, "--id", id]].concat();
-    assert_ends(&joining("2"), 3, "the cluster knows another node 2");
+    assert_ends(&joining("2"), 3, "node 2 is a server of this cluster");
 
     let mut witness = Process::start(&mut program(&joining("3")));
     witness.wait_for_log("the witness is a member");

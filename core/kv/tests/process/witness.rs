@@ -62,6 +62,8 @@ fn a_witness_replaces_the_third_server_and_back() {
     nodes.start(3, &[]);
     nodes.until(&["add-node", &third], "node 3 is a voter");
     nodes.start_witness(4, &address, &join);
+    // A witness that still repeats its request would learn of its removal below, and exit.
+    nodes[4].wait_for_log("the witness is a member");
     nodes.until(&["status"], "voters [1, 2, 3, 4]");
     nodes.until(&["remove-node", "3"], "node 3 is ");
     nodes.until(&["status"], "voters [1, 2, 4]");
