@@ -63,7 +63,7 @@ pub enum Action {
         /// The version.
         version: u32,
     },
-    /// Restart the node with the binary that it ran before, or with a corrected one.
+    /// Restart the node with a corrected binary, or with the previous one if that has the finalized version.
     CorrectBinary,
     /// Restart all servers, one at a time, with the same corrected binary.
     CorrectAllBinaries,
@@ -180,11 +180,11 @@ impl Action {
                 "mount the volume of NODE, or correct the path of its data directory, then start it again"
             }
             Self::InstallVersion { version } => &format!("install version {version} on NODE"),
-            Self::CorrectBinary => "install the previous binary on NODE, or a corrected one",
-            Self::CorrectAllBinaries => "install the same corrected binary on all servers",
-            Self::FinalizeUpgrade => {
-                "finalize the upgrade, which rules out a rollback, unless you want to roll back now"
+            Self::CorrectBinary => {
+                "install a corrected binary on NODE, or the previous one if it has the finalized version"
             }
+            Self::CorrectAllBinaries => "install the same corrected binary on all servers",
+            Self::FinalizeUpgrade => "finalize the upgrade, which rules out a rollback",
             Self::Backup => "keep NODE running, and take a backup there",
             Self::Transfer => "transfer the leadership to NODE",
             Self::Remove => "remove NODE",

@@ -39,9 +39,11 @@ impl ShowStatus {
         } else {
             print(table(&members));
             members.iter().flat_map(remarks).for_each(print);
+            // `finalize-upgrade` does not end the hold of a faulty binary.
             if members
                 .iter()
                 .any(|it| field(it, "is_upgrade_held") == true)
+                && !members.iter().any(|it| reports(it, "replay_failed"))
             {
                 print("An upgrade is held until you run `finalize-upgrade`.");
             }
@@ -103,6 +105,11 @@ fn field<'a>(member: &'a MemberReport, name: &str) -> &'a Value {
 fn problems(member: &MemberReport) -> impl Iterator<Item = &str> {
     let problems = field(member, "problems").as_array().into_iter().flatten();
     problems.filter_map(|it| it["message"].as_str())
+}
+
+fn reports(member: &MemberReport, kind: &str) -> bool {
+    let mut problems = field(member, "problems").as_array().into_iter().flatten();
+    problems.any(|it| it["kind"] == kind)
 }
 
 /// The lines below the table that concern this member.

@@ -14,6 +14,11 @@ pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         if census.serves() && !census.can_spare(member.id) {
             fact += ". Do not remove it before the other members are repaired: the cluster would lack a quorum or a sound copy";
         }
+        let is_upgrading = census.has(member.id, &[&["not_upgraded"]])
+            || census.servers.iter().any(|it| it.is_upgrade_held);
+        if is_upgrading && !member.is_witness {
+            fact += ". Its removal can finalize the upgrade, which rules out a rollback, unless another member holds the upgrade";
+        }
         diagnosis.cause(kind, Some(member.id), fact);
         diagnosis.step(step);
     }

@@ -6,6 +6,8 @@ use crate::{Action, Finding};
 
 /// The node's binary cannot apply the log.
 const HALTED: &[&str] = &["command_panicked", "command_unreadable", "step_failed"];
+/// The new binary may be faulty, so it must not spread, nor return to a node that was rolled back.
+const SUSPECT: &[&str] = &["replay_failed", "downgrade_failed", "diverged"];
 
 pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     let (symptoms, causes): (Vec<_>, Vec<_>) = census
@@ -63,8 +65,7 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         "member_halted" => {
             census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&["outdated"])
         }
-        // A binary that halts must not spread.
-        "not_upgraded" => is_out(id) || anywhere(HALTED) || anywhere(&["replay_failed"]),
+        "not_upgraded" => is_out(id) || anywhere(HALTED) || anywhere(SUSPECT),
         "hung" => by.reports(&["long_command"]),
         "store_stalled" => census.has(id, &[&["stalled_disk"]]),
         "quarantined" => true,

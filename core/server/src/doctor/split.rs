@@ -24,18 +24,30 @@ pub(super) fn two_clusters(
     if clusters.len() < 2 {
         return false;
     }
+    // The operator may choose a cluster by its number at one node, and go on at another.
+    for cluster in &mut clusters {
+        cluster.sort_by_key(|it| it.address);
+    }
+    clusters.sort_by_key(|it| it[0].address);
     let mut fact = format!(
         "these nodes form {} separate clusters, as after a restore, a recovery or a start without a volume. Each can have \
-         writes that the others lack, and the doctor cannot know which data you want. Compare their backups, continue with exactly \
-         one cluster, and keep all data directories. If they are meant to be separate, correct their addresses instead",
+         writes that the others lack, and the doctor cannot know which data you want. Compare their log indexes, which the doctor \
+         shows for the cluster that it asks, and the backups of those that serve. Continue with exactly one cluster, and keep \
+         all data directories. If they are meant to be separate, correct their addresses instead",
         clusters.len()
     );
     for (cluster, nodes) in clusters.iter().enumerate() {
-        let names = Vec::from_iter(
-            nodes
-                .iter()
-                .map(|it| format!("node {} at {}", it.id, it.address)),
-        );
+        let names = Vec::from_iter(nodes.iter().map(|it| {
+            let index = it
+                .serves
+                .map(|_| format!(" (log index {})", it.last_entry.1));
+            format!(
+                "node {} at {}{}",
+                it.id,
+                it.address,
+                index.unwrap_or_default()
+            )
+        }));
         fact += &format!(".\nCluster {}: {}", cluster + 1, names.join(", "));
         let unwanted = Condition::Unwanted { cluster };
         diagnosis

@@ -1,6 +1,7 @@
 //! Each case is a cluster, and the outline of its diagnosis: `causes: step; step | condition alternative`.
 
 use raftbare::NodeId;
+use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use super::*;
 use crate::cluster::troubles::*;
@@ -244,13 +245,42 @@ fn each_listed_peer_is_meant_to_be_a_member() {
 fn a_lost_quorum_is_no_dead_end() {
     cluster("sl").all(|it| it.new_voters = vec![1, 2]).down(2).leaderless()
         .gives("member_silent unknown: Start2 | MajorityLost Recover1");
-    cluster("ss").down(2).leaderless().troubled(1, 1, raftbare_service::engine::ConsistencyCheck::DIVERGED)
+    cluster("ss").down(2).leaderless().troubled(1, 1, ConsistencyCheck::DIVERGED)
         .gives("member_silent diverged unknown: Start2 | MajorityLost Recover1; Resync1");
 }
 
 #[test]
 #[rustfmt::skip]
 fn a_divergence_during_a_hold_needs_another_binary_first() {
-    cluster("sss").all(|it| it.is_upgrade_held = true).troubled(1, 2, raftbare_service::engine::ConsistencyCheck::DIVERGED)
-        .gives("diverged: CorrectBinary2; Resync2 | Persists Replace2");
+    cluster("sss").all(|it| it.is_upgrade_held = true).troubled(1, 2, ConsistencyCheck::DIVERGED)
+        .gives("diverged: CorrectBinary2; Resync2 | Persists Replace2 via1");
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_suspect_binary_is_not_advised_for_a_node_that_was_rolled_back() {
+    let rolled_back = || cluster("sss").says(2, Problem::NotUpgraded { node: node(1), version: 1 });
+    rolled_back().troubled(2, 2, RollbackWindow::DOWNGRADE_FAILED).gives("downgrade_failed: CorrectBinary2");
+    rolled_back().troubled(3, 3, RollbackWindow::DOWNGRADE_FAILED).gives("downgrade_failed: CorrectBinary3");
+    rolled_back().troubled(2, 1, ConsistencyCheck::DIVERGED).gives("diverged: Resync1 | Persists Replace1 via2");
+}
+
+#[test]
+fn clusters_have_the_same_numbers_at_every_node() {
+    let mut case = cluster("sss").all(restored);
+    let first = diagnose(&case.0).clusters;
+    case.0.rotate_right(1);
+    assert_eq!(diagnose(&case.0).clusters, first);
+}
+
+#[test]
+fn a_removal_that_can_finalize_an_upgrade_is_announced() {
+    let warns = |case: Case| diagnose(&case.0).causes[0].fact.contains("rollback");
+    let (node, version) = (node(3), 1);
+    let waits = Problem::NotUpgraded { node, version };
+    assert!(warns(cluster("sss").down(3).says(1, waits)));
+    assert!(warns(
+        cluster("sss").down(3).all(|it| it.is_upgrade_held = true)
+    ));
+    assert!(!warns(cluster("sss").down(3)));
 }

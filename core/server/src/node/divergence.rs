@@ -212,7 +212,7 @@ fn explain(error: ResyncError, id: NodeId, from: Option<u64>) -> String {
             "node {id} applies no commands: solve that problem first, with `raftbare-ctl doctor`"
         ),
         (ResyncError::Upgrading, _) => format!(
-            "node {id} cannot store a state that its previous binary can read: install a corrected binary there, or roll the upgrade back"
+            "node {id} cannot store a state that its previous binary can read: roll the upgrade back on all servers, or give the new binary a working `downgrade`"
         ),
     }
 }

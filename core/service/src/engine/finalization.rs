@@ -60,7 +60,7 @@ impl fmt::Display for Obstacle {
         match self {
             Self::Silent(node) => write!(
                 f,
-                "node {node} does not report its version: start it with the new binary"
+                "node {node} does not report its version: start it with the new binary, or resume it if it is paused"
             ),
             Self::NotUpgraded(node, version) => write!(
                 f,

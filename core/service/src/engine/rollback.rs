@@ -32,7 +32,7 @@ enum Downgrade {
 impl RollbackWindow {
     /// Half of the window is used.
     pub const CLOSING: Trouble = Trouble::new(
-        "has filled half of the log that it keeps for a rollback, and will then take a snapshot that the old binary cannot read",
+        "has filled half of the log that it keeps for a rollback, and will then take a snapshot that the old binary cannot read. If you want to roll back, do so now",
     );
     /// The node's snapshot has a version that is not finalized.
     pub const CLOSED: Trouble = Trouble::new(

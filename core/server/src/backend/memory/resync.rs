@@ -85,7 +85,9 @@ async fn fetch<M: StateMachine + Send>(
             state,
             spool,
         }),
-        Err(_) => Err(io::Error::other("this binary cannot deserialize it")),
+        Err(_) => Err(io::Error::other(
+            "this binary cannot deserialize it (during an upgrade, first roll back all servers)",
+        )),
     };
     spawn_blocking(job(decode)).await?
 }

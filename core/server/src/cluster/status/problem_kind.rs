@@ -47,7 +47,8 @@ pub(super) fn row(problem: Problem) -> Row {
         Problem::NotJoined => ("not_joined", DOCTOR,
             "this node is not a member of a cluster yet. It needs `join` with the address of a member".into()),
         Problem::NotUpgraded { node, version } => ("not_upgraded", InstallVersion { version }.at(node.get()),
-            format!("version {version} waits for node {node}, which runs an older binary or does not answer")),
+            format!("version {version} waits for node {node}, which runs an older binary or does not answer. \
+                     If you are rolling back, ignore this")),
         Problem::Outdated { version } => ("outdated", InstallVersion { version }.here(),
             "this node votes, but has no state, because its binary is too old".into()),
         Problem::CommandUnreadable { index } => ("command_unreadable", CorrectBinary.here(),
@@ -116,12 +117,22 @@ pub(crate) fn of(problem: Problem) -> &'static str {
 }
 
 /// Returns the problems to display. A failed step is also a `CommandPanicked`, on which applications match, but a step
-/// cannot be skipped.
+/// cannot be skipped. And a node whose new binary is faulty does not ask for that binary on other nodes.
 pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
     let is_step = || all.iter().any(|it| named_trouble::is(it, STEP_FAILED));
-    all.iter()
-        .copied()
-        .filter(move |it| !(matches!(it, Problem::CommandPanicked { .. }) && is_step()))
+    let is_faulty = || {
+        let faults = [
+            RollbackWindow::DOWNGRADE_FAILED,
+            RollbackWindow::REPLAY_FAILED,
+        ];
+        all.iter()
+            .any(|it| matches!(it, Problem::Troubled { trouble, .. } if faults.contains(trouble)))
+    };
+    all.iter().copied().filter(move |it| match it {
+        Problem::CommandPanicked { .. } => !is_step(),
+        Problem::NotUpgraded { .. } => !is_faulty(),
+        _ => true,
+    })
 }
 
 /// Returns the node that a problem names. For a lost link, that is the sender.
