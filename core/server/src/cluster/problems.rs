@@ -74,7 +74,12 @@ pub(crate) const DIVERGED_BACKUP: &str = "this backup has the state of a node th
 
 /// Returns whether this node itself has diverged from the majority.
 pub(crate) fn has_diverged(status: &Status) -> bool {
-    let (node, trouble) = (NodeId::new(status.id), ConsistencyCheck::DIVERGED);
+    is_diverged(status, status.id)
+}
+
+/// Returns whether the status names node `id` as diverged.
+pub(crate) fn is_diverged(status: &Status, id: u64) -> bool {
+    let (node, trouble) = (NodeId::new(id), ConsistencyCheck::DIVERGED);
     status
         .problems
         .contains(&Problem::Troubled { node, trouble })

@@ -28,10 +28,13 @@ impl<M: StateMachine + Send> Service<M> {
     /// **Remove dead nodes first.** The removal needs a majority of the remaining voters. If too few of them answer, this
     /// call fails with [`Error::Invalid`] and changes nothing. If one fails during the removal, the cluster is unavailable
     /// until you start it, and the removal can then still complete.
+    ///
+    /// It also fails if all remaining servers have [diverged](Self::resync) from the state of this node.
     #[doc(alias("remove_member", "change_membership"))]
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
         let status = self.status();
         member(&status, id)?;
+        check_state_remains(&status, id)?;
         let peers = self.peers.clone();
         self.on_network(async move { check_removal(&peers, &status, id).await })
             .await?;
@@ -248,7 +251,7 @@ impl<M: StateMachine + Send> Service<M> {
         }
     }
 
-    /// Runs a check on the network thread, because the caller's runtime need not support sockets.
+    /// Runs a check on the network's runtime, because the caller's runtime need not support sockets.
     async fn on_network(
         &self,
         check: impl Future<Output = Result<(), String>> + Send + 'static,
@@ -263,6 +266,24 @@ impl<M: StateMachine + Send> Service<M> {
 pub(super) fn member(status: &Status, id: u64) -> Result<&Member, Error> {
     let member = status.members.iter().find(|it| it.id == id);
     member.ok_or_else(|| Error::Invalid(format!("the cluster has no node {id}")))
+}
+
+/// Fails if only diverged servers would remain without node `id`. Their state would then count as right.
+fn check_state_remains(status: &Status, id: u64) -> Result<(), Error> {
+    let servers = status
+        .members
+        .iter()
+        .filter(|it| it.is_voter && !it.is_witness);
+    let (diverged, sound): (Vec<_>, Vec<_>) = servers
+        .map(|it| it.id)
+        .partition(|it| problems::is_diverged(status, *it));
+    match diverged.first().filter(|_| sound == [id]) {
+        None => Ok(()),
+        Some(odd) => Err(Error::Invalid(format!(
+            "node {id} is the last server with the state of the majority, because node {odd} has diverged: first run \
+             `raftbare-ctl resync {odd}`"
+        ))),
+    }
 }
 
 /// Returns the encoded command at this index, if this node is halted there and may skip the command.

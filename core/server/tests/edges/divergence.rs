@@ -96,6 +96,37 @@ async fn by_default_a_diverged_node_serves_but_gives_its_state_to_nobody() {
     until("the checksums are equal", is_equal).await;
 }
 
+#[tokio::test]
+async fn readers_and_watches_notice_a_resync_without_a_write() {
+    let cluster = running(3).await;
+    cluster[1].write((1, "differ at 1".into())).await.unwrap();
+    until_diverged(&cluster, &[1]).await;
+    let (client, mut watch) = (
+        cluster.client([1]).await,
+        cluster[1].watch(|it| it.0.clone()),
+    );
+    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![1, 1]));
+    assert_eq!(watch.next().await, Ok(&vec![1, 1]));
+    cluster[1].resync(1).await.unwrap();
+    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![1]));
+    assert_eq!(watch.next().await, Ok(&vec![1]));
+}
+
+#[tokio::test]
+async fn the_last_server_with_the_state_of_the_majority_is_not_removed() {
+    let cluster = running(3).await;
+    cluster[1].write((1, "differ at 1".into())).await.unwrap();
+    until_diverged(&cluster, &[1]).await;
+    cluster[2].remove_node(3).await.unwrap();
+    for at in [1, 2] {
+        until("node 3 is gone", || cluster[at].status().members.len() == 2).await;
+        assert_invalid(cluster[at].remove_node(2).await, "resync 1");
+    }
+    cluster[2].resync(1).await.unwrap();
+    cluster[1].remove_node(2).await.unwrap();
+    assert_eq!(cluster[1].read(|it| it.0.clone()).await, Ok(vec![1]));
+}
+
 /// Each command picks one of two orders at random, so two of three nodes always agree.
 #[derive(Default, Serialize, Deserialize)]
 struct Unordered(HashSet<u8>);

@@ -50,9 +50,11 @@ pub(super) enum Resync {
     },
     /// The runtime copies the state. Snapshots are suspended, so that the log still reaches back to the copy.
     Copying(NodeId),
-    /// Waits for a snapshot after this index.
+    /// Waits for an entry after this index, and for a snapshot with that entry unless the state is durable. Caches and watches
+    /// know a state by its index, so they would miss a new state at the old index.
     Saving {
         after: u64,
+        is_durable: bool,
     },
     Ended(Result<(), ResyncError>),
 }
@@ -161,14 +163,8 @@ impl ConsistencyCheck {
         for member in self.members.values_mut() {
             member.comparison = Comparison::default();
         }
-        match is_durable {
-            true => self.complete_resync(engine),
-            false => {
-                self.resync = Resync::Saving {
-                    after: engine.snapshot_index(),
-                }
-            }
-        }
+        let after = engine.applied().max(engine.replica().applied().get());
+        self.resync = Resync::Saving { after, is_durable };
     }
 
     /// Returns the result of a resync that has ended, once.
@@ -216,12 +212,16 @@ impl ConsistencyCheck {
                     _ => {}
                 }
             }
-            Resync::Saving { after } if engine.driver.is_settled() => {
-                if engine.snapshot_index() > after {
+            Resync::Saving { after, is_durable } if is_durable || engine.driver.is_settled() => {
+                if engine.applied() <= after {
+                    if self.poll_reports(engine, now_ms) {
+                        // This entry acknowledges nothing.
+                        engine.acknowledge(0, FIRST_SEQ, now_ms);
+                    }
+                } else if is_durable || engine.snapshot_index() > after {
                     self.complete_resync(engine);
-                } else if !engine.save_soon() && self.poll_reports(engine, now_ms) {
-                    // A snapshot needs a new entry. This entry acknowledges nothing.
-                    engine.acknowledge(0, FIRST_SEQ, now_ms);
+                } else {
+                    engine.save_soon();
                 }
             }
             _ => {}
