@@ -184,6 +184,21 @@ async fn a_follower_shows_and_changes_its_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_removed_node_is_not_recovered() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    cluster.kill(3).await;
+    cluster[1].remove_node(3).await.unwrap();
+    cluster.start(3).await;
+    assert_eq!(cluster[3].stopped().await.kind(), StopKind::Removed);
+    cluster.kill_all().await;
+    let dir = cluster.path(3);
+    expect(&dir, "recover --accept-data-loss", 3, "was removed");
+    fs::remove_file(dir.join("store/removed")).unwrap();
+    expect(&dir, "recover --accept-data-loss", 0, "the only member");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_diverged_node_is_resynchronized() {
     let _turn = TURN.lock().await;
     let cluster = Cluster::<Sum>::running(3).await;
@@ -245,6 +260,9 @@ async fn a_backup_is_verified_and_restored() {
     expect(&dir, "backup notes --replace", 2, "no valid backup");
     assert_eq!(cluster[1].write(2).await, Ok(7));
     expect(&dir, "backup b --replace", 0, "Wrote");
+    let empty = Cluster::<Sum>::running(1).await;
+    let replace = format!("backup {} --replace", cluster.path("b").display());
+    expect(&empty.path(1), &replace, 1, "is further ahead");
     expect(&dir, "verify b", 0, "valid");
     expect(&dir, "verify b --service other", 3, "\"sum\"");
     let bytes = fs::read(cluster.path("b")).unwrap();

@@ -3,7 +3,7 @@
 //! `recover` removes members without an entry in their logs. If they forgot that, they could form the old cluster again while
 //! the recovered node is down, and acknowledge writes that end with their next contact.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use raftbare::Node;
 use tracing::warn;
@@ -25,12 +25,16 @@ pub(crate) fn remember(store: &Path, node: &Node, stop: &Stop) {
     }
 }
 
+/// Returns the file which says that this node was removed, if that file exists.
+pub(crate) fn marker(store: &Path) -> Option<PathBuf> {
+    Some(store.join(MARKER)).filter(|it| it.exists())
+}
+
 /// Returns the reason to stop for a node that was removed, unless it was itself recovered since.
 pub(crate) fn check(store: &Path, node: &Node) -> Result<(), Stop> {
-    let marker = store.join(MARKER);
-    if !marker.exists() {
+    let Some(marker) = marker(store) else {
         return Ok(());
-    }
+    };
     if node.peers().next().is_none() {
         let removed = std::fs::remove_file(marker).and_then(|()| data_dir::sync(store));
         return removed.map_err(failure);

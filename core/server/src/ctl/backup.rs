@@ -43,19 +43,19 @@ impl Backup {
     pub(super) async fn run(self, service: &str) -> Outcome {
         let (file, shown) = (&self.file, self.file.display());
         let mut session = self.target.connect(service).await?;
-        let replaces = self.check_file(&session.node.service)?;
+        let replaced = self.check_file(&session.node.service)?;
         let staged = Staged::beside(file).map_err(|error| cannot_write(file, &error))?;
         let progress = spinner("the node copies its state");
         let header: BackupHeader = session.request(Request::Backup, PATIENCE).await?;
         drop(progress);
-        if replaces && header.may_lack_volume {
+        if replaced.is_some() && header.may_lack_volume {
             return Err(Failure::failed(format!(
                 "another cluster lists this node, so its volume may be missing, and it does not replace the backup {shown}: \
                  choose a new file name, or solve the problem in its status"
             )));
         }
         if header.has_diverged {
-            if replaces {
+            if replaced.is_some() {
                 return Err(Failure::failed(format!(
                     "this node has diverged from the majority, so it does not replace the backup {shown}: use another \
                      member, or choose a new file name"
@@ -73,14 +73,21 @@ impl Backup {
                 format!("the node's copy cannot be used, so {shown} is not written: {it}")
             })
         })?;
+        if let Some(old) = replaced.filter(|it| it.index > summary.index) {
+            return Err(Failure::failed(format!(
+                "the backup {shown} is further ahead (log index {}) than this cluster ({}), as after a restore or a start \
+                 without the volumes, so it is not replaced: choose a new file name, or move that file aside",
+                old.index, summary.index
+            )));
+        }
         let renamed = fs::rename(&staged.0, file).and_then(|()| data_dir::sync_name(file));
         renamed.map_err(|error| cannot_write(file, &error))?;
         print(format_args!("Wrote {shown}: {}.", describe(&summary)));
         Ok(())
     }
 
-    /// Returns whether the backup replaces a file. That can only be a backup of the same service.
-    fn check_file(&self, service: &str) -> Outcome<bool> {
+    /// Returns the backup that the new one replaces. That can only be a backup of the same service.
+    fn check_file(&self, service: &str) -> Outcome<Option<Summary>> {
         let (file, shown) = (&self.file, self.file.display());
         let refuse = |reason: &str| Err(Failure::usage(format!("{shown} {reason}")));
         if file.is_dir() || file.file_name().is_none() || file == Path::new("-") {
@@ -90,7 +97,7 @@ impl Backup {
             return refuse("belongs to the data of a node: choose another path");
         }
         if fs::symlink_metadata(file).is_err() {
-            return Ok(false);
+            return Ok(None);
         }
         if !self.replace {
             return refuse(
@@ -98,7 +105,7 @@ impl Backup {
             );
         }
         match verified(file) {
-            Ok(old) if old.service.is_empty() || old.service == service => Ok(true),
+            Ok(old) if old.service.is_empty() || old.service == service => Ok(Some(old)),
             Ok(old) => refuse(&format!(
                 "is a backup of the service {:?}, not of {service:?}: choose another name",
                 old.service

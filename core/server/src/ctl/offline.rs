@@ -147,6 +147,11 @@ impl Recover {
         recovery.check_membership(tls.as_ref()).await?;
         recovery.check_others_stopped(tls.as_ref()).await?;
         drop(progress);
+        if markers::diverged_at(&dir.join(STORE)).is_some() {
+            print(format_args!(
+                "Warning: node {id} has diverged from the majority. If another node still has its data, recover that node."
+            ));
+        }
         if !self.accept_data_loss {
             return Err(Failure::unconfirmed(&format!(
                 "the log of node {id} ends at term {}, index {}. Recovery removes the members {others:?} for good, and \

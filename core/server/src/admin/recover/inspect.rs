@@ -8,6 +8,7 @@ use raftbare::replica::Replica;
 use raftbare::{LogPosition, NodeId};
 
 use super::{Recovery, cannot, open_existing, options};
+use crate::cluster::removal;
 use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
 use crate::storage::log::LogStore;
@@ -50,6 +51,14 @@ impl Recovery {
         }
         let others = config.unique_nodes().map(NodeId::get);
         let others = Vec::from_iter(others.filter(|it| *it != id));
+        if let Some(marker) = removal::marker(&path).filter(|_| !others.is_empty()) {
+            let text = format!(
+                "it was removed, so its cluster has gone on without it: take a member of that cluster. Only if all of them \
+                 are gone for good, move the file {} aside, and repeat this",
+                marker.display()
+            );
+            return Err(cannot(id, Stop::store(StopKind::Removed, text)));
+        }
         drop((store, replica));
         Ok((Self::prepare(id, data_dir, &others)?, last))
     }
