@@ -1,6 +1,6 @@
 //! [`AdminServer`]: answers the [admin protocol](crate::admin::protocol) at the admin socket and at the node's port.
 //!
-//! It runs on the network thread, so it reports the status even while the node's thread hangs.
+//! It runs on the network's runtime, so it reports the status even while the node's thread hangs.
 //!
 //! May import `service` and the modules before it in `lib.rs`.
 

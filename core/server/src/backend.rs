@@ -19,7 +19,7 @@ use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{ConsistencyCheck, Engine, Options};
 
-use crate::inbox::{Callback, Export, Input};
+use crate::inbox::{Callback, Export, InboxSender, Input};
 use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload};
 use crate::{Problem, Stop};
@@ -104,17 +104,17 @@ pub(crate) struct BackendContext<M> {
     /// The directory of the store, or the parent directory if the store is a single file.
     pub(crate) store_dir: Arc<Path>,
     pub(crate) peers: Arc<Peers>,
-    pub(crate) inbox: Sender<Input<M>>,
+    pub(crate) inbox: InboxSender<M>,
 }
 
 /// Sends events from worker threads to a backend, and wakes the node's thread to handle them.
 pub(crate) struct EventSender<M, T> {
     events: Sender<T>,
-    inbox: Sender<Input<M>>,
+    inbox: InboxSender<M>,
 }
 
 impl<M, T> EventSender<M, T> {
-    pub(crate) fn new(inbox: Sender<Input<M>>) -> (Self, Receiver<T>) {
+    pub(crate) fn new(inbox: InboxSender<M>) -> (Self, Receiver<T>) {
         let (events, receiver) = channel();
         (Self { events, inbox }, receiver)
     }

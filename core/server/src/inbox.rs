@@ -3,10 +3,10 @@
 //! May import `cluster` and the modules before it in `lib.rs`.
 
 pub(crate) mod batcher;
+pub(crate) mod channel;
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use raftbare::replica::NewSnapshot;
@@ -24,6 +24,9 @@ use crate::storage::database::SnapshotSender;
 use crate::storage::disk::{Payload, Report, StoreTimes};
 use crate::storage::spool::Spool;
 use crate::util::queue_limit::Permit;
+
+/// The way to the node thread.
+pub(crate) type InboxSender<M> = channel::Sender<Input<M>>;
 
 /// An event for the node thread.
 pub(crate) enum Input<M> {
@@ -117,7 +120,7 @@ impl Exported {
 
 /// Returns a copy of the node's state, or `None` if the node has stopped.
 pub(crate) async fn export<M>(
-    inbox: &Sender<Input<M>>,
+    inbox: &InboxSender<M>,
     is_for_new_cluster: bool,
 ) -> Option<io::Result<Exported>> {
     let (sender, result) = oneshot::channel();
@@ -132,7 +135,7 @@ pub(crate) async fn export<M>(
 
 /// Runs a function on the node thread and returns its result, or `None` if the node has stopped.
 pub(crate) async fn visit<M, T: Send + 'static>(
-    inbox: &Sender<Input<M>>,
+    inbox: &InboxSender<M>,
     visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
 ) -> Option<T> {
     let (sender, result) = oneshot::channel();
@@ -174,11 +177,12 @@ pub(crate) enum Call {
     Change(Change),
 }
 
-/// The completion callback of a request. It runs on the node thread, and can defer a last step to the network thread.
+/// The completion callback of a request. It runs on the node thread, and can defer a last step to the network's runtime.
 pub(crate) type Callback<M> =
     Box<dyn FnOnce(Result<Completion<'_, M>, Error>) -> Option<LastStep> + Send>;
 
-/// Passes a response to its connection. Waking the network thread costs more than a response, so these steps are batched.
+/// Passes a response to its connection. Waking a task from outside its runtime costs a system call, so these steps are
+/// batched.
 pub(crate) type LastStep = Box<dyn FnOnce() + Send>;
 
 /// The result of a successful request.

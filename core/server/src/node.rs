@@ -10,6 +10,7 @@ mod jobs;
 mod maintenance;
 pub(crate) mod network;
 mod panic_guard;
+mod shared_runtime;
 mod shutdown;
 pub(crate) mod start;
 mod store_watch;
@@ -19,7 +20,6 @@ mod witness_task;
 use std::collections::HashMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use raftbare::{NodeId, Role};
@@ -35,6 +35,7 @@ use crate::cluster::fault_tolerance::ToleranceTracker;
 use crate::cluster::problems;
 use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
+use crate::inbox::channel::Receiver;
 use crate::inbox::{Callback, Export, Input, Inside, LastStep, ReadProbe};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
@@ -72,7 +73,7 @@ struct Node<M> {
     stale_reads: Vec<(Kind, Callback<M>)>,
     /// The reads of readiness probes that have no result yet.
     read_probes: HashMap<RequestId, ReadProbe>,
-    /// Responses of completed calls, batched for the network thread. The batch is empty between turns.
+    /// Responses of completed calls, which leave when the node next waits for an input.
     last_steps: Vec<LastStep>,
     /// Counters of completed calls, for the metrics.
     requests: RequestCounts,
@@ -144,16 +145,17 @@ impl<M: StateMachine + Send> Node<M> {
         if self.witness_policy.awaits_check() {
             wait = wait.min(CHECK_POLL);
         }
-        let first = self.inbox.recv_timeout(wait);
+        let responses = std::mem::take(&mut self.last_steps);
+        let first = self.network.runtime().receive(responses, &self.inbox, wait);
         let begun = Instant::now();
-        if let Ok(input) = first {
+        if let Some(input) = first {
             self.handle_input(input)?;
         }
         for _ in 1..INPUTS_PER_TURN {
             if begun.elapsed() >= INPUT_TIME && !self.is_election_due() {
                 break;
             }
-            let Ok(input) = self.inbox.try_recv() else {
+            let Some(input) = self.inbox.try_recv() else {
                 break;
             };
             self.handle_input(input)?;

@@ -7,7 +7,6 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use raftbare_service::StateMachine;
@@ -18,7 +17,7 @@ use tokio::time::timeout;
 use crate::backend;
 use crate::cluster::problems::exclusion;
 use crate::cluster::quorum_probe::Quorum;
-use crate::inbox::{Call, Completion, Input};
+use crate::inbox::{Call, Completion, InboxSender, Input};
 use crate::net::peers::Peers;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
@@ -60,7 +59,7 @@ pub use queries::Changes;
 /// ```
 #[doc(alias("Raft", "RaftNode", "Server"))]
 pub struct Service<M: StateMachine + Send> {
-    pub(crate) inbox: Sender<Input<M>>,
+    pub(crate) inbox: InboxSender<M>,
     /// Backpressure for all calls that run on the node's thread.
     call_limit: QueueLimit,
     /// Backpressure for queries, which must not use up the permits for writes when they pile up behind a slow query.
@@ -79,7 +78,7 @@ pub struct Service<M: StateMachine + Send> {
 impl<M: StateMachine + Send> Service<M> {
     /// Call this on the node's thread.
     pub(crate) fn new(
-        inbox: Sender<Input<M>>,
+        inbox: InboxSender<M>,
         timeout: Duration,
         monitor: Monitor,
         stop: watch::Receiver<Option<Stop>>,

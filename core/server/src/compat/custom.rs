@@ -131,7 +131,7 @@ pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
     }
 }
 
-/// A handle to a node, for tasks on its network thread. Requests return `None` once the node has stopped.
+/// A handle to a node, for tasks on its network's runtime. Requests return `None` once the node has stopped.
 #[derive(Debug)]
 pub struct Access<M>(Connections<M>);
 
@@ -144,7 +144,7 @@ pub struct Incoming {
 }
 
 impl<M: StateMachine + Send> Access<M> {
-    /// Runs a task on the network thread, until the node stops.
+    /// Runs a task on the network's runtime, until the node stops. The task must not block, because that blocks the node.
     pub fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
         self.0.peers.links.runtime().spawn(task(future));
     }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::util::tasks::task;
 
-/// Batches the items of all ready tasks for another thread, because waking that thread costs more than a request.
+/// Batches the items of all ready tasks for the node thread, because waking that thread can cost more than a request.
 pub(crate) struct Batcher<T> {
     /// The items that are not sent yet. While there are any, exactly one task is scheduled to send them.
     batch: Arc<Mutex<Vec<T>>>,

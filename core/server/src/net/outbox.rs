@@ -21,7 +21,7 @@ const MAX_DIRECT_WRITE: usize = 1 << 14;
 
 /// The send queue of a link, with a fast path.
 ///
-/// Waking the network thread takes longer than writing a short frame. So while a link without TLS is idle, the caller of
+/// Waking the link's task takes longer than writing a short frame. So while a link without TLS is idle, the caller of
 /// `send` writes directly to the non-blocking socket.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {

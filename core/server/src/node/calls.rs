@@ -8,7 +8,6 @@ use crate::backend;
 use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::progress;
-use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Node<M> {
     /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
@@ -53,11 +52,6 @@ impl<M: StateMachine + Send> Node<M> {
             for (kind, then) in std::mem::take(&mut self.stale_reads) {
                 self.complete_call(kind, then, has_state.map(|()| Vec::new()));
             }
-        }
-        if !self.last_steps.is_empty() {
-            let last_steps = std::mem::take(&mut self.last_steps);
-            let run = async { last_steps.into_iter().for_each(|step| step()) };
-            self.network.links.runtime().spawn(task(run));
         }
     }
 

@@ -1,27 +1,26 @@
-//! [`Network`]: the thread that serves all connections. It has its own tokio runtime, so that user code cannot block it.
+//! [`Network`]: a node's listeners and connections. They have their own tokio runtime, so that user code cannot block them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::channel;
 use std::thread::{self, JoinHandle};
 
 use raftbare_service::StateMachine;
 use tokio::net::TcpListener;
-use tokio::runtime::{Builder, Runtime};
-use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tracing::info;
 
 use crate::cluster::discovery::Discovery;
 use crate::cluster::problems;
 use crate::cluster::witness_links::WitnessEndpoint;
-use crate::inbox::Input;
+use crate::inbox::{InboxSender, Input};
 use crate::net::accept::accept;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::links::{LinkOptions, Links};
 use crate::net::listen::{Settings, listen};
 use crate::net::peers::Peers;
 use crate::net::tls::Tls;
+use crate::node::shared_runtime::SharedRuntime;
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::tasks::{job, task};
@@ -57,19 +56,25 @@ pub(crate) struct NetworkConfig {
     pub(crate) web: Option<crate::rpc::web::Web>,
 }
 
-/// A handle to the network thread. Dropping it closes all connections and listeners.
+/// A handle to the runtime and the network thread. Dropping it closes all connections and listeners.
 #[derive(Debug)]
 pub(crate) struct Network {
     pub(crate) links: Links,
     pub(crate) peers: Arc<Peers>,
-    end: Option<oneshot::Sender<()>>,
-    thread: Option<JoinHandle<()>>,
+    /// `None` only while the handle is dropped.
+    running: Option<(Arc<SharedRuntime>, JoinHandle<()>)>,
 }
 
 impl Drop for Network {
     fn drop(&mut self) {
-        drop(self.end.take());
-        let _ = self.thread.take().map(JoinHandle::join);
+        if let Some((runtime, thread)) = self.running.take() {
+            runtime.stop();
+            thread.thread().unpark();
+            let _ = thread.join();
+            if let Some(runtime) = Arc::into_inner(runtime) {
+                runtime.shut_down();
+            }
+        }
     }
 }
 
@@ -78,13 +83,12 @@ impl Network {
     pub(crate) fn start<M: StateMachine + Send>(
         config: NetworkConfig,
         identity: Arc<Identity>,
-        inbox: Sender<Input<M>>,
+        inbox: InboxSender<M>,
         monitor: Monitor,
         readers: ReadSharing<M>,
     ) -> Result<(Self, Connections<M>), Stop> {
         let cannot = |error| Stop::cannot_start("the network", error);
-        let runtime = Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(cannot)?;
+        let runtime = Arc::new(SharedRuntime::new().map_err(cannot)?);
         let (max_frame, tls) = (config.max_frame, config.tls.clone());
         let options = LinkOptions {
             max_frame,
@@ -103,22 +107,22 @@ impl Network {
             config.routes.clone(),
         ));
         nodes.for_each(|(id, address)| peers.suggest(id, address));
-        let (end, ended) = oneshot::channel();
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
         let connections = Connections::new(peers.clone(), inbox, monitor, max_frame, tls, readers);
-        let shared = connections.clone();
-        let run = move || {
-            run(runtime, &config, &connections, ended, |result| {
-                let _ = opened.send(result);
-            });
+        let (shared, driven) = (connections.clone(), runtime.clone());
+        let run = move || match driven.block_on(spawn_tasks(&config, &connections)) {
+            Ok(_tasks) => {
+                let _ = opened.send(Ok(()));
+                driven.stand_by();
+            }
+            Err(stop) => drop(opened.send(Err(stop))),
         };
         let thread = thread.spawn(job(run)).map_err(cannot)?;
         let this = Self {
             links,
             peers,
-            end: Some(end),
-            thread: Some(thread),
+            running: Some((runtime, thread)),
         };
         let result = is_open.recv();
         result.unwrap_or_else(|_| {
@@ -129,56 +133,45 @@ impl Network {
         })?;
         Ok((this, shared))
     }
+
+    pub(super) fn runtime(&self) -> &SharedRuntime {
+        &self.running.as_ref().expect("the network runs").0
+    }
 }
 
-/// The body of the network thread: accepts connections and runs peer discovery until the node stops.
-fn run<M: StateMachine + Send>(
-    runtime: Runtime,
+/// Opens the listeners, and spawns the tasks that accept connections and run peer discovery.
+async fn spawn_tasks<M: StateMachine + Send>(
     config: &NetworkConfig,
     connections: &Connections<M>,
-    ended: oneshot::Receiver<()>,
-    opened: impl FnOnce(Result<(), Stop>),
-) {
-    runtime.block_on(async {
-        let listeners = match open(config).await {
-            Ok(listeners) => listeners,
-            Err(stop) => return opened(Err(stop)),
+) -> Result<JoinSet<()>, Stop> {
+    let mut tasks = JoinSet::new();
+    for listener in open(config).await? {
+        let connections = connections.clone();
+        let serve = move |stream, permit| connections.clone().serve(stream, permit);
+        tasks.spawn(accept(listener, serve));
+    }
+    #[cfg(feature = "web")]
+    if let Some(web) = &config.web {
+        let listener = crate::rpc::web::listen(web).await?;
+        let (connections, origins) = (connections.clone(), web.origins.clone());
+        let serve = move |stream, permit| {
+            connections
+                .clone()
+                .serve_web(stream, permit, origins.clone())
         };
-        let mut tasks = JoinSet::new();
-        for listener in listeners {
-            let connections = connections.clone();
-            let serve = move |stream, permit| connections.clone().serve(stream, permit);
-            tasks.spawn(accept(listener, serve));
-        }
-        #[cfg(feature = "web")]
-        if let Some(web) = &config.web {
-            let listener = match crate::rpc::web::listen(web).await {
-                Ok(listener) => listener,
-                Err(stop) => return opened(Err(stop)),
-            };
-            let (connections, origins) = (connections.clone(), web.origins.clone());
-            let serve = move |stream, permit| {
-                connections
-                    .clone()
-                    .serve_web(stream, permit, origins.clone())
-            };
-            tasks.spawn(accept(listener, serve));
-        }
-        let (inbox, status) = (connections.inbox.clone(), connections.status.clone());
-        let discovery = Discovery::new(
-            connections.peers.clone(),
-            status.clone(),
-            config.initial_cluster.clone(),
-            config.peer_list.clone(),
-        );
-        let report = move |report| drop(inbox.send(Input::Discovered(report)));
-        tasks.spawn(task(discovery.run(report)));
-        tasks.spawn(task(problems::log(connections.identity.clone(), status)));
-        opened(Ok(()));
-        let _ = ended.await;
-    });
-    // Threads that are blocked in a DNS lookup must not delay the shutdown.
-    runtime.shutdown_background();
+        tasks.spawn(accept(listener, serve));
+    }
+    let (inbox, status) = (connections.inbox.clone(), connections.status.clone());
+    let discovery = Discovery::new(
+        connections.peers.clone(),
+        status.clone(),
+        config.initial_cluster.clone(),
+        config.peer_list.clone(),
+    );
+    let report = move |report| drop(inbox.send(Input::Discovered(report)));
+    tasks.spawn(task(discovery.run(report)));
+    tasks.spawn(task(problems::log(connections.identity.clone(), status)));
+    Ok(tasks)
 }
 
 async fn open(config: &NetworkConfig) -> Result<Vec<TcpListener>, Stop> {

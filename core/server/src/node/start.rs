@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -28,7 +27,8 @@ use crate::cluster::peer_list::waiting;
 use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
-use crate::inbox::Input;
+use crate::inbox::channel::{Receiver, channel};
+use crate::inbox::{InboxSender, Input};
 use crate::net::handshake::verify_peer::{Dialect, Identity};
 use crate::node::Node;
 use crate::node::divergence::Divergence;
@@ -164,7 +164,7 @@ pub(crate) async fn start<M: StateMachine + Send>(
 
 /// The channels between a node and the rest of the process.
 struct Channels<M> {
-    inbox: Sender<Input<M>>,
+    inbox: InboxSender<M>,
     inputs: Receiver<Input<M>>,
     status: watch::Sender<Status>,
     monitor: Monitor,

@@ -30,7 +30,7 @@ impl StoreWatch {
             runtime.spawn(task(async move {
                 loop {
                     sleep(INTERVAL).await;
-                    // A disk that hangs must not block the network thread.
+                    // A disk that hangs must not block the connections.
                     let _ = spawn_blocking(job(check.clone())).await;
                 }
             }));

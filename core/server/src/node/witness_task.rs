@@ -29,7 +29,7 @@ use crate::{Problem, Role};
 const PING_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// Returns the function that spawns witness tasks on the network thread.
+/// Returns the function that spawns witness tasks on the network's runtime.
 pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> SpawnTask {
     Arc::new(move |id, endpoint, outgoing| {
         let link = WitnessTask {

@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::mpsc::Sender;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use std::{fmt, io};
@@ -20,7 +19,7 @@ use crate::Status;
 use crate::backend::state_transfer;
 use crate::cluster::quorum_probe::Quorum;
 use crate::inbox::batcher::Batcher;
-use crate::inbox::{Call, Callback, Input, export};
+use crate::inbox::{Call, Callback, InboxSender, Input, export};
 use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::{read_frame, read_value, write_frame, write_long, write_value};
 use crate::net::handshake::refusal_log::RefusalLog;
@@ -62,7 +61,7 @@ impl fmt::Debug for ServeAdmin {
 pub(crate) struct Connections<M> {
     pub(crate) identity: Arc<Identity>,
     pub(crate) peers: Arc<Peers>,
-    pub(crate) inbox: Sender<Input<M>>,
+    pub(crate) inbox: InboxSender<M>,
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) quorum: Quorum,
     pub(super) monitor: Monitor,
@@ -110,7 +109,7 @@ impl<M> Clone for Connections<M> {
 impl<M: StateMachine + Send> Connections<M> {
     pub(crate) fn new(
         peers: Arc<Peers>,
-        inbox: Sender<Input<M>>,
+        inbox: InboxSender<M>,
         monitor: Monitor,
         max_frame: usize,
         tls: Option<Tls>,

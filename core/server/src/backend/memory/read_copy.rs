@@ -12,7 +12,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
 use tracing::error;
 
-use crate::inbox::{Callback, Completion, Input};
+use crate::inbox::{Callback, Completion, InboxSender, Input};
 use crate::protocol::encoding::{read_snapshot, write_snapshot};
 use crate::storage::log::Payload;
 use crate::storage::open::failure;
@@ -42,11 +42,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     const BATCH_MS: u64 = 20;
 
     /// Starts the thread. [`Spool`] files are created in `spool_dir`.
-    pub(crate) fn start(
-        id: u64,
-        spool_dir: Arc<Path>,
-        inbox: Sender<Input<M>>,
-    ) -> io::Result<Self> {
+    pub(crate) fn start(id: u64, spool_dir: Arc<Path>, inbox: InboxSender<M>) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
         let mut worker = Worker {
             state: Some(Replicated::default()),
@@ -206,7 +202,7 @@ struct Worker<M> {
     state: Option<Replicated<M>>,
     index: u64,
     checksums: Checksums,
-    inbox: Sender<Input<M>>,
+    inbox: InboxSender<M>,
 }
 
 impl<M: StateMachine> Worker<M> {

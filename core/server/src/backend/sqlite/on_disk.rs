@@ -6,7 +6,6 @@
 use std::io::Write as _;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::mpsc::Sender;
 use std::task::Poll;
 use std::time::Instant;
 
@@ -28,7 +27,7 @@ use super::shrink::Shrinker;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendType};
 use crate::cluster::troubles::{NO_DONOR, SENT_DAMAGED};
-use crate::inbox::{Callback, Export, Exported, Input};
+use crate::inbox::{Callback, Export, Exported, InboxSender, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::Files;
@@ -48,7 +47,7 @@ pub(super) struct SqliteBackend<D> {
     id: NodeId,
     files: Files,
     store: Arc<Path>,
-    inbox: Sender<Input<Sqlite<D>>>,
+    inbox: InboxSender<Sqlite<D>>,
     /// The open database, or `None` once the node is stopping.
     open: Option<OpenDatabase<D>>,
     /// When the last periodic commit was due.

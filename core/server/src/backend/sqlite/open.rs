@@ -1,7 +1,7 @@
 //! [`OpenDatabase`]: the database of a running node, with its threads.
 
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender};
+use std::sync::mpsc::Receiver;
 
 use raftbare_service::FormatError;
 use raftbare_service::engine::{Engine, Replicated};
@@ -18,7 +18,7 @@ use super::state::Sqlite;
 use super::writer::Writer;
 use crate::StopKind;
 use crate::backend::EventSender;
-use crate::inbox::{Callback, Input};
+use crate::inbox::{Callback, InboxSender};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
 use crate::storage::database::metadata::{self, MetadataCursor};
@@ -43,7 +43,7 @@ impl<D: Database> OpenDatabase<D> {
     pub(super) fn start(
         files: &Files,
         engine: &mut SqliteEngine<D>,
-        inbox: Sender<Input<Sqlite<D>>>,
+        inbox: InboxSender<Sqlite<D>>,
     ) -> Result<Self> {
         let (connection, path) = (files.open()?, files.database());
         metadata::begin(
