@@ -14,7 +14,6 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::files::Files;
-use crate::Stop;
 use crate::cluster::witness_links::WitnessStream;
 use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::write_value;
@@ -24,6 +23,7 @@ use crate::net::links::MAX_HANDSHAKE;
 use crate::net::tls::Tls;
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::lock::lock;
+use crate::{Action, Stop, StopKind};
 
 /// A link is closed after this long without a frame. A server pings twice a second.
 const IDLE: Duration = Duration::from_secs(10);
@@ -50,6 +50,8 @@ struct State {
     recording: Recorders,
     /// The node ID with which this witness joins by itself.
     join_id: Option<u64>,
+    /// Whether the witness was removed under that node ID, and the servers now offer it another one.
+    is_displaced: bool,
 }
 
 impl Voter {
@@ -68,6 +70,7 @@ impl Voter {
             files,
             recording: Recorders::default(),
             join_id,
+            is_displaced: false,
         };
         state.recording.find_watcher()?;
         state.record_start();
@@ -148,11 +151,12 @@ impl Voter {
         lock(&self.servers).iter().cloned().collect()
     }
 
-    /// Logs changes in the set of connected servers, until storage fails.
+    /// Logs changes in the set of connected servers, until the witness must stop.
     pub(super) async fn watch(&self) -> Result<(), Stop> {
         let mut logged = None;
         loop {
             sleep(Duration::from_millis(Engine::PING_MS * 2)).await;
+            self.check_displaced()?;
             let (record, mut servers) = self.with(|State { engine, .. }| {
                 Ok((
                     engine.record(),
@@ -186,6 +190,15 @@ impl Voter {
         }
     }
 
+    /// Fails if the witness can never be a member again. Otherwise the servers would wait for it without knowing why.
+    fn check_displaced(&self) -> Result<(), Stop> {
+        let displaced = self.with(|it| Ok(it.join_id.filter(|_| it.is_displaced)))?;
+        displaced.map_or(Ok(()), |id| {
+            let text = format!("witness {id} was removed from the cluster");
+            Err(Stop::store(StopKind::Removed, text).advise(Action::Rejoin))
+        })
+    }
+
     /// Runs `work` under the lock. An I/O error poisons the state for good.
     fn with<T>(&self, work: impl FnOnce(&mut State) -> io::Result<T>) -> Result<T, Stop> {
         let mut state = lock(&self.state);
@@ -214,6 +227,7 @@ impl State {
         if let Some(id) = self.join_id.filter(|_| !had_seat)
             && matches!(frame.clone().open(0, 0), Some(Frame::Offer(seat)) if seat.id != id)
         {
+            self.is_displaced = self.engine.record().is_some_and(|it| it.seat.id == id);
             return Ok(Vec::new());
         }
         let watched = (!self.recording.recorders.is_empty()).then(|| frame.clone());
@@ -277,16 +291,20 @@ mod tests {
         let (near, far) = tokio::io::duplex(1024);
         let [mut near, mut far] =
             [near, far].map(|it| WitnessStream::new(tokio::io::BufReader::new(Box::new(it))));
-        for (id, expected) in [(3, None), (4, Some(4))] {
-            let offer = Frame::Offer(Seat {
-                cluster: 7,
-                id,
-                store: 8,
-            });
+        let mut offer = async |id| {
+            let (cluster, store) = (7, 8);
+            let offer = Frame::Offer(Seat { cluster, id, store });
             near.send(&offer.encode(0, 0)).await.unwrap();
             let frame = far.receive().await.unwrap();
             voter.with(|it| it.handle_frame(frame, 0)).unwrap();
-            assert_eq!(voter.record().unwrap().map(|it| it.seat.id), expected);
-        }
+            let id = voter.record().unwrap().map(|it| it.seat.id);
+            (id, voter.check_displaced().err().map(|it| it.kind()))
+        };
+        assert_eq!(offer(3).await, (None, None));
+        assert_eq!(offer(4).await, (Some(4), None));
+        assert_eq!(offer(3).await, (Some(4), None));
+        let (has_left, record) = (true, voter.record().unwrap().unwrap());
+        voter.replace(Record { has_left, ..record }).unwrap();
+        assert_eq!(offer(3).await, (Some(4), Some(StopKind::Removed)));
     }
 }
