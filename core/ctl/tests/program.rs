@@ -187,7 +187,10 @@ async fn a_follower_shows_and_changes_its_cluster() {
 async fn a_removed_node_is_not_recovered() {
     let _turn = TURN.lock().await;
     let mut cluster = Cluster::<Sum>::running(3).await;
+    eventually(&cluster.path(3), "status", 0, "healthy");
+    cluster[3].write(1).await.unwrap();
     cluster.kill(3).await;
+    cluster[1].write(1).await.unwrap();
     cluster[1].remove_node(3).await.unwrap();
     cluster.start(3).await;
     assert_eq!(cluster[3].stopped().await.kind(), StopKind::Removed);

@@ -105,11 +105,11 @@ async fn readers_and_watches_notice_a_resync_without_a_write() {
         cluster.client([1]).await,
         cluster[1].watch(|it| it.0.clone()),
     );
-    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![1, 1]));
-    assert_eq!(watch.next().await, Ok(&vec![1, 1]));
+    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![0, 1, 1]));
+    assert_eq!(watch.next().await, Ok(&vec![0, 1, 1]));
     cluster[1].resync(1).await.unwrap();
-    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![1]));
-    assert_eq!(watch.next().await, Ok(&vec![1]));
+    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![0, 1]));
+    assert_eq!(watch.next().await, Ok(&vec![0, 1]));
 }
 
 #[tokio::test]
@@ -124,7 +124,7 @@ async fn the_last_server_with_the_state_of_the_majority_is_not_removed() {
     }
     cluster[2].resync(1).await.unwrap();
     cluster[1].remove_node(2).await.unwrap();
-    assert_eq!(cluster[1].read(|it| it.0.clone()).await, Ok(vec![1]));
+    assert_eq!(cluster[1].read(|it| it.0.clone()).await, Ok(vec![0, 1]));
 }
 
 /// Each command picks one of two orders at random, so two of three nodes always agree.
