@@ -76,6 +76,9 @@ impl Maintenance {
         now_ms: u64,
     ) -> Option<Replicated<M>> {
         let poisoned = self.poison_recovery.step(engine, now_ms);
+        if poisoned.is_some() {
+            self.consistency_check.on_rebuild(engine);
+        }
         engine.step_finalization(now_ms);
         engine.step_rollback_window();
         self.session_expiry.step(engine, now_ms);

@@ -87,6 +87,12 @@ impl<S: ReplicatedState> Applier<S> {
         }
     }
 
+    /// Gives up the state, so that it is rebuilt from the snapshot and the log.
+    pub(super) fn poison(&mut self) {
+        self.fall_behind();
+        (self.loading, self.last_applied) = (Loading::Poisoned, 0);
+    }
+
     pub(super) fn is_poisoned(&self) -> bool {
         matches!(self.loading, Loading::Poisoned)
     }

@@ -104,6 +104,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.snapshots.is_busy = false;
     }
 
+    /// Makes [`rebuild`](Self::rebuild) replace the state, which must be current.
+    pub(crate) fn request_rebuild(&mut self) {
+        self.applier.poison();
+    }
+
     /// Begins to rebuild a poisoned state from the snapshot and the log. Returns the poisoned state.
     pub(crate) fn rebuild(&mut self, blank: impl FnOnce(&S) -> S) -> Option<S> {
         if !(self.applier.is_poisoned() && self.is_settled()) {

@@ -6,7 +6,7 @@ use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::{Change, ConsistencyCheck, Replicated, ResyncError};
 use raftbare_sim::service::cluster::{Binary, bytes_of};
 
-use crate::fleet::{Fleet, POISON, version};
+use crate::fleet::{FATAL, Fleet, POISON, version};
 
 /// Three nodes with checksums and one command, led by node 1.
 fn fleet(has_quarantine: bool) -> Fleet {
@@ -192,6 +192,22 @@ fn a_crash_during_a_resync_leaves_the_new_state_or_the_verdict() {
         (1..=3).for_each(|id| assert_eq!(fleet.problems(id), []));
     }
     assert!(!outcomes.contains(&0), "{outcomes:?}");
+}
+
+#[test]
+fn a_rebuild_during_a_resync_does_not_bring_the_old_state_back() {
+    for ms in (0..60).chain((60..400).step_by(19)) {
+        let mut fleet = fleet(false);
+        diverge(&mut fleet, &[2]);
+        fleet.process(2).resync(None).unwrap();
+        fleet.pass(ms);
+        fleet.write(1, FATAL, 9).unwrap_err();
+        fleet.pass(5_000);
+        if fleet.process(2).resync_result != Some(Ok(())) {
+            assert_eq!(resync(&mut fleet, 2, None), Ok(()), "{ms}");
+        }
+        assert_eq!(state(&mut fleet, 2), state(&mut fleet, 1), "{ms}");
+    }
 }
 
 #[test]

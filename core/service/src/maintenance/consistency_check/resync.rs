@@ -55,6 +55,8 @@ pub(super) enum Resync {
     Saving {
         after: u64,
         is_durable: bool,
+        /// Whether a rebuild has brought the old state back. The runtime's second copy still has the new state.
+        has_old_state: bool,
     },
     Ended(Result<(), ResyncError>),
 }
@@ -164,7 +166,26 @@ impl ConsistencyCheck {
             member.comparison = Comparison::default();
         }
         let after = engine.applied().max(engine.replica().applied().get());
-        self.resync = Resync::Saving { after, is_durable };
+        self.resync = Resync::Saving {
+            after,
+            is_durable,
+            has_old_state: false,
+        };
+    }
+
+    /// Notes that the state is being rebuilt from the stored snapshot, as after a panic.
+    pub(in crate::maintenance) fn on_rebuild<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &Engine<M, P>,
+    ) {
+        if let Resync::Saving {
+            after,
+            is_durable: false,
+            has_old_state,
+        } = &mut self.resync
+        {
+            *has_old_state = engine.snapshot_index() <= *after;
+        }
     }
 
     /// Returns the result of a resync that has ended, once.
@@ -212,16 +233,22 @@ impl ConsistencyCheck {
                     _ => {}
                 }
             }
-            Resync::Saving { after, is_durable } if is_durable || engine.driver.is_settled() => {
+            Resync::Saving {
+                after,
+                is_durable,
+                has_old_state,
+            } if is_durable || engine.driver.is_settled() => {
                 if engine.applied() <= after {
                     if self.poll_reports(engine, now_ms) {
                         // This entry acknowledges nothing.
                         engine.acknowledge(0, FIRST_SEQ, now_ms);
                     }
-                } else if is_durable || engine.snapshot_index() > after {
-                    self.complete_resync(engine);
-                } else {
+                } else if !is_durable && engine.snapshot_index() <= after {
                     engine.save_soon();
+                } else if !has_old_state {
+                    self.complete_resync(engine);
+                } else if engine.is_current() {
+                    engine.driver.request_rebuild();
                 }
             }
             _ => {}
