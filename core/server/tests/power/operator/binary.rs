@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::process::{self, Command, ExitCode};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 use std::{io, thread};
 
@@ -186,15 +187,20 @@ fn serve<M: Numbers>(
     node.run(print_status::<M>, async move |service, _| {
         let lineage = find_lineage(&service, writer.lineage).await;
         Event::Serves { lineage }.print();
-        let steady = service.clone();
+        let lineage = Arc::new(AtomicU32::new(lineage));
+        if writer.lineage.is_none() {
+            tokio::spawn(follow_lineage(service.clone(), lineage.clone()));
+        }
+        let (steady, known) = (service.clone(), lineage.clone());
         tokio::spawn(async move {
             for number in writer.first_number.. {
+                let lineage = known.load(Relaxed);
                 obey(steady.clone(), lineage, Order::Write { number, ballast: 0 }).await;
                 sleep(PAUSE).await;
             }
         });
         while let Some(order) = orders.recv().await {
-            tokio::spawn(obey(service.clone(), lineage, order));
+            tokio::spawn(obey(service.clone(), lineage.load(Relaxed), order));
         }
         Ok(())
     })
@@ -232,6 +238,17 @@ async fn find_lineage<M: Numbers>(service: &Service<M>, own: Option<u32>) -> u32
             }
         }
         sleep(PAUSE).await;
+    }
+}
+
+/// A node can join before the first node of the lineage has written its name. Until then, it finds the name in the backup.
+async fn follow_lineage<M: Numbers>(service: Arc<Service<M>>, known: Arc<AtomicU32>) {
+    loop {
+        sleep(PAUSE).await;
+        let lineage = find_lineage(&service, None).await;
+        if known.swap(lineage, Relaxed) != lineage {
+            Event::Serves { lineage }.print();
+        }
     }
 }
 
