@@ -163,7 +163,11 @@ impl<D: Database> SqliteBackend<D> {
             .as_ref()
             .map_or(snapshot_index, |it| it.1.max(snapshot_index));
         let needs_copy = engine.applied() < needed;
-        self.lacks_donor = needs_copy && (donors.is_empty() || engine.lacks_donor(needed));
+        // Without a leader, the reports prove nothing. But this node must not pass for a copy of the data between two attempts.
+        let is_alone =
+            engine.replica().node().leader_id().is_none() && self.fetcher.donor().is_none();
+        self.lacks_donor =
+            needs_copy && (is_alone || donors.is_empty() || engine.lacks_donor(needed));
         engine.step_upgrade(now_ms);
         self.other_libraries = engine.other_libraries().collect();
         let commit = |engine: &_| self.open.as_mut()?.commit(engine);
