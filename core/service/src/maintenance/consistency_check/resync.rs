@@ -174,10 +174,7 @@ impl ConsistencyCheck {
     }
 
     /// Notes that the state is being rebuilt from the stored snapshot, as after a panic.
-    pub(in crate::maintenance) fn on_rebuild<M: RawMachine, P: Payload>(
-        &mut self,
-        engine: &Engine<M, P>,
-    ) {
+    pub(crate) fn on_rebuild<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         if let Resync::Saving {
             after,
             is_durable: false,
