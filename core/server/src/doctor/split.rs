@@ -24,7 +24,7 @@ pub(super) fn two_clusters(
     if clusters.len() < 2 {
         return false;
     }
-    // The operator may choose a cluster by its number at one node, and go on at another.
+    // Every node must list the clusters in the same order, because the operator can run the doctor at any of them.
     for cluster in &mut clusters {
         cluster.sort_by_key(|it| it.address);
     }
