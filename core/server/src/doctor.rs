@@ -35,6 +35,9 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
                 missing::second_server(observations, &census, &mut diagnosis);
                 diagnosis.sort();
                 missing::quorum(&census, &mut diagnosis);
+                if !census.serves() && !census.reference.removed.is_empty() {
+                    missing::former_members(&mut diagnosis);
+                }
             }
             None => missing::cluster(observations, &servers, &mut diagnosis),
         }

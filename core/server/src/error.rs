@@ -78,10 +78,9 @@ impl fmt::Display for Error {
         match self {
             Self::Invalid(reason) | Self::Excluded(reason) => f.write_str(reason),
             Self::Busy => engine::Error::Busy.fmt(f),
-            Self::TimedOut => write!(
-                f,
-                "{}. The log and `status().problems` of the nodes say what they wait for",
-                engine::Error::TimedOut
+            Self::TimedOut => f.write_str(
+                "no answer in time: perhaps no majority of the nodes is up. If this was a write, it can still be applied later, \
+                 at most once. The log and `status().problems` of the nodes say what they wait for",
             ),
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
@@ -211,8 +210,7 @@ impl Stop {
             StopKind::Io => Action::CheckDisk,
             StopKind::MissingData | StopKind::WrongData => Action::MountVolume,
             StopKind::UnreadableData | StopKind::Panic => Action::CorrectBinary,
-            StopKind::Damaged | StopKind::Refused => Action::RunDoctor,
-            StopKind::Removed => Action::Rejoin,
+            StopKind::Damaged | StopKind::Refused | StopKind::Removed => Action::RunDoctor,
             StopKind::Unreachable | StopKind::Other => Action::Restart,
         };
         Some(self.action.unwrap_or(usual).here())

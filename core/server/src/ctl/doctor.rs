@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use super::output::{Failure, Outcome, print, spinner};
 use super::status::{exit, summary};
-use super::target::Target;
+use super::target::{Target, program};
 use crate::Action;
 use crate::admin::protocol::Request;
 use crate::admin::socket;
-use crate::doctor::{Answer, Health, Observation, Step, diagnose};
+use crate::doctor::{Answer, Condition, Health, Observation, Step, diagnose};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -33,7 +33,8 @@ impl Doctor {
                 let reason = failure.into_transient()?;
                 return Err(Failure::failed(format!(
                     "{reason}\nThe doctor cannot know the state of the cluster. Run it at another node. If none is running, \
-                     start them: a node that stops says why"
+                     start them: a node that stops says why. If no member has usable data, `recover` a removed server that \
+                     has, or `restore` a backup. Both can lose writes"
                 )));
             }
         };
@@ -121,7 +122,7 @@ impl Printer<'_> {
                 .arguments(Some(address).filter(|_| !is_connected)),
         };
         let machine = reachable.is_none().then_some(address);
-        let mut words = program();
+        let mut words = program("doctor");
         words.extend(step.remedy.command()?.split(' ').map(String::from));
         words.extend(reachable.unwrap_or_else(|| {
             let dir = match action {
@@ -159,17 +160,9 @@ impl Printer<'_> {
     }
 }
 
-/// Returns the words before `doctor` on this command line. An application can nest the subcommands.
-fn program() -> Vec<String> {
-    let words = Vec::from_iter(std::env::args_os().map(|it| it.to_string_lossy().into_owned()));
-    match words.iter().skip(1).position(|it| it == "doctor") {
-        Some(last) => words[..=last].to_vec(),
-        None => vec!["raftbare-ctl".into()],
-    }
-}
-
 fn sentence(step: &Step) -> String {
     let node = match (step.remedy.node, step.address.as_str()) {
+        _ if step.only_if == Some(Condition::OnlyRemoved) => "that server".into(),
         (None, "") => "this node".into(),
         (None, address) => format!("the node at {address}"),
         (Some(id), "") => format!("node {id}"),

@@ -61,6 +61,16 @@ impl Target {
         }
     }
 
+    /// Returns the command line that runs the doctor at this target, in place of the subcommand `current`.
+    pub(super) fn doctor_command(&self, current: &str) -> Option<String> {
+        let mut words = program(current);
+        words.push("doctor".into());
+        words.extend(self.arguments(None)?);
+        words.extend(self.service.arguments());
+        words.extend(self.tls.arguments());
+        shlex::try_join(words.iter().map(String::as_str)).ok()
+    }
+
     async fn connect_to_port(&self, address: &str) -> Outcome<Stream> {
         check_address(address).map_err(Failure::usage)?;
         let Some(tls) = self.tls.tls() else {
@@ -79,6 +89,15 @@ impl Target {
                 _ => format!("cannot connect to {address}: {error}"),
             })
         })
+    }
+}
+
+/// Returns the words before this subcommand on the command line. An application can nest the subcommands.
+pub(super) fn program(subcommand: &str) -> Vec<String> {
+    let words = Vec::from_iter(std::env::args_os().map(|it| it.to_string_lossy().into_owned()));
+    match words.iter().skip(1).position(|it| it == subcommand) {
+        Some(last) => words[..=last].to_vec(),
+        None => vec!["raftbare-ctl".into()],
     }
 }
 

@@ -74,6 +74,8 @@ pub enum Condition {
     MajorityLost,
     /// No volume with usable data is left.
     AllLost,
+    /// Only the data directory of a removed server is still usable.
+    OnlyRemoved,
     /// No binary can apply the command.
     NoCorrectBinary,
     /// The node runs without its volume.
@@ -99,6 +101,9 @@ impl fmt::Display for Condition {
                 "you have checked on their own machines that all missing members are lost for good"
             }
             Self::AllLost => "no volume with usable data is left",
+            Self::OnlyRemoved => {
+                "no member has usable data, but a removed server has, and that is newer than your backups"
+            }
             Self::NoCorrectBinary => "no binary can complete the command",
             Self::VolumeMissing => "the node has started without its volume",
             Self::Retired => "the cluster of that witness is gone for good, as after a restore",

@@ -124,15 +124,16 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
     }
     match census.answer_at(address).filter(|_| !member.is_witness) {
         Some(Answer::Server(other)) if other.has_data() => {
-            let fact = format!(
+            let mut fact = format!(
                 "node {id} is still a member, but node {} has taken its place at {address}",
                 other.id
             );
-            (
-                "member_displaced",
-                fact,
-                remove.or_else(|| Some(step(Action::MountVolume))),
-            )
+            // A learner is not worth a member's place: the next diagnosis would ask for that member again.
+            let mount = member.is_voter.then(|| step(Action::MountVolume));
+            if remove.is_none() && mount.is_none() {
+                fact += ". If it has data, start it on another machine";
+            }
+            ("member_displaced", fact, remove.or(mount))
         }
         Some(Answer::Server(other)) => {
             let fact =
@@ -247,6 +248,19 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     }
 }
 
+/// Offers the data of a removed server before a restore. A member can be replaced before its successor has a copy.
+pub(super) fn former_members(diagnosis: &mut Diagnosis) {
+    let restore = diagnosis.steps.iter_mut().find_map(|step| {
+        let mut alternatives = step.alternatives.iter();
+        let index = alternatives.position(|it| it.only_if == Some(Condition::AllLost))?;
+        Some((step, index))
+    });
+    if let Some((step, index)) = restore {
+        let recover = Step::new(Action::Recover.here(), "").only_if(Condition::OnlyRemoved);
+        step.alternatives.insert(index, recover);
+    }
+}
+
 /// Explains why no server with data has given its status.
 pub(super) fn cluster(
     observations: &[Observation],
@@ -306,4 +320,5 @@ pub(super) fn cluster(
         step.alternatives
             .push(first.step(Action::Restore).only_if(Condition::AllLost));
     }
+    former_members(diagnosis);
 }

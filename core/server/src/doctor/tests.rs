@@ -181,6 +181,22 @@ fn recovery_is_the_last_resort_at_the_most_advanced_survivor() {
 
 #[test]
 #[rustfmt::skip]
+fn the_data_of_a_removed_server_is_offered_before_a_backup() {
+    let damaged = || cluster("sw").troubled(1, 1, NO_DONOR).leaderless();
+    damaged().gives("no_donor: MountVolume1 | AllLost Restore1");
+    damaged().all(|it| it.removed = vec![3]).gives("no_donor: MountVolume1 | OnlyRemoved Recover | AllLost Restore1");
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_learner_does_not_displace_a_member() {
+    let mut case = cluster("sl").leaderless().troubled(1, 1, NO_DONOR).all(|it| it.members[1].address = "1".into());
+    case.0.pop();
+    case.gives("member_displaced no_donor: MountVolume1 | AllLost Restore1");
+}
+
+#[test]
+#[rustfmt::skip]
 fn the_operator_chooses_between_clusters() {
     let either = "two_clusters: Not0 Stop1; Not1 Stop2; Not0 Rejoin1; Not1 Rejoin2";
     cluster("ss").all(restored).gives(either);
@@ -215,9 +231,9 @@ fn symptoms_are_merged_into_their_cause() {
 #[rustfmt::skip]
 fn a_node_without_data_does_not_guess() {
     cluster("ss").empty(1).with(2, |it| it.serves = None).gives("unknown: RunDoctor2");
-    cluster("ss").down(2).empty(1).gives("member_silent unknown: Start2 | AllLost Restore1");
+    cluster("ss").down(2).empty(1).gives("member_silent unknown: Start2 | OnlyRemoved Recover | AllLost Restore1");
     cluster("ss").empty(1).empty(2).troubled(1, 0, BOOTSTRAP_FORBIDDEN)
-        .gives("not_bootstrapped unknown: MountVolume1; MountVolume2 | AllLost Restore1");
+        .gives("not_bootstrapped unknown: MountVolume1; MountVolume2 | OnlyRemoved Recover | AllLost Restore1");
 }
 
 #[test]
@@ -269,6 +285,11 @@ fn a_suspect_binary_is_not_advised_for_a_node_that_was_rolled_back() {
 fn clusters_have_the_same_numbers_at_every_node() {
     let mut case = cluster("sss").all(restored);
     let first = diagnose(&case.0).clusters;
+    let fact = &diagnose(&case.0).causes[0].fact;
+    assert!(
+        fact.contains("Cluster 2: node 2 at 2 (log index 9)"),
+        "{fact}"
+    );
     case.0.rotate_right(1);
     assert_eq!(diagnose(&case.0).clusters, first);
 }

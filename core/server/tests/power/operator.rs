@@ -116,6 +116,16 @@ fn remedies_heal_the_fixed_stories() {
                 &[LostVolume(1), LostVolume(2)],
             ],
         ),
+        story(
+            witness(SQLITE),
+            &[&[
+                Unmounted(1),
+                Pause(10_000),
+                Compaction,
+                DamagedDatabase(1),
+                DamagedDatabase(2),
+            ]],
+        ),
     ];
     let counts = Counts::default();
     thread::scope(|scope| {

@@ -216,7 +216,8 @@ impl<D: Database> SqliteBackend<D> {
                 return Err(DatabaseError::new(
                     StopKind::MissingData,
                     "the database is missing or older than the log, and no other member has a copy: put the files \
-                     `state.sqlite*` back, or restore a backup into a new data directory",
+                     `state.sqlite*` back. If they are lost, recover a removed server that still has its data, or restore a \
+                     backup into a new data directory",
                 ));
             }
         }

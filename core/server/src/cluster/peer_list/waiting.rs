@@ -89,7 +89,8 @@ pub(crate) fn advise(id: u64, stop: Stop) -> Stop {
     let text = if stop == Refusal::Removed(id).to_stop() {
         format!(
             "node {id} was removed from the cluster: by an operator, by `recover`, or because an empty node replaced it while \
-             its volume was missing. To add this machine again, {REJOIN}"
+             its volume was missing. To add this machine again, first run `raftbare-ctl doctor` at a member. If the \
+             cluster serves, go back to this node, {REJOIN}"
         )
     } else if stop == Refusal::IdUsed(id).to_stop() {
         format!(

@@ -40,7 +40,7 @@ impl Refusal {
     /// Returns the reason with which the refused node stops.
     pub(crate) fn to_stop(&self) -> Stop {
         let (kind, action) = match self {
-            Self::Removed(_) => (StopKind::Removed, Action::Rejoin),
+            Self::Removed(_) => (StopKind::Removed, Action::RunDoctor),
             Self::IdUsed(_) => (StopKind::Refused, Action::MountVolume),
             Self::OtherCluster(_) => (StopKind::Refused, Action::RunDoctor),
             Self::Full(_) | Self::NoStore => (StopKind::Refused, Action::Restart),
@@ -73,9 +73,9 @@ impl fmt::Display for Refusal {
             ),
             Self::Removed(id) => write!(
                 f,
-                "node {id} was removed from the cluster. To add this machine again, move its data directory aside, and \
-                 start it with `join` and a node ID that was never used. After `recover`, the old directory can have writes \
-                 that the cluster lacks"
+                "node {id} was removed from the cluster. Keep its data directory, which can have writes that the cluster \
+                 lacks. To add this machine again, first check at a member that the cluster serves. Then move that directory \
+                 aside, and start the node with `join` and a node ID that was never used"
             ),
             Self::NoAddress(id) => write!(
                 f,

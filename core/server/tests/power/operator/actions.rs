@@ -5,7 +5,7 @@ use std::{fs, mem};
 use raftbare_server::remedy::Action;
 
 use super::advice::{Advice, Step};
-use super::knowledge::unmounted_volume;
+use super::knowledge::{copies, unmounted_volume};
 use super::site::Site;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -44,6 +44,7 @@ pub(super) fn perform(site: &mut Site, advice: &Advice, step: &Step) -> Outcome 
             | Action::Skip { .. },
             _,
         ) => run(site, step),
+        (Action::Recover, None) => recover_removed_server(site, step),
         (_, Some(host)) => perform_on(site, advice, step, host),
         (_, None) => Impossible,
     }
@@ -133,8 +134,23 @@ fn perform_on(site: &mut Site, advice: &Advice, step: &Step, host: u64) -> Outco
     }
 }
 
+fn recover_removed_server(site: &mut Site, step: &Step) -> Outcome {
+    let volume = copies(site).last().unwrap();
+    let mounted_at = site.servers().find(|it| site[*it].volume == volume);
+    let host = mounted_at.or(site.volumes[volume].owner).unwrap_or(1);
+    site.servers().for_each(|host| site.stop(host));
+    site.mount(host, volume);
+    // `recover` asks for this confirmation that the members are gone.
+    fs::remove_file(site.mounted(host).removal_marker()).unwrap();
+    begin_lineage(site, step, host)
+}
+
 fn run(site: &mut Site, step: &Step) -> Outcome {
     let host = site.host_at(step.run_at.as_ref().unwrap()).unwrap();
+    run_on(site, step, host)
+}
+
+fn run_on(site: &mut Site, step: &Step, host: u64) -> Outcome {
     site.history.is_finalized |= step.remedy.action == Action::FinalizeUpgrade;
     let flag = if step.remedy.can_lose_data() {
         " --accept-data-loss"
@@ -146,7 +162,7 @@ fn run(site: &mut Site, step: &Step) -> Outcome {
 }
 
 fn begin_lineage(site: &mut Site, step: &Step, host: u64) -> Outcome {
-    let outcome = run(site, step);
+    let outcome = run_on(site, step, host);
     if outcome == Done {
         let lineage = site.begin_lineage(host);
         site.history.accept_loss(lineage);

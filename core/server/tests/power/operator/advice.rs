@@ -42,6 +42,7 @@ pub(super) enum Condition {
     Persists,
     MajorityLost,
     AllLost,
+    OnlyRemoved,
     NoCorrectBinary,
     VolumeMissing,
     Retired,
@@ -107,8 +108,14 @@ impl Advice {
     /// Returns what the doctor says if no node is running.
     pub(super) fn start_all(site: &Site) -> Self {
         let start = |host| Step::new(&json!({ "action": "start" }), &site.address(host));
+        let mut steps = Vec::from_iter(site.servers().map(start));
+        steps.last_mut().unwrap().alternatives.push(Step {
+            command: Some("raftbare-ctl recover".into()),
+            only_if: Some(Condition::OnlyRemoved),
+            ..Step::new(&json!({ "action": "recover" }), "")
+        });
         Self {
-            steps: site.servers().map(start).collect(),
+            steps,
             ..Self::default()
         }
     }

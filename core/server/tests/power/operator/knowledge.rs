@@ -16,6 +16,9 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
         Condition::Running => host.is_some_and(|it| site.is_awake(it)),
         Condition::MajorityLost => advice.steps.iter().all(|it| !can_bring_back(site, it)),
         Condition::AllLost => !has_copy(site),
+        Condition::OnlyRemoved => {
+            has_copy(site) && copies(site).all(|it| site.volumes[it].removal_marker().exists())
+        }
         Condition::NoCorrectBinary => {
             site.history.has_poison && host.is_some_and(|it| site[it].bugs.is_empty())
         }
@@ -30,11 +33,18 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
 
 /// Returns whether any volume has a complete copy of the wanted data.
 pub(super) fn has_copy(site: &Site) -> bool {
-    let mut of_servers = site
-        .volumes
-        .iter()
-        .filter(|it| !it.owner.is_some_and(|it| site.is_witness(it)));
-    of_servers.any(|it| is_usable(site, it) && it.lineage.is_some() && !it.lacks_database)
+    copies(site).next().is_some()
+}
+
+/// Returns the indexes of the volumes that have a complete copy of the wanted data.
+pub(super) fn copies(site: &Site) -> impl Iterator<Item = usize> {
+    (0..site.volumes.len()).filter(|it| {
+        let volume = &site.volumes[*it];
+        !volume.owner.is_some_and(|it| site.is_witness(it))
+            && is_usable(site, volume)
+            && volume.lineage.is_some()
+            && !volume.lacks_database
+    })
 }
 
 pub(super) fn is_wanted(site: &Site, cluster: &[String]) -> bool {
@@ -71,6 +81,8 @@ fn can_bring_back(site: &Site, step: &Step) -> bool {
             Some(host) if site.is_witness(host) => {
                 usable.any(|it| it.owner == Some(host) && it.lineage.is_some())
             }
+            // Its process keeps exiting, and says that no member has a database for it.
+            Some(host) if site[host].refusals > 1 && site.mounted(host).lacks_database => false,
             _ => usable.any(|it| it.node.is_some() && it.node == step.remedy.node),
         }
 }

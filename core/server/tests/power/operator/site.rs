@@ -33,6 +33,13 @@ pub(super) struct Volume {
     pub(super) lacks_database: bool,
 }
 
+impl Volume {
+    /// Returns the file that a node leaves when it learns of its removal.
+    pub(super) fn removal_marker(&self) -> PathBuf {
+        self.path.join("store/removed")
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Host {
     /// An index into [`Site::volumes`].

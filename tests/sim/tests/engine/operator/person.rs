@@ -131,6 +131,8 @@ impl World {
                 .all(|it| {
                     is_damaged(&it.snapshot) || it.stored().last_position() == LogPosition::ZERO
                 }),
+            // The operator on real nodes covers this.
+            Condition::OnlyRemoved => false,
             Condition::NoCorrectBinary => engine
                 .and_then(|it| it.stalled_command())
                 .is_some_and(|it| it.1[0] == FATAL),
