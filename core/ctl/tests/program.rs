@@ -171,7 +171,9 @@ async fn a_follower_shows_and_changes_its_cluster() {
     // The nodes have not noticed this loss yet.
     expect(&dirs[2], "wait --timeout 4", 1, "stop no member");
     eventually(&dirs[2], "status", 4, "the loss of node 1 or 2 would stop");
-    eventually(&dirs[2], "status", 4, "node 3 is unreachable");
+    let output = eventually(&dirs[2], "status", 4, "node 3 is unreachable");
+    let (_, doctor) = output.split_once("in order, run: ").expect(&output);
+    assert!(paste(&dirs[2], doctor, "doctor").contains("Start node 3"));
     eventually(&dirs[2], "transfer 3", 1, "node 3 does not answer");
     eventually(&dirs[2], "remove 1", 1, "start node 3, or remove it first");
     assert_eq!(cluster[2].write(1).await, Ok(1));
@@ -204,7 +206,7 @@ async fn a_removed_node_is_not_recovered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_diverged_node_is_resynchronized() {
     let _turn = TURN.lock().await;
-    let cluster = Cluster::<Sum>::running(3).await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
     let [one, two] = [1, 2].map(|id| cluster.path(id));
     cluster[1].write(UNEVEN).await.unwrap();
     eventually(&one, "doctor", 4, "raftbare-ctl resync 2");
@@ -216,6 +218,12 @@ async fn a_diverged_node_is_resynchronized() {
             .any(|it| it.kind == "diverged")
     };
     wait::until("node 2 knows", knows).await;
+    eventually(&one, "transfer 2", 0, "Warning: node 2 has diverged");
+    expect(&two, "wait", 0, "Warning: node 2 has diverged");
+    cluster.kill_all().await;
+    expect(&two, "recover", 2, "Warning: node 2 has diverged");
+    cluster.start_all().await;
+    eventually(&two, "doctor", 4, "raftbare-ctl resync 2");
     expect(&two, "backup odd", 0, "Warning: this backup");
     expect(&two, "backup odd --replace", 1, "does not replace");
     eventually(&one, "resync 3", 1, "state of the majority");

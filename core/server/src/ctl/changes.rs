@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::output::{Failure, Outcome, print, spinner};
+use super::status::findings;
 use super::target::Target;
 use crate::admin::protocol::{RESYNC_TIMEOUT, Request};
 
@@ -27,6 +28,16 @@ impl Transfer {
         session.request::<()>(request, PATIENCE).await?;
         drop(progress);
         print(format_args!("Node {to} leads."));
+        if let Ok(mut session) = self.target.connect(service).await
+            && let Ok(report) = session.request(Request::Node, PATIENCE).await
+            && findings(&report)
+                .iter()
+                .any(|it| it.kind == "diverged" && it.node == Some(to))
+        {
+            print(format_args!(
+                "Warning: node {to} has diverged from the majority. If it is quarantined, it hands the leadership on at once."
+            ));
+        }
         Ok(())
     }
 }

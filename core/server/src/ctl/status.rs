@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::output::{Failure, Outcome, print};
 use super::target::Target;
-use crate::FaultTolerance;
 use crate::admin::protocol::{MemberReport, NodeReport, Request, State};
 use crate::doctor::Health;
+use crate::{FaultTolerance, Finding};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -49,6 +49,11 @@ impl ShowStatus {
             }
             print(format_args!("Fault tolerance: {tolerance}."));
             print(summary(health));
+            if health != Health::Healthy
+                && let Some(command) = self.target.doctor_command("status")
+            {
+                print(format_args!("For the steps in order, run: {command}"));
+            }
         }
         exit(health)
     }
@@ -93,6 +98,13 @@ pub(super) fn fault_tolerance(node: Option<&NodeReport>) -> FaultTolerance {
     tolerance.unwrap_or_else(|| FaultTolerance::unknown("this node is starting"))
 }
 
+/// Returns the problems that a node reports.
+pub(super) fn findings(node: &NodeReport) -> Vec<Finding> {
+    let problems = node.status.as_ref().map(|it| &it["problems"]);
+    let findings = problems.and_then(|it| Vec::deserialize(it).ok());
+    findings.unwrap_or_default()
+}
+
 /// Returns a field of a member's status, or null.
 fn field<'a>(member: &'a MemberReport, name: &str) -> &'a Value {
     member
@@ -108,8 +120,7 @@ fn problems(member: &MemberReport) -> impl Iterator<Item = &str> {
 }
 
 fn reports(member: &MemberReport, kind: &str) -> bool {
-    let mut problems = field(member, "problems").as_array().into_iter().flatten();
-    problems.any(|it| it["kind"] == kind)
+    findings(&member.node).iter().any(|it| it.kind == kind)
 }
 
 /// The lines below the table that concern this member.

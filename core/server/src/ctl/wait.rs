@@ -5,15 +5,17 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::output::{Failure, Outcome, print};
-use super::status::fault_tolerance;
+use super::status::{fault_tolerance, findings};
 use super::target::Target;
-use crate::FaultTolerance;
 use crate::admin::protocol::{NodeReport, Request, State};
+use crate::{FaultTolerance, Finding};
 
 /// How long the result must hold. A failure just before the command takes less to show.
 const HOLD: Duration = Duration::from_secs(3);
 const POLL_PAUSE: Duration = Duration::from_millis(200);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// The problems after which an operator will not want to install the same binary on further nodes.
+const FAULTY_BINARY: [&str; 3] = ["replay_failed", "downgrade_failed", "diverged"];
 
 /// The arguments of `wait`.
 #[derive(Debug, clap::Args)]
@@ -40,30 +42,39 @@ impl Wait {
     async fn poll(&self, service: &str) -> Outcome {
         let (mut last, mut since) = (None, Instant::now());
         loop {
-            let tolerance = match self.ask(service).await {
-                Ok(tolerance) => tolerance,
+            let (tolerance, problems) = match self.ask(service).await {
+                Ok(answer) => answer,
                 // The node may still be starting.
-                Err(failure) => FaultTolerance::unknown(failure.into_transient()?),
+                Err(failure) => (
+                    FaultTolerance::unknown(failure.into_transient()?),
+                    Vec::new(),
+                ),
             };
             if last.as_ref() != Some(&tolerance) {
                 print(format_args!("Fault tolerance: {tolerance}."));
                 (last, since) = (Some(tolerance), Instant::now());
             } else if tolerance.survives_any_loss() && since.elapsed() >= HOLD {
+                // This is no failure, because the script can be the rollback.
+                for problem in problems
+                    .iter()
+                    .filter(|it| FAULTY_BINARY.contains(&&*it.kind))
+                {
+                    print(format_args!("Warning: {problem}"));
+                }
                 return Ok(());
             }
             sleep(POLL_PAUSE).await;
         }
     }
 
-    async fn ask(&self, service: &str) -> Outcome<FaultTolerance> {
+    async fn ask(&self, service: &str) -> Outcome<(FaultTolerance, Vec<Finding>)> {
         let mut session = self.target.connect(service).await?;
         let report: NodeReport = session.request(Request::Node, REQUEST_TIMEOUT).await?;
         let tolerance = fault_tolerance(Some(&report));
-        Ok(
-            match tolerance.survives_any_loss() && report.state != State::Ok {
-                true => FaultTolerance::unknown("this node does not serve yet"),
-                false => tolerance,
-            },
-        )
+        let tolerance = match tolerance.survives_any_loss() && report.state != State::Ok {
+            true => FaultTolerance::unknown("this node does not serve yet"),
+            false => tolerance,
+        };
+        Ok((tolerance, findings(&report)))
     }
 }

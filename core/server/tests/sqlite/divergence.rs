@@ -58,7 +58,10 @@ async fn of_two_databases_the_operator_names_the_right_one() {
     diverge_at_2(&one).await;
     until("nobody can tell", || reports(&one, "no majority shows")).await;
     assert_invalid(two.resync(1).await, "--from");
+    let mut watch = one.watch_query(DATA.into());
+    assert_eq!(watch.next().await.unwrap(), "0");
     two.resync_from(1, 2).await.unwrap();
+    assert_eq!(watch.next().await.unwrap(), "1");
     one.shutdown().await.unwrap();
     let one: Node = start(&cluster, 1).await;
     assert_eq!(one.query(DATA.into()).await.unwrap(), "1");
