@@ -39,12 +39,7 @@ impl ShowStatus {
         } else {
             print(table(&members));
             members.iter().flat_map(remarks).for_each(print);
-            // `finalize-upgrade` does not end the hold of a faulty binary.
-            if members
-                .iter()
-                .any(|it| field(it, "is_upgrade_held") == true)
-                && !members.iter().any(|it| reports(it, "replay_failed"))
-            {
+            if awaits_finalization(&members) {
                 print("An upgrade is held until you run `finalize-upgrade`.");
             }
             print(format_args!("Fault tolerance: {tolerance}."));
@@ -119,8 +114,11 @@ fn problems(member: &MemberReport) -> impl Iterator<Item = &str> {
     problems.filter_map(|it| it["message"].as_str())
 }
 
-fn reports(member: &MemberReport, kind: &str) -> bool {
-    findings(&member.node).iter().any(|it| it.kind == kind)
+/// `finalize-upgrade` does not end the hold of a faulty binary.
+fn awaits_finalization(members: &[MemberReport]) -> bool {
+    let mut problems = members.iter().flat_map(|it| findings(&it.node));
+    let is_held = |it| field(it, "is_upgrade_held") == true;
+    members.iter().any(is_held) && problems.all(|it| it.kind != "replay_failed")
 }
 
 /// The lines below the table that concern this member.
@@ -179,4 +177,28 @@ fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 9] {
         number(field(member, "binary_version")),
     ];
     cells.map(|it| if it.is_empty() { "-".into() } else { it })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn holding(problems: &Value) -> MemberReport {
+        let status = Some(json!({ "is_upgrade_held": true, "problems": problems }));
+        let node = NodeReport {
+            status,
+            ..NodeReport::OK
+        };
+        MemberReport::unlisted(1, String::new(), node)
+    }
+
+    #[test]
+    fn a_faulty_binary_is_not_offered_for_finalization() {
+        let failed = json!([{ "kind": "replay_failed", "fact": "", "remedy": null }]);
+        assert!(awaits_finalization(&[holding(&json!([]))]));
+        assert!(!awaits_finalization(&[
+            holding(&json!([])),
+            holding(&failed)
+        ]));
+    }
 }

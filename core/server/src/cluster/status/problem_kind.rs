@@ -157,3 +157,20 @@ pub(crate) fn node_of(problem: Problem) -> Option<u64> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_with_a_faulty_binary_does_not_ask_for_it_elsewhere() {
+        let (node, trouble) = (NodeId::new(1), RollbackWindow::REPLAY_FAILED);
+        let faulty = Problem::Troubled { node, trouble };
+        let old = Problem::NotUpgraded {
+            node: NodeId::new(2),
+            version: 3,
+        };
+        assert!(shown(&[old]).eq([old]));
+        assert!(shown(&[old, faulty]).eq([faulty]));
+    }
+}

@@ -1,0 +1,51 @@
+//! `doctor`.
+
+use std::fs;
+
+use raftbare_kit::Cluster;
+use serde_json::Value;
+
+use crate::{Sum, TURN, ctl, eventually, expect, paste};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_commands_of_the_doctor_work_as_pasted() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    let dir = cluster.path("it's $one");
+    std::os::unix::fs::symlink(cluster.path(1), &dir).unwrap();
+    eventually(&dir, "doctor", 0, "healthy");
+    cluster.kill(3).await;
+    expect(&cluster.path(3), "doctor", 1, "Run it at another node");
+    let output = eventually(&dir, "doctor", 4, "remove 3");
+    assert!(paste(&dir, &output, "remove 3").contains("is removed"));
+    eventually(&dir, "doctor", 0, "healthy");
+
+    cluster.kill(2).await;
+    let json = eventually(&dir, "doctor --json", 5, "cannot know");
+    let json: Value = serde_json::from_str(&json).unwrap();
+    let mut steps = json["steps"].as_array().unwrap().iter();
+    let start = steps.find(|it| it["remedy"]["action"] == "start").unwrap();
+    let recover = &start["alternatives"][1];
+    assert_eq!(recover["can_lose_data"], true);
+    cluster.kill(1).await;
+    let said = paste(&dir, recover["command"].as_str().unwrap(), "recover");
+    assert!(said.contains("removes the members [2]"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_doctor_finds_a_restore_on_every_node() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(2).await;
+    eventually(&cluster.path(1), "backup b", 0, "Wrote");
+    cluster.kill_all().await;
+    for id in [1, 2] {
+        fs::remove_dir_all(cluster.path(id)).unwrap();
+        raftbare_server::restore(cluster.path("b"), id, cluster.path(id)).unwrap();
+        cluster.start(id).await;
+        cluster[id].write(1).await.unwrap();
+    }
+    for id in [1, 2] {
+        let (_, output) = ctl(&cluster.path(id), "doctor");
+        assert!(output.contains("2 separate clusters"), "{output}");
+    }
+}
