@@ -101,7 +101,7 @@ troubles! {
     // SQLite.
     NO_DONOR: "no_donor", RunDoctor,
         "finds no member whose database is new enough to replace its own. Files `state.sqlite*` that were moved aside can be \
-         the last copy, and can be put back";
+         the last copy. To use them, stop the node, exchange all its `state.sqlite*` files for them, and start it again";
     SENT_DAMAGED: "database_corrupt", RunDoctor,
         "has sent a damaged database, so this node keeps its own file, which may be the last healthy copy, and tries the \
          other members";

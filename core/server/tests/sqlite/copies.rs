@@ -175,8 +175,9 @@ async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
         assert!(!reports(node, "copies the database"));
     }
 
-    nodes.pop().unwrap().shutdown().await.unwrap();
+    // The file must survive although it comes back too early, under the running node.
     fs::rename(cluster.path("aside-3"), database(&cluster, 3)).unwrap();
+    nodes.pop().unwrap().shutdown().await.unwrap();
     nodes.push(start(&cluster, 3).await);
     for node in &nodes {
         assert_eq!(names(node).await, "milk");

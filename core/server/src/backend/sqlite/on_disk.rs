@@ -65,6 +65,8 @@ pub(super) struct SqliteBackend<D> {
     divergence: Divergence,
     /// Whether this node needs a newer database, and no member reports having one.
     lacks_donor: bool,
+    /// Whether the WAL of an empty database was truncated, while this node waits for a copy.
+    is_wal_truncated: bool,
     /// The last snapshot that was held back until the database reaches its index: its sender, that index, and the frame.
     held_snapshot: Option<(NodeId, u64, Vec<u8>)>,
     /// Reads that wait until the tables exist and the state is not being rebuilt.
@@ -104,6 +106,7 @@ impl<D: Database> SqliteBackend<D> {
             id: NodeId::new(context.id),
             finalizer,
             lacks_donor: false,
+            is_wal_truncated: false,
             resync: None,
             divergence: Divergence::new(NodeId::new(context.id), context.peers.clone()),
             other_libraries: Vec::new(),
@@ -144,6 +147,10 @@ impl<D: Database> SqliteBackend<D> {
             .snapshot_position()
             .index
             .get();
+        // An operator can put the real database back at any time, and SQLite would apply this WAL to that file.
+        if engine.applied() == 0 && snapshot_index > 0 && !self.is_wal_truncated {
+            self.is_wal_truncated = open.wal.truncate()?;
+        }
         if self.resync == Some(Poll::Pending) {
             self.resync = Some(self.step_resync(engine, snapshot_index, now_ms)?);
         } else if self.fetcher.has_newer(

@@ -161,6 +161,13 @@ impl Wal {
         self.checkpoint_unless_copying("RESTART").map(drop)
     }
 
+    /// Moves all commits into the database file, and empties the WAL. Returns `false` if a reader or a copy prevents that.
+    pub(crate) fn truncate(&self) -> Result<bool> {
+        let size = self.checkpoint_unless_copying("TRUNCATE")?;
+        self.files.iter().try_for_each(File::sync_data)?;
+        Ok(size.is_some_and(|it| it.len == 0))
+    }
+
     /// Checkpoints the commits of an unlinked WAL into the database. Call this after [`close`](Self::close), when no other
     /// connection is left. Copies are aborted by then, so the checkpoint does not wait for them.
     pub(crate) fn rescue_unlinked(&self) -> Result<()> {
