@@ -50,13 +50,7 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
     problems().find(|it| {
         is_stall(it)
             || is_poison(it)
-            || matches!(
-                it,
-                Problem::Troubled {
-                    trouble: ConsistencyCheck::QUARANTINED,
-                    ..
-                }
-            )
+            || is_quarantine(it)
             || matches!(it, Problem::LostData | Problem::NotJoined)
             || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
             || (matches!(
@@ -88,6 +82,10 @@ pub(crate) fn is_diverged(status: &Status, id: u64) -> bool {
 /// Returns whether apply is halted at a poison command or at a failed step.
 pub(crate) fn is_poison(problem: &Problem) -> bool {
     matches!(problem, Problem::CommandPanicked { .. }) || named_trouble::is(problem, STEP_FAILED)
+}
+
+pub(crate) fn is_quarantine(problem: &Problem) -> bool {
+    matches!(problem, Problem::Troubled { trouble, .. } if *trouble == ConsistencyCheck::QUARANTINED)
 }
 
 fn is_stall(problem: &Problem) -> bool {

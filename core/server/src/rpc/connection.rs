@@ -331,6 +331,7 @@ impl<M: StateMachine + Send> Connections<M> {
         while begun.elapsed() < WATCH_TIMEOUT {
             match timeout(WATCH_KEEPALIVE, &mut response).await {
                 Ok(response) => return Ok(response),
+                Err(_) if self.status.borrow().is_left_behind() => return Ok(Response::Failed),
                 Err(_) => write_frame(stream, &[], 0).await?,
             }
         }

@@ -8,10 +8,10 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Service;
-use crate::Error;
-use crate::cluster::problems::exclusion;
+use crate::cluster::problems::{exclusion, is_quarantine};
 use crate::inbox::Call;
 use crate::util::watch_pace::WatchPace;
+use crate::{Error, Status};
 
 impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
     /// Runs a linearizable query: its state contains every write acknowledged so far, on any node.
@@ -95,7 +95,8 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
     /// may skip intermediate values.
     ///
     /// Fails with [`Error::TimedOut`] within two seconds if this node loses contact with a quorum, because it may be missing
-    /// changes. The next call is then like the first, so it tells you when the contact is back.
+    /// changes. For the same reason it fails once this node has been blocked for three seconds, as in a slow `apply`, or is
+    /// quarantined. The next call is then like the first, so it tells you when the node serves again.
     ///
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<&T, Error> {
@@ -105,13 +106,19 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                 self.pace.ready().await;
                 let (mut status, index) = (self.service.status.clone(), self.index);
                 // If the node has stopped or is excluded, the call below returns the error.
-                tokio::select! {
+                let has_news = |it: &Status| {
+                    it.applied > index || exclusion(it).is_some() || it.is_left_behind()
+                };
+                let can_miss_changes = tokio::select! {
                     biased;
-                    _ = self.is_quorum_lost.wait_for(|it| *it) => {
-                        self.value = None;
-                        return Err(self.service.timed_out());
+                    _ = self.is_quorum_lost.wait_for(|it| *it) => true,
+                    status = status.wait_for(has_news) => {
+                        status.is_ok_and(|it| it.is_left_behind() || it.problems.iter().any(is_quarantine))
                     }
-                    _ = status.wait_for(|it| it.applied > index || exclusion(it).is_some()) => {}
+                };
+                if can_miss_changes {
+                    self.value = None;
+                    return Err(self.service.timed_out());
                 }
             }
             let call = self

@@ -33,8 +33,12 @@ async fn a_quarantined_node_only_votes_until_its_resync() {
     let mut cluster = Cluster::new(3).configure(|_, it| it.quarantine(true));
     cluster.start_all().await;
     cluster[1].write(push(0)).await.unwrap();
+    let mut watch = cluster[1].watch(|it| it.0.clone());
+    watch.next().await.unwrap();
     cluster[1].write((1, "differ at 1".into())).await.unwrap();
     until_diverged(&cluster, &[1]).await;
+    assert!(matches!(watch.next().await, Err(Error::Excluded(_))));
+    drop(watch);
     assert_invalid(cluster[1].resync(2).await, "state of the majority");
     assert_invalid(cluster[1].resync(9).await, "no node 9");
 

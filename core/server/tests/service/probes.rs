@@ -7,7 +7,7 @@ use std::{fs, io, mem, thread};
 
 use raftbare_kit::wait::{TIMEOUT, until, until_ok};
 use raftbare_kit::{Cluster, ports};
-use raftbare_server::{Role, Service, StopKind};
+use raftbare_server::{Error, Role, Service, StopKind};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -93,8 +93,20 @@ async fn a_node_says_that_apply_hangs() {
     )
     .await;
     let mut changes = cluster[id].monitor().watch_status();
+    let client = cluster.client([id]).await;
+    let (mut local, mut remote) = (cluster[id].watch(|it| it.0), client.watch());
+    assert_eq!(local.next().await, Ok(&0));
+    assert_eq!(remote.next().await.unwrap().0, 0);
     HANGING_NODE.store(id, SeqCst);
-    assert_eq!(cluster[other].write(Apply::Hanging).await, Ok(1));
+    let (written, local, remote) = tokio::join!(
+        cluster[other].write(Apply::Hanging),
+        timeout(TIMEOUT, local.next()),
+        // A long poll ends by itself after 20 s.
+        timeout(Duration::from_secs(18), remote.next()),
+    );
+    assert_eq!(written, Ok(1));
+    assert_eq!(local, Ok(Err(Error::TimedOut)));
+    assert_eq!(remote.unwrap().unwrap().0, 1);
 
     timeout(TIMEOUT, cluster[id].metrics()).await.unwrap();
     let hangs = format!("node {id} hangs");

@@ -28,6 +28,17 @@ impl Status {
         self.problems.iter().copied().find(is_blockage)
     }
 
+    /// Returns whether this node is blocked, and other voters can have gone on without it.
+    pub(crate) fn is_left_behind(&self) -> bool {
+        self.blockage().is_some() && self.has_other_voter()
+    }
+
+    fn has_other_voter(&self) -> bool {
+        self.members
+            .iter()
+            .any(|it| it.is_voter && it.id != self.id)
+    }
+
     /// Sets or clears the blockage, until the node's next turn. Returns whether the status has changed.
     pub(crate) fn set_blockage(&mut self, trouble: Option<Trouble>) -> bool {
         let node = NodeId::new(self.id);
@@ -39,11 +50,7 @@ impl Status {
         self.problems.splice(..0, problem);
         self.fault_tolerance = FaultTolerance::unknown("this node is blocked");
         // The other voters have had the time for several elections.
-        if self
-            .members
-            .iter()
-            .any(|it| it.is_voter && it.id != self.id)
-        {
+        if self.has_other_voter() {
             (self.role, self.leader) = (Role::Follower, None);
             self.members.iter_mut().for_each(|it| it.lag = None);
         }
