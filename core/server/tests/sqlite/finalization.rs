@@ -54,6 +54,25 @@ async fn a_step_is_not_finalized_while_its_texts_differ() {
 }
 
 #[tokio::test]
+async fn a_binary_that_has_panicked_is_not_finalized() {
+    let (cluster, [one, two, three]) = running().await;
+    one.write(add("milk")).await.unwrap();
+    two.shutdown().await.unwrap();
+    let two = start::<Plain>(&cluster, 2).await;
+    one.write(script(&["panic at 2"])).await.unwrap();
+    let holds = || reports(&two, "holds the upgrade");
+    until("node 2 holds the upgrade", holds).await;
+
+    one.shutdown().await.unwrap();
+    let one = start::<Plain>(&cluster, 1).await;
+    three.shutdown().await.unwrap();
+    let three = start::<Plain>(&cluster, 3).await;
+    assert_eq!(three.write(add("tea")).await, Ok(2));
+    assert!(two.finalize_upgrade().await.is_err());
+    assert_eq!(one.status().version, 1);
+}
+
+#[tokio::test]
 async fn a_new_cluster_finalizes_only_the_steps_that_are_equal() {
     let cluster = Cluster::new(2);
     let (one, two) = (

@@ -226,20 +226,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 .any(|(_, it)| it.flags.has(Flags::ORDERS) && it.version == self.own_version());
         // No order overrides a binary that cannot replay the log.
         let holds = (self.upgrade_mut().holds && !is_ordered)
-            || (is_pending && self.failed_command().is_some());
+            || (is_pending && self.driver.failed_command().is_some());
         let before = self.reports.flags;
         self.reports.flags.set(Flags::ORDERS, orders);
         self.reports.flags.set(Flags::HOLDS, holds);
         if self.reports.flags != before {
             self.report_to_all(false);
         }
-    }
-
-    /// Returns a command that this binary could not apply, and that was not skipped. The node can be past the command with the
-    /// state of a donor, but could not replay the log by itself. A database needs no replay.
-    pub(super) fn failed_command(&self) -> Option<u64> {
-        let failed = self.driver.failed_command();
-        failed.filter(|_| self.migrations().is_none())
     }
 
     fn obstacle(&self) -> Option<Obstacle> {
@@ -259,7 +252,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .or(silent.map(Obstacle::Silent))
             .or(self.member_without_hashes().map(Obstacle::OldRelease))
             .or(halted.map(|it| Obstacle::Halted(it.0)))
-            .or(self.failed_command().map(|_| Obstacle::Halted(id)))
+            .or(self.driver.failed_command().map(|_| Obstacle::Halted(id)))
             .or(is_rejected.then_some(Obstacle::StepRejected))
     }
 

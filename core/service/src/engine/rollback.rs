@@ -70,10 +70,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             100.. => Some(RollbackWindow::CLOSED),
             _ => Some(RollbackWindow::CLOSING),
         };
-        let has_window = self.has_rollback_window();
-        let fails = has_window && self.downgrade() == Some(Downgrade::Fails);
-        let has_adopted =
-            has_window && self.failed_command().is_some_and(|it| it <= self.applied());
+        let fails = self.has_rollback_window() && self.downgrade() == Some(Downgrade::Fails);
+        let failed = self.driver.failed_command();
+        let has_adopted = self.runs_new_binary() && failed.is_some_and(|it| it <= self.applied());
         let node = self.replica().node().id();
         (window.into_iter())
             .chain(fails.then_some(RollbackWindow::DOWNGRADE_FAILED))
@@ -151,8 +150,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     fn has_rollback_window(&self) -> bool {
+        self.migrations().is_none() && self.runs_new_binary()
+    }
+
+    /// Returns whether this node applies the log with a version that is not finalized.
+    fn runs_new_binary(&self) -> bool {
         self.own_version() > self.finalized_version()
-            && self.migrations().is_none()
             && self.is_version_in_use()
             && self.stall().is_none()
             && !self.is_rebuilding()
