@@ -197,7 +197,10 @@ impl Action {
             Self::ReplaceDatabase => {
                 "stop NODE, move its files `state.sqlite*` aside, and start it again, so that it copies a member's database"
             }
-            Self::Resync => "correct the cause, then resynchronize NODE from the majority",
+            Self::Resync => {
+                "find the cause, which can also be a faulty binary on the majority. If the majority is right, correct the \
+                 cause, and resynchronize NODE from it"
+            }
             Self::Skip { index } => {
                 &format!("skip command {index}, which drops it even if it was acknowledged")
             }

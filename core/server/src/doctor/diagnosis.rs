@@ -66,6 +66,8 @@ pub struct Step {
 pub enum Condition {
     /// The node is running, although it does not answer.
     Running,
+    /// Even the slowest command would have finished by now.
+    Overdue,
     /// The step is impossible for good.
     Lost,
     /// The step has not helped.
@@ -95,6 +97,7 @@ impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Running => "it is running",
+            Self::Overdue => "even your slowest command should have finished by now",
             Self::Lost => "its machine or its data is lost for good",
             Self::Persists => "that does not help",
             Self::MajorityLost => {

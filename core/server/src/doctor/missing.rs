@@ -1,7 +1,7 @@
 //! The rules for what is missing: members, a quorum, or the whole cluster.
 
 use super::census::{BAD_COPY, Census, DIVERGED, LOST_DATA, NO_VOTE, SILENT, Server, is_majority};
-use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step};
+use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step, View};
 use crate::Action;
 
 /// Explains each missing member, and each running node that is not a member yet.
@@ -123,6 +123,15 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
         return (&problem.kind, by.quote(problem), step);
     }
     match census.answer_at(address).filter(|_| !member.is_witness) {
+        Some(Answer::Server(other)) if answers_twice(census, other, address) => {
+            let fact = format!(
+                "node {} answers at its own address, and also at {address}, the address of node {id}. If that is a second \
+                 process with a copy of its data directory, stop it at once: it can vote twice. Otherwise, correct the addresses",
+                other.id
+            );
+            let mount = step(Action::MountVolume).or(Condition::Lost, replace);
+            ("duplicate_node", fact, Some(mount))
+        }
         Some(Answer::Server(other)) if other.has_data() => {
             let mut fact = format!(
                 "node {id} is still a member, but node {} has taken its place at {address}",
@@ -168,6 +177,16 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
             )
         }
     }
+}
+
+/// Returns whether a member that has answered at `address` also answers at another address, which is its own.
+fn answers_twice(census: &Census<'_>, view: &View, address: &str) -> bool {
+    let own = census
+        .member(view.id)
+        .filter(|it| view.is(it) && it.address != address);
+    own.is_some_and(|member| {
+        matches!(census.answer_at(&member.address), Some(Answer::Server(it)) if it.is(member))
+    })
 }
 
 /// If nothing serves because members are missing, says what cannot be known, and adds the last resort to the last step.

@@ -111,7 +111,9 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         {
             wait()
         }
-        "hung" => step(Action::Restart).or(Condition::Persists, step(Action::CorrectBinary)),
+        "hung" => step(Action::Restart)
+            .only_if(Condition::Overdue)
+            .or(Condition::Persists, step(Action::CorrectBinary)),
         "long_command" => {
             let can_restart = !by.reports(&["store_missing"]) || census.other_copy(id).is_some();
             let wait = by.step(Action::Wait).or(Condition::NoCorrectBinary, skip);

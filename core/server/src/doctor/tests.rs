@@ -197,6 +197,12 @@ fn a_learner_does_not_displace_a_member() {
 
 #[test]
 #[rustfmt::skip]
+fn a_copied_data_directory_is_named() {
+    cluster("sss").with(3, |it| (it.id, it.store) = (1, 11)).gives("duplicate_node: MountVolume3 | Lost Replace3 via1");
+}
+
+#[test]
+#[rustfmt::skip]
 fn the_operator_chooses_between_clusters() {
     let either = "two_clusters: Not0 Stop1; Not1 Stop2; Not0 Rejoin1; Not1 Rejoin2";
     cluster("ss").all(restored).gives(either);
@@ -218,7 +224,7 @@ fn symptoms_are_merged_into_their_cause() {
     let old = Problem::NotUpgraded { node: node(2), version: 3 };
     cluster("sss").says(1, silent).gives("member_silent: CheckNetwork2");
     cluster("sss").says(1, silent).troubled(2, 2, HUNG).troubled(2, 3, Trouble::LAGGING)
-        .gives("hung: Restart2 | Persists CorrectBinary2");
+        .gives("hung: Overdue Restart2 | Persists CorrectBinary2");
     cluster("sss").with(2, |it| it.serves = None).gives(": ");
     cluster("sss").with(2, |it| it.serves = Some(false)).gives("unknown: Wait");
     cluster("sss").says(1, old).says(3, old).gives("not_upgraded: InstallVersion { version: 3 }2");

@@ -38,6 +38,7 @@ pub(super) struct Step {
 #[serde(rename_all = "snake_case")]
 pub(super) enum Condition {
     Running,
+    Overdue,
     Lost,
     Persists,
     MajorityLost,

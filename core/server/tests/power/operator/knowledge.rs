@@ -13,6 +13,8 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
     };
     match condition {
         Condition::Lost | Condition::Persists => false,
+        // No command of this service is slow.
+        Condition::Overdue => true,
         Condition::Running => host.is_some_and(|it| site.is_awake(it)),
         Condition::MajorityLost => advice.steps.iter().all(|it| !can_bring_back(site, it)),
         Condition::AllLost => !has_copy(site),

@@ -114,6 +114,7 @@ impl World {
         let engine = machine.and_then(|it| self.engine(it));
         match condition {
             Condition::Running | Condition::Persists => outcome == Outcome::NoChange,
+            Condition::Overdue => true,
             Condition::Lost => outcome == Outcome::Impossible,
             Condition::MajorityLost => {
                 let missing = diagnosis
