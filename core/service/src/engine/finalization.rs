@@ -194,7 +194,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    fn is_upgrade_pending(&self) -> bool {
+    pub(super) fn is_upgrade_pending(&self) -> bool {
         self.own_version() > self.finalized_version() || self.needs_new_format()
     }
 

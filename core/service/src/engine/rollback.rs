@@ -153,9 +153,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.migrations().is_none() && self.runs_new_binary()
     }
 
-    /// Returns whether this node applies the log with a version that is not finalized.
+    /// Returns whether this node applies the log with a version or a format that is not finalized.
     fn runs_new_binary(&self) -> bool {
-        self.own_version() > self.finalized_version()
+        self.is_upgrade_pending()
             && self.is_version_in_use()
             && self.stall().is_none()
             && !self.is_rebuilding()
