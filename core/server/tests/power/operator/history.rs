@@ -16,7 +16,7 @@ pub(super) struct History {
     pub(super) volumes_hit: u64,
     /// Whether this round has a command that no binary can apply.
     pub(super) has_poison: bool,
-    /// Whether a node can have replaced its state with that of another member in this round, after a panic.
+    /// Whether a node can have copied a state in this round, before a checksum has shown that this state is wrong.
     pub(super) has_copied_state: bool,
     /// Whether the operator has run `finalize-upgrade`.
     pub(super) is_finalized: bool,
