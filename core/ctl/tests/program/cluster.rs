@@ -100,7 +100,7 @@ async fn status_shows_a_node_that_hangs() {
     let operator = tokio::task::spawn_blocking(move || {
         for dir in dirs {
             eventually(&dir, "status", 4, "node 1 hangs");
-            let output = eventually(&dir, "doctor", 4, "Restart node 1");
+            let output = eventually(&dir, "doctor", 4, "by now: restart node 1");
             assert!(!output.contains("Start node 1"), "{output}");
         }
         drop(release);

@@ -37,6 +37,10 @@ pub(super) fn inject(site: &mut Site, fault: Fault) {
         }
         Fault::Unmounted(host) => restart(site, host, |it| _ = it.mount_empty(host)),
         Fault::Deleted(host) => {
+            // A process that has not opened its store yet would create a new one in the same volume.
+            site.pass(5_000, |it| {
+                it[host].standing.voters > 0 || !it[host].is_running
+            });
             let volume = site.volume(host);
             let trash = volume.path.join("trash");
             volume.is_gone |= fs::rename(volume.path.join("store"), &trash).is_ok();
