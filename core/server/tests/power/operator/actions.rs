@@ -151,9 +151,6 @@ fn run(site: &mut Site, step: &Step) -> Outcome {
 }
 
 fn run_on(site: &mut Site, step: &Step, host: u64) -> Outcome {
-    // The donor can be the second node that has diverged.
-    site.history.has_copied_state |=
-        step.remedy.action == Action::Resync && site.history.distorted.len() > 1;
     site.history.is_finalized |= step.remedy.action == Action::FinalizeUpgrade;
     let flag = if step.remedy.can_lose_data() {
         " --accept-data-loss"

@@ -1,7 +1,6 @@
 //! [`History`]: the acknowledged writes, and which of them the cluster must still have.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem;
 
 use super::binary::LINEAGES;
 use crate::bugs::WRONG;
@@ -16,8 +15,6 @@ pub(super) struct History {
     pub(super) volumes_hit: u64,
     /// Whether this round has a command that no binary can apply.
     pub(super) has_poison: bool,
-    /// Whether a node can have copied a state in this round, before a checksum has shown that this state is wrong.
-    pub(super) has_copied_state: bool,
     /// Whether the operator has run `finalize-upgrade`.
     pub(super) is_finalized: bool,
     /// The commands of this round that a node has applied wrongly.
@@ -66,8 +63,7 @@ impl History {
             return Err(format!("write {number} was applied twice"));
         }
         // Without one of the good copies, no majority shows which state is wrong.
-        let lacks_copy = mem::take(&mut self.has_copied_state) || self.volumes_hit > 0;
-        for number in self.distorted.drain(..).filter(|_| lacks_copy) {
+        for number in self.distorted.drain(..).filter(|_| self.volumes_hit > 0) {
             required.remove(&number);
             self.acknowledged
                 .entry(self.wanted)

@@ -89,7 +89,6 @@ pub(super) fn inject(site: &mut Site, fault: Fault) {
             site.history
                 .distorted
                 .extend((bug == Bug::Diverge).then_some(number));
-            site.history.has_copied_state |= bug == Bug::Panic;
             write(site, number, 0);
         }
         Fault::BadRelease => {
