@@ -309,6 +309,14 @@ pub(super) fn cluster(
     }
     let mut problems = servers.iter().flat_map(|it| &it.problems);
     let expects_data = problems.any(|it| it.remedy.action == Action::MountVolume);
+    let is_silent = |it: &Observation| matches!(it.answer, Answer::Silent(_));
+    if !expects_data && observations.iter().any(is_silent) {
+        // The silent peer may be lost, and a volume that is not mounted can then be the last copy.
+        for server in servers {
+            let mount = Step::new(Action::MountVolume.here(), server.address);
+            diagnosis.step(mount.only_if(Condition::VolumeMissing));
+        }
+    }
     for Observation { address, answer } in observations {
         match answer {
             Answer::Silent(reason) => {
