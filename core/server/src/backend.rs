@@ -37,7 +37,7 @@ pub(crate) trait Backend<M> {
     fn before_turn(
         &mut self,
         engine: &mut Engine<M, Payload>,
-        check: &ConsistencyCheck,
+        check: &mut ConsistencyCheck,
         now_ms: u64,
     ) -> Result<(), Stop>;
 

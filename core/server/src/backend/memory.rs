@@ -85,10 +85,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
 
     /// Starts fetching the state of a *donor*: a member that has applied the command on which this node has failed.
     fn fetch(&mut self, engine: &Engine<M, Payload>, check: &ConsistencyCheck) {
-        let donors: Vec<_> = engine
-            .donors()
-            .filter(|id| !check.has_diverged(*id))
-            .collect();
+        let donors: Vec<_> = check.donors(engine).collect();
         let Some(turn) = self.fetches.checked_rem(donors.len()) else {
             return;
         };
@@ -145,7 +142,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     fn before_turn(
         &mut self,
         engine: &mut Engine<M, Payload>,
-        check: &ConsistencyCheck,
+        check: &mut ConsistencyCheck,
         now_ms: u64,
     ) -> Result<(), Stop> {
         while let Ok(step) = self.events.try_recv() {

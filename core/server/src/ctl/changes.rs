@@ -99,6 +99,7 @@ impl Resync {
             Some(file) => {
                 format!("Node {id} is resynchronized. Its old state is on its machine, in {file}")
             }
+            None if from != Some(id) => format!("Node {id} is resynchronized."),
             None => format!("Node {id} keeps its state, and no longer counts as diverged."),
         });
         Ok(())

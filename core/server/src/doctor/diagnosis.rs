@@ -86,6 +86,8 @@ pub enum Condition {
     Retired,
     /// Of states that differ, this node's is wrong.
     WrongState,
+    /// Of states that differ, this node's is right.
+    RightState,
     /// The operator continues with another cluster.
     Unwanted {
         /// An index into [`Diagnosis::clusters`].
@@ -111,6 +113,7 @@ impl fmt::Display for Condition {
             Self::VolumeMissing => "the node has started without its volume",
             Self::Retired => "the cluster of that witness is gone for good, as after a restore",
             Self::WrongState => "its backup shows the wrong state",
+            Self::RightState => "its backup shows the right state",
             Self::Unwanted { cluster } => return write!(f, "you give up cluster {}", cluster + 1),
         })
     }
@@ -171,14 +174,14 @@ impl Diagnosis {
             Action::Backup => 0,
             Action::Stop | Action::CheckDisk | Action::CheckNetwork | Action::ReduceLoad => 1,
             Action::Start | Action::MountVolume => 2,
-            Action::Transfer => 3,
+            Action::Transfer => 4,
             Action::Remove
             | Action::Replace
             | Action::Rejoin
             | Action::ReplaceDatabase
             | Action::Resync => 5,
             Action::FinalizeUpgrade | Action::Wait | Action::RunDoctor => 6,
-            _ => 4,
+            _ => 3,
         });
     }
 }

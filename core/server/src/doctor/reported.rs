@@ -177,9 +177,13 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         }
         "states_differ" => {
             let correct = Step::new(Action::CorrectAllBinaries.here(), "");
+            // The leader sends its snapshot to the replacement.
+            let transfer = (by.serves() && census.servers.len() > 2)
+                .then(|| by.step(Action::Transfer).only_if(Condition::RightState));
             return vec![
                 backup(by),
                 Some(correct),
+                transfer,
                 replace().map(|it| it.only_if(Condition::WrongState)),
             ];
         }

@@ -235,9 +235,19 @@ fn symptoms_are_merged_into_their_cause() {
 
 #[test]
 #[rustfmt::skip]
+fn the_right_state_leads_before_a_wrong_state_is_replaced() {
+    let differs = Problem::StatesDiffer { node: node(2), after: 1, at: 9 };
+    cluster("sss").says(3, differs)
+        .gives("states_differ: Backup3; CorrectAllBinaries; RightState Transfer3; WrongState Replace2 via1");
+    cluster("ssw").says(1, differs).gives("states_differ: Backup1; CorrectAllBinaries; WrongState Replace2 via1");
+}
+
+#[test]
+#[rustfmt::skip]
 fn a_node_without_data_does_not_guess() {
     cluster("ss").empty(1).with(2, |it| it.serves = None).gives("unknown: RunDoctor2");
-    cluster("ss").down(2).empty(1).gives("member_silent unknown: Start2 | OnlyRemoved Recover | AllLost Restore1");
+    cluster("ss").down(2).empty(1)
+        .gives("member_silent unknown: VolumeMissing MountVolume1; Start2 | OnlyRemoved Recover | AllLost Restore1");
     cluster("ss").empty(1).empty(2).troubled(1, 0, BOOTSTRAP_FORBIDDEN)
         .gives("not_bootstrapped unknown: MountVolume1; MountVolume2 | OnlyRemoved Recover | AllLost Restore1");
 }

@@ -25,6 +25,8 @@ const IDLE_FACTOR: u32 = 20;
 pub(super) struct Divergence {
     /// Whether the store says that this node has diverged.
     has_marker: bool,
+    /// Whether the store says that the state is an unconfirmed copy.
+    has_copy_marker: bool,
     pub(super) checksum_time: Duration,
     resync: Option<Resync>,
 }
@@ -44,8 +46,13 @@ impl Divergence {
         if let Some(index) = index {
             check.set_diverged_at(index);
         }
+        let has_copy_marker = markers::is_copied(store_dir);
+        if has_copy_marker {
+            check.expect_copy(0);
+        }
         Self {
             has_marker: index.is_some(),
+            has_copy_marker,
             checksum_time: Duration::ZERO,
             resync: None,
         }
@@ -62,6 +69,10 @@ impl<M: StateMachine + Send> Node<M> {
             if own.has_marker {
                 self.backend.test_checksums();
             }
+        }
+        if own.has_copy_marker != check.has_unconfirmed_copy() {
+            own.has_copy_marker = !own.has_copy_marker;
+            markers::set_copied(&self.store_dir, own.has_copy_marker);
         }
         let wait_ms = u64::try_from((own.checksum_time * IDLE_FACTOR).as_millis());
         if check.poll_idle(

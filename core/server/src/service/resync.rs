@@ -32,7 +32,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// **If you choose the wrong state, the cluster loses the effects of acknowledged writes.**
     ///
     /// If the states of the majority are lost, pass the diverged node as both arguments. It then keeps its state, serves it,
-    /// and gives it to other members. Only that call returns `None`.
+    /// and gives it to other members. That call returns `None`. So does the call for a node with the problem `keeps_state`, which
+    /// cannot save its old state.
     pub async fn resync_from(&self, id: u64, from: u64) -> Result<Option<PathBuf>, Error> {
         self.request_resync(id, Some(from)).await
     }

@@ -3,6 +3,7 @@
 //! The file `service` holds the service's [name](crate::StateMachine::SERVICE_NAME), and is absent if the service has no
 //! name. The file `database` exists if the state is in a database. The file `address` has the listed address with which a
 //! node with a peer list last started. The file `diverged` has the index at which the state differed from the majority.
+//! The file `copied` exists while the state is an unconfirmed copy of a member's state.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -18,6 +19,7 @@ const SERVICE: &str = "service";
 const DATABASE: &str = "database";
 const ADDRESS: &str = "address";
 const DIVERGED: &str = "diverged";
+const COPIED: &str = "copied";
 
 pub(crate) fn diverged_at(store: &Path) -> Option<u64> {
     let index = fs::read_to_string(store.join(DIVERGED)).ok()?;
@@ -26,13 +28,28 @@ pub(crate) fn diverged_at(store: &Path) -> Option<u64> {
 
 /// Stores the verdict of the consistency check. A failure is only logged, because the members repeat their verdicts.
 pub(crate) fn set_diverged_at(store: &Path, index: Option<u64>) {
-    let path = store.join(DIVERGED);
-    let stored = match index {
-        Some(index) => replace(&path, &[index.to_string().as_bytes()]),
-        None => fs::remove_file(path).and_then(|()| data_dir::sync(store)),
-    };
-    if let Err(error) = stored {
+    if let Err(error) = set(store, DIVERGED, index.map(|it| it.to_string())) {
         warn!(%error, "cannot store whether this node has diverged");
+    }
+}
+
+pub(crate) fn is_copied(store: &Path) -> bool {
+    store.join(COPIED).exists()
+}
+
+/// A failure is only logged, because the marker matters only after both a divergence and a restart.
+pub(crate) fn set_copied(store: &Path, is_copied: bool) {
+    if let Err(error) = set(store, COPIED, is_copied.then(String::new)) {
+        warn!(%error, "cannot store whether the state of this node is a copy");
+    }
+}
+
+/// Writes a marker, or removes it.
+fn set(store: &Path, name: &str, content: Option<String>) -> io::Result<()> {
+    let path = store.join(name);
+    match content {
+        Some(content) => replace(&path, &[content.as_bytes()]),
+        None => fs::remove_file(path).and_then(|()| data_dir::sync(store)),
     }
 }
 

@@ -101,6 +101,52 @@ async fn by_default_a_diverged_node_serves_but_gives_its_state_to_nobody() {
 }
 
 #[tokio::test]
+async fn a_copy_of_a_wrong_state_is_no_majority_after_a_restart() {
+    let mut cluster = running(3).await;
+    cluster[3].read(|_| ()).await.unwrap();
+    cluster.kill(3).await;
+    cluster[1].write((1, "differ at 1".into())).await.unwrap();
+    cluster[1].write((2, "panic at 2".into())).await.unwrap();
+    assert_eq!(
+        cluster[2].read(|it| it.0.clone()).await,
+        Ok(vec![0, 1, 1, 2])
+    );
+    let files = || cluster.path(2).join("store").read_dir().unwrap().flatten();
+    let is_stored = || files().any(|it| it.file_name().to_string_lossy().starts_with("snapshot-"));
+    until("the copy is stored", is_stored).await;
+    cluster.kill(2).await;
+    cluster.start(2).await;
+    assert_eq!(
+        cluster[2].read(|it| it.0.clone()).await,
+        Ok(vec![0, 1, 1, 2])
+    );
+    // Only node 1 has the whole log for node 3.
+    if cluster[2].status().leader == Some(2) {
+        cluster[2].transfer_leadership(1).await.unwrap();
+    }
+    cluster.start(3).await;
+    let differs = || named(&cluster[3], "states_differ") == [1, 2];
+    until("node 3 has both checksums", differs).await;
+    assert_eq!(named(&cluster[3], "divergence_undecided"), [3]);
+
+    cluster[1].resync_from(2, 3).await.unwrap();
+    until_diverged(&cluster, &[1]).await;
+    cluster[1].resync(1).await.unwrap();
+    assert_eq!(agree(&cluster).await, [0, 1, 2]);
+}
+
+#[tokio::test]
+async fn of_two_servers_the_one_that_has_panicked_copies_only_by_order() {
+    let cluster = running(2).await;
+    cluster[1].write((1, "panic at 2".into())).await.unwrap();
+    until("node 2 waits", || named(&cluster[2], "keeps_state") == [2]).await;
+    assert_eq!(cluster[1].write(push(2)).await, Ok(2));
+    assert_invalid(cluster[1].resync(2).await, "applies no commands");
+    assert_eq!(cluster[1].resync_from(2, 1).await, Ok(None));
+    assert_eq!(agree(&cluster).await, [0, 1, 2]);
+}
+
+#[tokio::test]
 async fn readers_and_watches_notice_a_resync_without_a_write() {
     let cluster = running(3).await;
     cluster[1].write((1, "differ at 1".into())).await.unwrap();

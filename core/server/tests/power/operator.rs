@@ -107,7 +107,11 @@ fn remedies_heal_the_fixed_stories() {
         ),
         story(
             witness(MEMORY),
-            &[&[BugOn(1, Bug::Diverge)], &[LostMachine(3)]],
+            &[
+                &[BugOn(1, Bug::Diverge), BugOn(2, Bug::Panic)],
+                &[BugOn(1, Bug::Diverge)],
+                &[LostMachine(3)],
+            ],
         ),
         story(
             advised(witness(SQLITE)),

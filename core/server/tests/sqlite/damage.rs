@@ -94,6 +94,25 @@ async fn a_lagging_member_keeps_its_file_if_all_others_are_damaged() {
 }
 
 #[tokio::test]
+async fn a_replaced_database_is_marked_as_a_copy_until_all_servers_agree() {
+    let (cluster, [one, two, three]) = running().await;
+    one.write(add("milk")).await.unwrap();
+    compact(&cluster, &one, &[2]).await;
+    names(&three).await;
+    three.shutdown().await.unwrap();
+    two.shutdown().await.unwrap();
+    let file = database(&cluster, 2);
+    let marker = file.with_file_name("store").join("copied");
+    assert!(!marker.exists());
+    fs::remove_file(file).unwrap();
+    let two: Node = start(&cluster, 2).await;
+    assert_eq!(names(&two).await, "milk");
+    assert!(marker.exists());
+    let _three: Node = start(&cluster, 3).await;
+    until("the copy is confirmed", || !marker.exists()).await;
+}
+
+#[tokio::test]
 async fn a_corrupt_page_that_nothing_reads_is_reported() {
     let (cluster, [node]) = running().await;
     node.shutdown().await.unwrap();

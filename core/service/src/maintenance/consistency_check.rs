@@ -11,6 +11,7 @@ use crate::raw::RawMachine;
 mod announcement;
 mod checksums;
 mod containment;
+mod copies;
 mod resync;
 mod verdict;
 
@@ -18,13 +19,15 @@ pub use resync::ResyncError;
 
 use checksums::{Comparison, Point, RecentChecksums};
 use containment::Containment;
+use copies::Copies;
 use resync::Resync;
 use verdict::Verdict;
 
 /// Compares checksums that nodes with the same version have computed at the same index.
 ///
 /// A runtime that records checksums must also pass on [each packet](Self::on_packet), store the
-/// [verdict](Self::diverged_at), and ask before it [sends a snapshot](Self::withhold_snapshot).
+/// [verdict](Self::diverged_at) and [whether its state is a copy](Self::has_unconfirmed_copy), and ask before it
+/// [sends a snapshot](Self::withhold_snapshot) or [adopts a state](Self::donors).
 #[derive(Debug, Default)]
 pub struct ConsistencyCheck {
     own: Server,
@@ -33,7 +36,10 @@ pub struct ConsistencyCheck {
     /// `None` until this node has something to announce.
     next_announcement_ms: Option<u64>,
     containment: Containment,
+    copies: Copies,
     resync: Resync,
+    /// Whether the operator has declared the donor of the resync right.
+    is_donor_named: bool,
 }
 
 /// What this node knows about the state of a server.
@@ -43,6 +49,8 @@ struct Server {
     /// The comparison with this node.
     comparison: Comparison,
     verdict: Verdict,
+    /// Whether the state is an unconfirmed copy.
+    is_copy: bool,
 }
 
 /// The time since the last applied entry.
@@ -60,10 +68,16 @@ impl ConsistencyCheck {
         engine: &mut Engine<M, P>,
         checksum: Checksum,
     ) {
-        if !self.resync.is_saving() {
+        if self.resync.is_saving() {
+            return;
+        }
+        self.record_own(engine, Point::periodic(checksum.index), checksum.value);
+        if self.own.is_copy {
+            // A report cannot say that the checksum comes from a copy.
+            self.announce_soon();
+        } else {
             engine.reports.checksum = checksum;
             engine.report_to_all(false);
-            self.record_own(engine, Point::periodic(checksum.index), checksum.value);
         }
     }
 
@@ -157,6 +171,7 @@ impl ConsistencyCheck {
         self.acquit_last_copy(engine);
         self.hand_over(engine, now_ms);
         self.step_resync(engine, now_ms);
+        self.step_copies(engine);
         self.announce(engine, now_ms);
     }
 

@@ -274,6 +274,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         let engine = &process.engine;
         let donor = &engine
             .donors()
+            .filter(|id| (process.check()).is_none_or(|it| it.donors(engine).any(|it| it == *id)))
             .find_map(|it| self.donor(it.get(), engine.replica().node().id().get()))?
             .engine;
         let fits = donor.is_current() && engine.can_adopt(donor.applied());

@@ -8,6 +8,12 @@ use raftbare_sim::service::cluster::{Binary, bytes_of};
 
 use crate::fleet::{FATAL, Fleet, POISON, version};
 
+const PANICS: Binary = Binary {
+    version: 0,
+    oldest: 0,
+    panics: true,
+};
+
 /// Three nodes with checksums and one command, led by node 1.
 fn fleet(has_quarantine: bool) -> Fleet {
     let mut fleet = Fleet::new([version(0); 3]);
@@ -136,13 +142,7 @@ fn a_halted_node_adopts_the_state_of_the_majority() {
     for (odd, good) in [(1, 2), (2, 1)] {
         let mut fleet = fleet(false);
         diverge(&mut fleet, &[odd]);
-        fleet.deploy(
-            3,
-            Binary {
-                panics: true,
-                ..version(0)
-            },
-        );
+        fleet.deploy(3, PANICS);
         fleet.write(1, POISON, 2).unwrap();
         fleet.pass(5_000);
         assert_eq!(state(&mut fleet, 3), state(&mut fleet, good));
@@ -270,4 +270,91 @@ fn a_resync_needs_a_donor_that_is_past_the_divergence() {
     fleet.restart(3);
     fleet.pass(1_000);
     assert_eq!(resync(&mut fleet, 3, None), Err(ResyncError::NoDonor));
+}
+
+/// Node 2 diverges while node 3 is down, and `copy` gives that state to node 1.
+fn assert_copy_outvotes_nobody(prepare: fn(&mut Fleet), copy: fn(&mut Fleet)) {
+    let mut fleet = fleet(false);
+    prepare(&mut fleet);
+    lead(&mut fleet, 2);
+    fleet.crash(3);
+    diverge(&mut fleet, &[2]);
+    copy(&mut fleet);
+    fleet.pass(5_000);
+    assert_eq!(state(&mut fleet, 1), state(&mut fleet, 2));
+    fleet.restart(1);
+    fleet.start(3);
+    fleet.pass(8_000);
+    assert_ne!(state(&mut fleet, 3), state(&mut fleet, 2));
+    assert_diverged(&fleet, &[]);
+    (1..=3).for_each(|id| assert_eq!(named(&fleet, id, ConsistencyCheck::UNDECIDED), [id]));
+    assert_eq!(resync(&mut fleet, 3, None), Err(ResyncError::NoMajority));
+
+    assert_eq!(resync(&mut fleet, 2, Some(3)), Ok(()));
+    assert_diverged(&fleet, &[1]);
+    assert_eq!(resync(&mut fleet, 1, None), Ok(()));
+    fleet.settle();
+    // The copies are confirmed, so they count again.
+    diverge(&mut fleet, &[3]);
+    assert_diverged(&fleet, &[3]);
+}
+
+#[test]
+fn a_resync_from_an_unnoticed_divergence_outvotes_nobody() {
+    assert_copy_outvotes_nobody(
+        |fleet| diverge(fleet, &[1]),
+        |fleet| assert_eq!(resync(fleet, 1, None), Ok(())),
+    );
+}
+
+#[test]
+fn an_adopted_divergence_outvotes_nobody() {
+    assert_copy_outvotes_nobody(
+        |_| (),
+        |fleet| {
+            fleet.deploy(1, PANICS);
+            fleet.write(2, POISON, 2).unwrap();
+        },
+    );
+}
+
+#[test]
+fn a_snapshot_of_an_unnoticed_divergence_outvotes_nobody() {
+    let mut fleet = fleet(true);
+    fleet.crash(2);
+    diverge(&mut fleet, &[1]);
+    compact(&mut fleet);
+    fleet.crash(3);
+    fleet.start(2);
+    fleet.pass(8_000);
+    assert_eq!(state(&mut fleet, 2), state(&mut fleet, 1));
+    fleet.start(3);
+    fleet.pass(8_000);
+    assert_diverged(&fleet, &[]);
+    assert_eq!(named(&fleet, 3, ConsistencyCheck::UNDECIDED), [3]);
+}
+
+#[test]
+fn of_two_servers_the_halted_one_copies_only_by_order() {
+    let mut fleet = fleet(false);
+    remove(&mut fleet, 3);
+    fleet.deploy(2, PANICS);
+    fleet.write(1, POISON, 2).unwrap();
+    fleet.pass(8_000);
+    assert_eq!(named(&fleet, 2, ConsistencyCheck::KEEPS_STATE), [2]);
+    assert_eq!(resync(&mut fleet, 2, None), Err(ResyncError::Halted));
+    assert_eq!(resync(&mut fleet, 2, Some(2)), Err(ResyncError::Halted));
+
+    fleet.process(2).resync(Some(1)).unwrap();
+    fleet.crash(1);
+    fleet.pass(8_000);
+    let result = fleet.process(2).resync_result;
+    assert_eq!(result, Some(Err(ResyncError::NoDonor)));
+    fleet.start(1);
+    fleet.pass(8_000);
+    assert_eq!(fleet.adoptions, 0);
+
+    assert_eq!(resync(&mut fleet, 2, Some(1)), Ok(()));
+    assert_eq!(state(&mut fleet, 2), state(&mut fleet, 1));
+    assert_eq!(fleet.problems(2), []);
 }

@@ -128,7 +128,7 @@ impl<D: Database> SqliteBackend<D> {
     fn step(
         &mut self,
         engine: &mut SqliteEngine<D>,
-        check: &ConsistencyCheck,
+        check: &mut ConsistencyCheck,
         now_ms: u64,
     ) -> Result<()> {
         let Some(open) = &mut self.open else {
@@ -162,9 +162,12 @@ impl<D: Database> SqliteBackend<D> {
         if let Some((from, _, frame)) = self.held_snapshot.take_if(|it| it.1 <= engine.applied()) {
             engine.receive(from, &frame, now_ms);
         }
-        let mut donors = self.donors(engine, snapshot_index)?;
+        let mut donors = self.donors(engine, check, snapshot_index)?;
         donors.retain(|id| !check.has_diverged(*id));
         self.fetcher.begin(&donors, now_ms);
+        if self.fetcher.donor().is_some() {
+            check.expect_copy(engine.applied() + 1);
+        }
         let needed = self
             .held_snapshot
             .as_ref()
@@ -210,12 +213,17 @@ impl<D: Database> SqliteBackend<D> {
     }
 
     /// Returns the members from which to fetch a database. The list is empty if this node needs no copy.
-    fn donors(&self, engine: &SqliteEngine<D>, snapshot_index: u64) -> Result<Vec<NodeId>> {
+    fn donors(
+        &self,
+        engine: &SqliteEngine<D>,
+        check: &ConsistencyCheck,
+        snapshot_index: u64,
+    ) -> Result<Vec<NodeId>> {
         let mut donors: Vec<_> = self
             .held_snapshot
             .iter()
             .map(|it| it.0)
-            .chain(engine.donors())
+            .chain(check.donors(engine))
             .collect();
         if engine.applied() < snapshot_index {
             donors.extend(engine.replica().servers());
@@ -276,7 +284,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     fn before_turn(
         &mut self,
         engine: &mut SqliteEngine<D>,
-        check: &ConsistencyCheck,
+        check: &mut ConsistencyCheck,
         now_ms: u64,
     ) -> Result<(), Stop> {
         self.step(engine, check, now_ms)

@@ -91,7 +91,11 @@ fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
         ConsistencyCheck::QUARANTINED => ("quarantined", Action::Resync,
             "is quarantined, because it has diverged: it votes, but does not serve"),
         ConsistencyCheck::UNDECIDED => ("divergence_undecided", Action::RunDoctor,
-            "differs from another member, and no majority shows which state is right. If their backups show that, `resync --from` can name the right node"),
+            "differs from another member, and no majority shows which state is right. A recently copied state does not count. \
+             If their backups show the right state, `resync --from` can name its node"),
+        ConsistencyCheck::KEEPS_STATE => ("keeps_state", Action::CorrectBinary,
+            "has panicked at a command that the only other server has applied, so the state of either can be wrong. It copies \
+             that server's state only if you name that server in `resync --from`"),
         RollbackWindow::CLOSING => return as_defined("rollback_closing", DOCTOR),
         RollbackWindow::CLOSED => return as_defined("rollback_closed", DOCTOR),
         RollbackWindow::DOWNGRADE_FAILED => return as_defined("downgrade_failed", Action::CorrectBinary.at(node.get())),

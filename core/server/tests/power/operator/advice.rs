@@ -48,6 +48,7 @@ pub(super) enum Condition {
     VolumeMissing,
     Retired,
     WrongState,
+    RightState,
     Unwanted { cluster: usize },
 }
 

@@ -28,7 +28,8 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
             host.is_some_and(|it| unmounted_volume(site, it, None).is_some())
         }
         Condition::Retired => site.mounted(WITNESS).lineage != Some(site.history.wanted),
-        Condition::WrongState => host.is_some_and(|it| has_wrong_state(site, it)),
+        Condition::WrongState => host.and_then(|it| is_state_wrong(site, it)) == Some(true),
+        Condition::RightState => host.and_then(|it| is_state_wrong(site, it)) == Some(false),
         Condition::Unwanted { cluster } => !is_wanted(site, &advice.clusters[cluster]),
     }
 }
@@ -89,7 +90,8 @@ fn can_bring_back(site: &Site, step: &Step) -> bool {
         }
 }
 
-fn has_wrong_state(site: &mut Site, host: u64) -> bool {
+/// Returns `None` if the host does not serve.
+fn is_state_wrong(site: &mut Site, host: u64) -> Option<bool> {
     site[host].state = None;
     site.order(host, &Order::Read);
     site.pass(2_000, |it| it[host].state.is_some());
@@ -98,5 +100,5 @@ fn has_wrong_state(site: &mut Site, host: u64) -> bool {
     site[host]
         .state
         .as_ref()
-        .is_some_and(|it| it.contains(&WRONG) && lacks_write(it))
+        .map(|it| it.contains(&WRONG) && lacks_write(it))
 }

@@ -27,6 +27,7 @@ struct Announcement {
     judged_at: Point,
     /// Where the sender has seen the receiver differ from a majority.
     receiver_differs_at: Option<Point>,
+    is_copy: bool,
 }
 
 impl ConsistencyCheck {
@@ -57,6 +58,7 @@ impl ConsistencyCheck {
                 receiver_differs_at: verdict
                     .filter(|it| it.differs && !it.is_unstable)
                     .map(|it| it.at),
+                is_copy: self.own.is_copy,
             };
             let mut bytes = PREFIX.to_vec();
             if format::write(&announcement, &mut bytes).is_ok() {
@@ -72,6 +74,11 @@ impl ConsistencyCheck {
         from: NodeId,
         bytes: &[u8],
     ) {
+        if let Some((_, snapshot)) = engine.replica().snapshot_in(bytes)
+            && snapshot.position().index > engine.replica().applied()
+        {
+            self.expect_copy(snapshot.position().index.get());
+        }
         let Some(Ok(theirs)) = bytes
             .strip_prefix(&PREFIX)
             .map(postcard::from_bytes::<Announcement>)
@@ -88,6 +95,7 @@ impl ConsistencyCheck {
             self.own.verdict.update(at, true);
             self.next_announcement_ms.get_or_insert(0);
         }
+        self.members.entry(from).or_default().is_copy = theirs.is_copy;
         if let Some((at, value)) = theirs
             .checksum
             .filter(|_| theirs.version == engine.own_version())

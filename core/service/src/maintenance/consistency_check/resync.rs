@@ -58,12 +58,20 @@ pub(super) enum Resync {
         /// Whether a rebuild has brought the old state back. The runtime's second copy still has the new state.
         has_old_state: bool,
     },
+    /// Apply is halted, and the runtime may adopt the state of the only other server.
+    Adopting {
+        end_ms: u64,
+    },
     Ended(Result<(), ResyncError>),
 }
 
 impl Resync {
     pub(super) fn is_running(self) -> bool {
         !matches!(self, Self::Idle | Self::Ended(_))
+    }
+
+    pub(super) fn is_adopting(self) -> bool {
+        matches!(self, Self::Adopting { .. })
     }
 
     pub(super) fn is_saving(self) -> bool {
@@ -83,15 +91,20 @@ impl ConsistencyCheck {
         now_ms: u64,
     ) -> Result<(), ResyncError> {
         let (replica, node) = (engine.replica(), engine.replica().node());
+        let end_ms = now_ms.saturating_add(DONOR_TIMEOUT_MS);
+        if self.must_keep_state(engine) && engine.donors().any(|it| from == Some(it)) {
+            (self.resync, self.is_donor_named) = (Resync::Adopting { end_ms }, true);
+            return Ok(());
+        }
         let (has_diverged, keeps_state) = (self.diverged_at().is_some(), from == Some(node.id()));
         let equal = self
             .trusted_peers(replica)
             .filter(|id| {
                 self.members
                     .get(id)
-                    .is_some_and(|it| it.comparison.is_equal())
+                    .is_some_and(|it| it.comparison.is_equal() && !it.is_copy)
             })
-            .chain(voting_servers(replica).filter(|id| *id == node.id()))
+            .chain(voting_servers(replica).filter(|id| *id == node.id() && !self.own.is_copy))
             .count();
         let is_donor =
             |id| (keeps_state && has_diverged) || self.trusted_peers(replica).any(|it| it == id);
@@ -125,11 +138,12 @@ impl ConsistencyCheck {
         if let Some((_, error)) = obstacles.into_iter().find(|it| it.0) {
             return Err(error);
         }
+        self.is_donor_named = from.is_some();
         self.resync = Resync::Choosing {
             from,
             // From an earlier state, this node would repeat the command at which it has diverged.
             applied: engine.applied().max(self.diverged_at().unwrap_or(0)),
-            end_ms: now_ms.saturating_add(DONOR_TIMEOUT_MS),
+            end_ms,
         };
         Ok(())
     }
@@ -197,6 +211,9 @@ impl ConsistencyCheck {
     fn complete_resync<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         self.acquit(engine.applied().max(engine.replica().applied().get()));
         self.resync = Resync::Ended(Ok(()));
+        if self.is_donor_named {
+            self.confirm_copy(engine.applied());
+        }
     }
 
     pub(super) fn step_resync<M: RawMachine, P: Payload>(
@@ -247,6 +264,14 @@ impl ConsistencyCheck {
                 } else if engine.is_current() {
                     engine.driver.request_rebuild();
                 }
+            }
+            Resync::Adopting { .. } if engine.is_current() => self.complete_resync(engine),
+            Resync::Adopting { end_ms } if now_ms > end_ms => {
+                let end_ms = now_ms.saturating_add(DONOR_TIMEOUT_MS);
+                self.resync = match engine.stall().is_some() && engine.donors().next().is_none() {
+                    true => Resync::Ended(Err(ResyncError::NoDonor)),
+                    false => Resync::Adopting { end_ms },
+                };
             }
             _ => {}
         }

@@ -1,9 +1,9 @@
 //! Decides which servers have diverged.
 //!
 //! A server has diverged if its checksum differs from a checksum that a majority of the voting servers share. The
-//! other voting servers are *trusted*. Only they count towards a majority, so removals cannot reverse a verdict. A
-//! verdict ends when the server equals the trusted servers again, when those differ among themselves without a
-//! majority, or when none of them is left.
+//! other voting servers are *trusted*. Only they count towards a majority, so removals cannot reverse a verdict. Nor does
+//! an unconfirmed [copy](super::copies) count against a server. A verdict ends when the server equals the trusted servers again,
+//! when those differ among themselves without a majority, or when none of them is left.
 
 use alloc::vec::Vec;
 
@@ -68,7 +68,7 @@ impl ConsistencyCheck {
         if !replica.node().config().contains(own) {
             return;
         }
-        let trusted: Vec<_> = voting_servers(replica)
+        let servers: Vec<_> = voting_servers(replica)
             .map(|id| {
                 if id == own {
                     Some(&self.own)
@@ -77,8 +77,8 @@ impl ConsistencyCheck {
                 }
             })
             .filter(|it| !it.is_some_and(|it| it.verdict.has_diverged()))
-            .map(|it| it?.checksums.at(at))
             .collect();
+        let trusted: Vec<_> = servers.iter().map(|it| (*it)?.checksums.at(at)).collect();
         let count = |value| trusted.iter().filter(|it| **it == Some(value)).count();
         let Some(common) = trusted
             .iter()
@@ -89,6 +89,9 @@ impl ConsistencyCheck {
             return;
         };
         let has_majority = is_majority(replica, count(common));
+        let originals = (servers.iter().flatten())
+            .filter(|it| !it.is_copy && it.checksums.at(at) == Some(common));
+        let is_proven = is_majority(replica, originals.count());
         let is_unanimous = trusted.iter().flatten().all(|it| *it == common);
         let is_split = !has_majority && !is_unanimous && !trusted.contains(&None);
         // A trusted server that is down must not keep a repaired server in quarantine.
@@ -98,7 +101,7 @@ impl ConsistencyCheck {
             let Some(value) = server.checksums.at(at) else {
                 continue;
             };
-            if has_majority {
+            if is_proven || (has_majority && value == common) {
                 server.verdict.update(at, value != common);
             } else if server.verdict.differs && (is_split || (can_acquit && value == common)) {
                 server.verdict.update(at, false);
@@ -106,6 +109,11 @@ impl ConsistencyCheck {
         }
         if before != self.diverged_at().is_some() {
             self.announce_soon();
+        }
+        if self.own.checksums.at(at) == Some(common)
+            && (is_proven || count(common) == trusted.len())
+        {
+            self.confirm_copy(at.index);
         }
     }
 
@@ -172,6 +180,7 @@ impl ConsistencyCheck {
             .map(|id| (id, Self::DIVERGED))
             .chain(self.is_quarantined().then_some((own, Self::QUARANTINED)))
             .chain(is_undecided.then_some((own, Self::UNDECIDED)))
+            .chain(self.copies.keeps_state.then_some((own, Self::KEEPS_STATE)))
             .map(|(node, trouble)| Problem::Troubled { node, trouble })
     }
 }

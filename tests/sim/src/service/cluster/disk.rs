@@ -14,6 +14,8 @@ pub struct Disk {
     pub snapshot: Vec<u8>,
     /// The verdict of the consistency check on this node.
     pub diverged_at: Option<u64>,
+    /// Whether the state is an unconfirmed copy.
+    pub is_copied: bool,
     /// The states that resyncs have replaced.
     pub set_aside: Vec<Vec<u8>>,
     /// The last entry that a batch has written.

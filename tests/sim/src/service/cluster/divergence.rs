@@ -51,6 +51,7 @@ impl<M: RawMachine + Default> Process<M> {
             check.record_idle(&self.engine, Checksum { index, value });
         }
         disk.diverged_at = check.diverged_at().map(|it| disk.diverged_at.unwrap_or(it));
+        disk.is_copied = check.has_unconfirmed_copy();
         self.resync_result = check.take_resync_result().or(self.resync_result);
     }
 }

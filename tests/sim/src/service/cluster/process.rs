@@ -346,6 +346,9 @@ fn configure(mut maintenance: Maintenance, config: &Config, disk: &Disk) -> Main
     if let Some(index) = disk.diverged_at {
         check.set_diverged_at(index);
     }
+    if disk.is_copied {
+        check.expect_copy(0);
+    }
     maintenance
 }
 

@@ -194,10 +194,17 @@ impl World {
                     .extend(command.and_then(|it| number_in(it.1)));
                 is_accepted
             }
-            Action::Transfer => engine
-                .replica_mut()
-                .transfer_leadership(NodeId::new(id))
-                .is_ok(),
+            // A follower forwards this request.
+            Action::Transfer => {
+                let leader = engine.replica().node().leader_id().map(NodeId::get);
+                let is_reached = |it| self.is_up(it) && self.reaches(at, it);
+                leader
+                    .filter(|it| self.machine_of(*it).is_some_and(is_reached))
+                    .is_some_and(|it| {
+                        let replica = self.cluster.process(it).engine.replica_mut();
+                        replica.transfer_leadership(NodeId::new(id)).is_ok()
+                    })
+            }
             Action::Resync => {
                 self.machine_of(id).is_some_and(|it| self.reaches(at, it))
                     && self.cluster.process(id).resync(None).is_ok()

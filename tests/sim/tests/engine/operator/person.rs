@@ -142,6 +142,7 @@ impl World {
             }
             Condition::Retired => self.histories[self.wanted].origin != 0,
             Condition::WrongState => engine.is_some_and(|it| it.machine().is_odd),
+            Condition::RightState => engine.is_some_and(|it| !it.machine().is_odd),
             Condition::Unwanted { cluster } => !diagnosis.clusters[cluster]
                 .iter()
                 .filter_map(|it| machine_at(it))
