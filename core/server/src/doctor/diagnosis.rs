@@ -78,6 +78,8 @@ pub enum Condition {
     AllLost,
     /// Only the data directory of a removed server is still usable.
     OnlyRemoved,
+    /// The node's log shows a recent panic.
+    HasPanicked,
     /// No binary can apply the command.
     NoCorrectBinary,
     /// The node runs without its volume.
@@ -109,6 +111,7 @@ impl fmt::Display for Condition {
             Self::OnlyRemoved => {
                 "no member has usable data, but a removed server has, and that is newer than your backups"
             }
+            Self::HasPanicked => "its log shows a recent panic",
             Self::NoCorrectBinary => "no binary can complete the command",
             Self::VolumeMissing => "the node has started without its volume",
             Self::Retired => "the cluster of that witness is gone for good, as after a restore",

@@ -27,6 +27,12 @@ pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     }
     for (by, problem) in symptoms {
         describe(diagnosis, by, problem);
+        // The member has resumed. But with a faulty binary, it panics and copies a state again and again.
+        if let Some(id) = problem.node.filter(|_| problem.kind == "member_halted") {
+            let correct = census.step(Action::CorrectBinary, id);
+            diagnosis.step(Step::new(Action::Wait.here(), ""));
+            diagnosis.step(correct.only_if(Condition::HasPanicked));
+        }
     }
     for server in census.servers.iter().filter(|it| it.serves == Some(false)) {
         let fact = format!(

@@ -230,6 +230,7 @@ fn symptoms_are_merged_into_their_cause() {
     cluster("sss").says(1, old).says(3, old).gives("not_upgraded: InstallVersion { version: 3 }2");
     cluster("sss").says(1, old).with(3, panics).says(1, Problem::MemberStalled { node: node(3) })
         .gives("command_panicked: CorrectBinary3");
+    cluster("sss").says(1, Problem::MemberStalled { node: node(3) }).gives("member_halted: HasPanicked CorrectBinary3; Wait");
     cluster("s").all(panics).gives("command_panicked: CorrectBinary1 | NoCorrectBinary Skip { index: 8 }1");
 }
 

@@ -44,6 +44,7 @@ pub(super) enum Condition {
     MajorityLost,
     AllLost,
     OnlyRemoved,
+    HasPanicked,
     NoCorrectBinary,
     VolumeMissing,
     Retired,

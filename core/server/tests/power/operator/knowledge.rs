@@ -21,6 +21,7 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
         Condition::OnlyRemoved => {
             has_copy(site) && copies(site).all(|it| site.volumes[it].removal_marker().exists())
         }
+        Condition::HasPanicked => host.is_some_and(|it| !site[it].bugs.is_empty()),
         Condition::NoCorrectBinary => {
             site.history.has_poison && host.is_some_and(|it| site[it].bugs.is_empty())
         }

@@ -134,6 +134,9 @@ impl World {
                 }),
             // The operator on real nodes covers this.
             Condition::OnlyRemoved => false,
+            Condition::HasPanicked => machine
+                .and_then(|it| self.cluster.running(self.id(it)))
+                .is_some_and(|it| it.panic.is_some()),
             Condition::NoCorrectBinary => engine
                 .and_then(|it| it.stalled_command())
                 .is_some_and(|it| it.1[0] == FATAL),
