@@ -137,8 +137,10 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
                 "node {id} is still a member, but node {} has taken its place at {address}",
                 other.id
             );
-            // A learner is not worth a member's place: the next diagnosis would ask for that member again.
-            let mount = member.is_voter.then(|| step(Action::MountVolume));
+            // If two members take turns at one address, each diagnosis asks for the other. A learner is not worth that.
+            let vacant = vacant_address(census).filter(|_| census.server(other.id).is_some());
+            let mount = (vacant.or(member.is_voter.then_some(address)))
+                .map(|it| Step::new(Action::MountVolume.at(id), it));
             if remove.is_none() && mount.is_none() {
                 fact += ". If it has data, start it on another machine";
             }
@@ -177,6 +179,14 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
             )
         }
     }
+}
+
+/// Returns the address of a listed peer that is no member, and has no data.
+fn vacant_address<'a>(census: &Census<'a>) -> Option<&'a String> {
+    census.reference.view.peers.iter().find(|address| {
+        census.members().all(|it| it.address != **address)
+            && matches!(census.answer_at(address), Some(Answer::Server(it)) if !it.has_data())
+    })
 }
 
 /// Returns whether a member that has answered at `address` also answers at another address, which is its own.

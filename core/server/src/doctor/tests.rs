@@ -189,6 +189,13 @@ fn the_data_of_a_removed_server_is_offered_before_a_backup() {
 
 #[test]
 #[rustfmt::skip]
+fn a_displaced_member_moves_to_a_vacant_peer() {
+    let shares = |it: &mut View| (it.members[1].address, it.peers) = ("1".into(), vec!["1".into(), "2".into()]);
+    cluster("ssw").leaderless().all(shares).empty(2).gives("member_displaced not_joined: MountVolume2");
+}
+
+#[test]
+#[rustfmt::skip]
 fn a_learner_does_not_displace_a_member() {
     let mut case = cluster("sl").leaderless().troubled(1, 1, NO_DONOR).all(|it| it.members[1].address = "1".into());
     case.0.pop();
