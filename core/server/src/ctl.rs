@@ -82,7 +82,7 @@ pub enum Command {
     Transfer(Transfer),
     /// Remove a member, whether or not it is running
     Remove(Remove),
-    /// Give a diverged node the state of the majority, and keep its old state in a file
+    /// Give a diverged node the state of the majority. Unless it has panicked, it keeps its old state in a file
     Resync(Resync),
     /// Write a backup while the cluster keeps serving
     Backup(Backup),

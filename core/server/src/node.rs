@@ -339,6 +339,7 @@ impl<M: StateMachine + Send> Node<M> {
         if !self.recording.is_partitioned() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
+        self.mark_copy();
         self.start_jobs();
         self.start_exports();
         self.backend.after_turn(&self.engine, now_ms)?;

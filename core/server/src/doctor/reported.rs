@@ -60,6 +60,7 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         "link_lost" => is_out(id) || problem.remedy.node.is_some_and(is_out),
         "lagging" | "member_rejects_entries" => {
             is_out(id)
+                || anywhere(&["snapshot_withheld"])
                 || census.has(
                     id,
                     &[SILENT, HALTED, &["slow_disk", "no_donor", "outdated"]],
@@ -99,10 +100,11 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             .is_none()
             .then(|| step(Action::Restore))
     };
-    // While a member serves, it has applied the command, and the others can copy its state.
+    // Nothing is skipped while a running member has applied the command.
+    let is_past = |it: &Server<'_>| it.halted_at.is_none() && it.reports(&["quarantined"]);
     let skip = by
         .halted_at
-        .filter(|_| !census.serves())
+        .filter(|_| !census.serves() && !census.servers.iter().any(is_past))
         .map(|index| by.step(Action::Skip { index }));
     let only = match &*problem.kind {
         "unreachable" if is_only_configured(census, by, id) => {

@@ -243,6 +243,15 @@ fn symptoms_are_merged_into_their_cause() {
 
 #[test]
 #[rustfmt::skip]
+fn a_diverged_node_is_named_as_the_cause_of_a_halt() {
+    cluster("sss").troubled(1, 1, ConsistencyCheck::WITHHOLDS).says(1, Problem::MemberTakesNothing(node(3)))
+        .gives("snapshot_withheld: Wait");
+    cluster("ss").with(1, |it| it.serves = Some(false)).troubled(1, 1, ConsistencyCheck::QUARANTINED).with(2, panics)
+        .gives("command_panicked: CorrectBinary2");
+}
+
+#[test]
+#[rustfmt::skip]
 fn the_right_state_leads_before_a_wrong_state_is_replaced() {
     let differs = Problem::StatesDiffer { node: node(2), after: 1, at: 9 };
     cluster("sss").says(3, differs)

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::task::Poll;
 use std::time::Duration;
-use std::{fs, io};
+use std::{fs, io, mem};
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
@@ -15,6 +15,7 @@ use tracing::{info, warn};
 use super::Node;
 use crate::backend;
 use crate::inbox::{Export, ResyncReply};
+use crate::storage::disk::Task;
 use crate::storage::markers;
 use crate::util::tasks::{job, task};
 
@@ -27,6 +28,7 @@ pub(super) struct Divergence {
     has_marker: bool,
     /// Whether the store says that the state is an unconfirmed copy.
     has_copy_marker: bool,
+    keeps_state: bool,
     pub(super) checksum_time: Duration,
     resync: Option<Resync>,
 }
@@ -53,6 +55,7 @@ impl Divergence {
         Self {
             has_marker: index.is_some(),
             has_copy_marker,
+            keeps_state: false,
             checksum_time: Duration::ZERO,
             resync: None,
         }
@@ -60,6 +63,15 @@ impl Divergence {
 }
 
 impl<M: StateMachine + Send> Node<M> {
+    /// Stores whether the state is an unconfirmed copy. Call this before a batch can store the copy.
+    pub(super) fn mark_copy(&mut self) {
+        let is_copy = self.maintenance.check().has_unconfirmed_copy();
+        if mem::replace(&mut self.divergence.has_copy_marker, is_copy) != is_copy {
+            self.disk
+                .begin(Task::MarkCopied(self.store_dir.clone(), is_copy));
+        }
+    }
+
     /// Stores a changed verdict, and asks for a checksum if writes have ended. Call this after each turn.
     pub(super) fn step_consistency_check(&mut self, now_ms: u64) {
         let (check, own) = (self.maintenance.check(), &mut self.divergence);
@@ -70,9 +82,8 @@ impl<M: StateMachine + Send> Node<M> {
                 self.backend.test_checksums();
             }
         }
-        if own.has_copy_marker != check.has_unconfirmed_copy() {
-            own.has_copy_marker = !own.has_copy_marker;
-            markers::set_copied(&self.store_dir, own.has_copy_marker);
+        if !mem::replace(&mut own.keeps_state, check.keeps_state()) && own.keeps_state {
+            self.backend.test_checksums();
         }
         let wait_ms = u64::try_from((own.checksum_time * IDLE_FACTOR).as_millis());
         if check.poll_idle(
@@ -211,14 +222,14 @@ fn explain(error: ResyncError, id: NodeId, from: Option<u64>) -> String {
              right node: `raftbare-ctl resync {id} --from ID`"
         ),
         (ResyncError::BadDonor, _) => format!(
-            "that node cannot be the source for node {id}: name another voting server that has not diverged, or no source"
+            "that node cannot be the source for node {id}: name another voting server that has not diverged"
         ),
         (ResyncError::NoDonor, Some(from)) => format!(
             "node {from} does not answer, or has applied less than node {id}: start it, and let it catch up"
         ),
         (ResyncError::NoDonor, None) => format!(
-            "no server of the majority answers that has applied as much as node {id}: start those servers. If their \
-             states are lost for good, continue with the diverged state: `raftbare-ctl resync {id} --from {id}`"
+            "no server of the majority answers that has applied as much as node {id}: `raftbare-ctl doctor` shows how to \
+             start or repair them. Only if their states are lost for good, continue with the diverged state: `raftbare-ctl resync {id} --from {id}`"
         ),
         (ResyncError::Halted, _) => format!(
             "node {id} applies no commands: solve that problem first, with `raftbare-ctl doctor`"

@@ -17,7 +17,7 @@ use crate::inbox::{Call, Exported, Inside, export, visit};
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::util::tasks::{job, task};
-use crate::{Error, Member, Role, Status, StopKind};
+use crate::{Error, Member, Problem, Role, Status, StopKind};
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether or not it is running. You can call this on any node.
@@ -191,7 +191,15 @@ impl<M: StateMachine + Send> Service<M> {
             return self.interrupt_and_skip(index).await;
         }
         self.request_skip(index).await?;
-        self.wait_for_applied(index).await
+        // After a rebuild, a node can be halted at a command that it has applied before.
+        let halts = [
+            Problem::CommandPanicked { index },
+            Problem::CommandUnreadable { index },
+        ];
+        self.wait_for(|it| {
+            it.applied >= index && !halts.iter().any(|halt| it.problems.contains(halt))
+        })
+        .await
     }
 
     pub(super) async fn request_skip(&self, index: u64) -> Result<(), Error> {

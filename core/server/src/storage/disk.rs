@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::{self, JoinHandle};
@@ -14,6 +15,7 @@ use tracing::info;
 
 pub use super::log::Payload;
 use super::log::{Store, StoreError};
+use super::markers;
 use super::spool::Spool;
 use crate::net::links::Links;
 use crate::util::tasks::job;
@@ -49,6 +51,8 @@ pub(crate) enum Task {
     Save(NewSnapshot, Spool),
     /// Reads the stored snapshot into the spool in the background, then sends the spool through the channel.
     Load(Snapshot, Spool, Sender<Spool>),
+    /// Notes in this store whether the state is an unconfirmed copy.
+    MarkCopied(PathBuf, bool),
 }
 
 /// The handle of the disk thread, which runs tasks in order. Dropping the handle waits for the queued tasks and closes the
@@ -182,6 +186,10 @@ impl Worker {
                 info!(%snapshot, len = snapshot.len(), "{SNAPSHOT_LOADED}");
                 let reading = Background::Reading(snapshot, self.store.snapshot()?, spool, to);
                 self.background.push_front(reading);
+                None
+            }
+            Task::MarkCopied(store, is_copied) => {
+                markers::set_copied(&store, is_copied);
                 None
             }
         })

@@ -105,8 +105,10 @@ async fn a_copy_of_a_wrong_state_is_no_majority_after_a_restart() {
     let mut cluster = running(3).await;
     cluster[3].read(|_| ()).await.unwrap();
     cluster.kill(3).await;
-    cluster[1].write((1, "differ at 1".into())).await.unwrap();
-    cluster[1].write((2, "panic at 2".into())).await.unwrap();
+    // No checksum comes between the divergence and the panic.
+    let both = (1, "differ at 1, panic at 2".into());
+    cluster[1].write(both).await.unwrap();
+    cluster[1].write(push(2)).await.unwrap();
     assert_eq!(
         cluster[2].read(|it| it.0.clone()).await,
         Ok(vec![0, 1, 1, 2])
@@ -215,4 +217,29 @@ async fn the_order_of_a_hash_set_leaves_no_verdict() {
             .all(|it| named(it, "diverged").is_empty())
     };
     until("nobody counts as diverged", is_undecided).await;
+}
+
+/// No two nodes have the same order. The command says whether node 3 panics.
+#[derive(Default, Serialize, Deserialize)]
+struct Shuffled(HashSet<u8>);
+
+impl StateMachine for Shuffled {
+    type Command = bool;
+    type Answer = ();
+
+    fn apply(&mut self, panics: bool, _: &Context) {
+        let is_third = std::thread::current().name().unwrap().ends_with('3');
+        assert!(!(panics && is_third), "a planted panic");
+        self.0.extend(0..100);
+    }
+}
+
+#[tokio::test]
+async fn the_order_of_a_hash_set_does_not_prevent_a_copy_after_a_panic() {
+    let cluster = raftbare_kit::Cluster::<Shuffled>::running(3).await;
+    cluster[1].write(false).await.unwrap();
+    let differs = || named(&cluster[3], "states_differ") == [1, 2];
+    until("the states differ", differs).await;
+    cluster[1].write(true).await.unwrap();
+    assert_eq!(cluster[3].read(|it| it.0.len()).await, Ok(100));
 }

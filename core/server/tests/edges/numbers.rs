@@ -28,11 +28,9 @@ impl StateMachine for Numbers {
                 .name()
                 .is_some_and(|it| it.ends_with(|id| nodes.contains(id)))
         };
-        assert!(
-            !text.strip_prefix("panic at ").is_some_and(is_here),
-            "a planted panic"
-        );
-        if text.strip_prefix("differ at ").is_some_and(is_here) {
+        let has = |bug| (text.split(", ")).any(|it| it.strip_prefix(bug).is_some_and(is_here));
+        assert!(!has("panic at "), "a planted panic");
+        if has("differ at ") {
             self.0.push(number);
         }
         self.1 = text;

@@ -141,3 +141,36 @@ async fn a_node_with_another_state_is_found() {
     );
     logged("node 3 has another state").await;
 }
+
+static IS_WORN: AtomicBool = AtomicBool::new(false);
+
+/// The command says whether it panics once [`IS_WORN`] is set.
+#[derive(Default, Serialize, Deserialize)]
+struct Brittle(u8);
+
+impl StateMachine for Brittle {
+    type Command = bool;
+    type Answer = ();
+
+    fn apply(&mut self, is_brittle: bool, _: &Context) {
+        assert!(!(is_brittle && IS_WORN.load(SeqCst)), "a planted panic");
+        self.0 += 1;
+    }
+}
+
+#[tokio::test]
+async fn a_skip_of_a_command_that_was_applied_before_waits_for_its_effect() {
+    let cluster = raftbare_kit::Cluster::<Brittle>::running(1).await;
+    cluster[1].write(false).await.unwrap();
+    cluster[1].write(true).await.unwrap();
+    IS_WORN.store(true, SeqCst);
+    let applied = cluster[1].status().applied;
+    let replays = || stalled_at(&cluster[1]).is_some_and(|it| it <= applied);
+    tokio::select! {
+        _ = cluster[1].write(true) => panic!("apply is halted"),
+        () = until("the rebuild has panicked", replays) => {}
+    }
+    let index = stalled_at(&cluster[1]).unwrap();
+    cluster[1].skip_command(index).await.unwrap();
+    assert_ne!(stalled_at(&cluster[1]), Some(index));
+}

@@ -107,7 +107,7 @@ async fn a_replaced_database_is_marked_as_a_copy_until_all_servers_agree() {
     fs::remove_file(file).unwrap();
     let two: Node = start(&cluster, 2).await;
     assert_eq!(names(&two).await, "milk");
-    assert!(marker.exists());
+    until("the copy is marked", || marker.exists()).await;
     let _three: Node = start(&cluster, 3).await;
     until("the copy is confirmed", || !marker.exists()).await;
 }

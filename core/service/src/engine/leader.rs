@@ -24,6 +24,8 @@ pub(super) struct LeaderState {
     reads: Vec<(ReadTicket, ReadOrigin)>,
     /// The [`Entry::Wake`] in flight.
     wake: Option<Ticket>,
+    /// Whether the results of this node's state must reach no other node.
+    pub(super) withholds_results: bool,
 }
 
 /// The sender of a read index request.
@@ -42,6 +44,7 @@ impl LeaderState {
             large_writes: Vec::new(),
             reads: Vec::new(),
             wake: None,
+            withholds_results: false,
         }
     }
 

@@ -295,6 +295,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         result
     }
 
+    /// Sets whether this node, if it leads, gives no results to the nodes that forward writes. They retry.
+    pub(crate) fn withhold_results(&mut self, withholds: bool) {
+        self.leader_state.withholds_results = withholds;
+    }
+
     /// Delivers the outcome of a write to a local client, and to the node that has forwarded the write.
     fn respond(&mut self, written: Written) {
         let Written {
@@ -318,7 +323,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             self.requests
                 .on_write_result(session, seq, response, &mut self.responses);
         }
-        if let Some(from) = self.leader_state.take_write_origin(session, seq) {
+        let origin = self.leader_state.take_write_origin(session, seq);
+        if let Some(from) = origin.filter(|_| !self.leader_state.withholds_results) {
             let frame = Frame::WriteResult {
                 session,
                 seq,

@@ -3,7 +3,7 @@
 use raftbare::NodeId;
 use raftbare::replica::{Problem, Trouble};
 use raftbare_service::driver::ReplicatedState as _;
-use raftbare_service::engine::{Change, ConsistencyCheck, Replicated, ResyncError};
+use raftbare_service::engine::{Change, ConsistencyCheck, Error, Replicated, ResyncError};
 use raftbare_sim::service::cluster::{Binary, bytes_of};
 
 use crate::fleet::{FATAL, Fleet, POISON, version};
@@ -247,6 +247,7 @@ fn the_last_copy_spreads_only_by_order() {
     fleet.pass(5_000);
     assert_eq!(resync(&mut fleet, 1, None), Err(ResyncError::NoDonor));
     assert!(fleet.engine(2).applied() < fleet.engine(1).applied());
+    assert_eq!(named(&fleet, 1, ConsistencyCheck::WITHHOLDS), [1]);
     assert_eq!(resync(&mut fleet, 1, Some(1)), Ok(()));
     assert_eq!(fleet.settle()[1], [1, 1]);
     assert_diverged(&fleet, &[]);
@@ -312,10 +313,41 @@ fn an_adopted_divergence_outvotes_nobody() {
     assert_copy_outvotes_nobody(
         |_| (),
         |fleet| {
+            // The restart makes node 1 forget the difference, and it halts before the next checksum.
             fleet.deploy(1, PANICS);
             fleet.write(2, POISON, 2).unwrap();
         },
     );
+}
+
+#[test]
+fn a_halted_node_keeps_a_state_that_differs_from_the_donor() {
+    let mut fleet = fleet(false);
+    fleet.deploy(2, PANICS);
+    fleet.pass(3_000);
+    fleet.crash(3);
+    diverge(&mut fleet, &[1]);
+    assert_eq!(resync(&mut fleet, 1, None), Err(ResyncError::NoMajority));
+    fleet.write(1, POISON, 2).unwrap();
+    fleet.pass(8_000);
+    assert_eq!(named(&fleet, 2, ConsistencyCheck::KEEPS_STATE), [2]);
+    assert_eq!(fleet.adoptions, 0);
+    fleet.start(3);
+    fleet.pass(8_000);
+    assert_eq!(state(&mut fleet, 2), state(&mut fleet, 3));
+}
+
+#[test]
+fn a_quarantined_node_is_no_source_of_results_or_states() {
+    let mut fleet = fleet(true);
+    fleet.deploy(2, PANICS);
+    fleet.pass(3_000);
+    diverge(&mut fleet, &[1]);
+    fleet.crash(3);
+    fleet.pass(3_000);
+    assert_eq!(fleet.write(2, POISON, 2), Err(Error::TimedOut));
+    assert_eq!(fleet.leader(), Some(1));
+    assert_eq!(resync(&mut fleet, 2, Some(1)), Err(ResyncError::Halted));
 }
 
 #[test]

@@ -94,8 +94,12 @@ fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
             "differs from another member, and no majority shows which state is right. A recently copied state does not count. \
              If their backups show the right state, `resync --from` can name its node"),
         ConsistencyCheck::KEEPS_STATE => ("keeps_state", Action::CorrectBinary,
-            "has panicked at a command that the only other server has applied, so the state of either can be wrong. It copies \
-             that server's state only if you name that server in `resync --from`"),
+            "has panicked at a command that another server has applied, and no majority shows whose state is right. So it keeps \
+             its own state, unless `resync --from` names that server. Copy its data directory while it is stopped: if it misses \
+             too many writes, the leader's snapshot replaces its state"),
+        ConsistencyCheck::WITHHOLDS => ("snapshot_withheld", Action::RunDoctor,
+            "has diverged, so it sends no snapshot to a member that needs one. A server of the majority must take over. Only if \
+             all those are lost for good, `resync --from` can name this node as its own source"),
         RollbackWindow::CLOSING => return as_defined("rollback_closing", DOCTOR),
         RollbackWindow::CLOSED => return as_defined("rollback_closed", DOCTOR),
         RollbackWindow::DOWNGRADE_FAILED => return as_defined("downgrade_failed", Action::CorrectBinary.at(node.get())),

@@ -80,7 +80,7 @@ impl Comparison {
         }
     }
 
-    pub(super) fn is_equal(&self) -> bool {
-        self.last_match.index > 0 && self.first_mismatch.is_none()
+    pub(super) fn is_equal_since(&self, since: Option<Point>) -> bool {
+        self.last_match.index > 0 && Some(self.last_match) >= since && self.first_mismatch.is_none()
     }
 }

@@ -1,6 +1,6 @@
 //! Keeps a diverged node from sending snapshots and, in quarantine, from leading.
 
-use raftbare::replica::Payload;
+use raftbare::replica::{Payload, Trouble};
 use raftbare::{NodeId, Term};
 
 use super::ConsistencyCheck;
@@ -15,7 +15,7 @@ const RETRY_MS: u64 = 3_000;
 pub(super) struct Containment {
     has_quarantine: bool,
     /// Whether a member has needed a snapshot during this leadership.
-    has_withheld: bool,
+    pub(super) has_withheld: bool,
     next_poll_ms: u64,
     /// The term of the last transfer, and when to retry in that term.
     retry: Option<(Term, u64)>,
@@ -23,6 +23,10 @@ pub(super) struct Containment {
 }
 
 impl ConsistencyCheck {
+    /// The node leads, and [withholds its snapshot](Self::withhold_snapshot).
+    pub const WITHHOLDS: Trouble =
+        Trouble::new("has diverged, so it sends no snapshot to a member that needs one");
+
     /// Sets whether this node is quarantined while it has diverged.
     pub fn set_quarantine(&mut self, is_enabled: bool) {
         self.containment.has_quarantine = is_enabled;
@@ -46,6 +50,7 @@ impl ConsistencyCheck {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) {
+        engine.withhold_results(self.is_quarantined());
         self.containment.has_withheld &= engine.is_leader() && self.diverged_at().is_some();
         if !(self.containment.has_withheld || (engine.is_leader() && self.is_quarantined())) {
             return;

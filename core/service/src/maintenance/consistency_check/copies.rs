@@ -1,8 +1,8 @@
 //! Keeps a copy of a state from hiding a divergence that no checksum has shown yet.
 //!
 //! A copy equals its donor even if the donor is wrong. So a server with a copied state counts towards no majority until the copy
-//! is *confirmed*: it equals all trusted servers, or a majority without copies. With two servers, nothing could contradict a
-//! copy, so a server that has panicked keeps its own state.
+//! is *confirmed*: it equals all trusted servers, or a majority without copies. A server that has panicked keeps its own state
+//! if the donor is known to differ from it, or if no third server could contradict the copy.
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Trouble};
@@ -16,14 +16,14 @@ use crate::raw::RawMachine;
 pub(super) struct Copies {
     /// Checksums before this index can come from the state that the copy replaces.
     first_index: u64,
-    /// Whether this node refuses a donor.
-    pub(super) keeps_state: bool,
+    /// Whether this node refuses all donors, although they are not known to have diverged.
+    keeps_state: bool,
 }
 
 impl ConsistencyCheck {
-    /// The node has panicked at a command that the only other server has applied.
+    /// The node has panicked at a command that another server has applied, and the state of either can be wrong.
     pub const KEEPS_STATE: Trouble =
-        Trouble::new("does not copy the state of the only other server, which can be wrong");
+        Trouble::new("does not copy the state of another server, because that state can be wrong");
 
     /// Returns the [donors](Engine::donors) whose state is safe to adopt.
     pub fn donors<M: RawMachine, P: Payload>(
@@ -31,10 +31,22 @@ impl ConsistencyCheck {
         engine: &Engine<M, P>,
     ) -> impl Iterator<Item = NodeId> {
         let expects_copy = self.own.is_copy && self.copies.first_index > engine.applied();
-        let may_adopt = expects_copy && !self.must_keep_state(engine);
-        engine
-            .donors()
-            .filter(move |id| may_adopt && !self.has_diverged(*id))
+        self.candidates(engine)
+            .filter(move |id| expects_copy && !self.is_doubtful(engine, *id))
+    }
+
+    /// Returns the donors that are not known to have diverged.
+    pub(super) fn candidates<M: RawMachine, P: Payload>(
+        &self,
+        engine: &Engine<M, P>,
+    ) -> impl Iterator<Item = NodeId> {
+        engine.donors().filter(|id| !self.has_diverged(*id))
+    }
+
+    /// Returns whether this node has the problem [`KEEPS_STATE`](Self::KEEPS_STATE).
+    #[must_use]
+    pub fn keeps_state(&self) -> bool {
+        self.copies.keeps_state
     }
 
     /// Returns whether this node has a copied state that is not confirmed, or is about to get one.
@@ -59,18 +71,22 @@ impl ConsistencyCheck {
     }
 
     pub(super) fn step_copies<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
-        let has_donor = engine.donors().next().is_some();
-        self.copies.keeps_state = has_donor && self.must_keep_state(engine);
-        if (has_donor && !self.copies.keeps_state) || self.resync_donor().is_some() {
+        let can_adopt = (self.candidates(engine)).any(|id| !self.is_doubtful(engine, id));
+        self.copies.keeps_state = !can_adopt && self.candidates(engine).next().is_some();
+        if can_adopt || self.resync_donor().is_some() {
             self.expect_copy(engine.applied().saturating_add(1));
         }
     }
 
-    /// A panic on one of two servers can be the first sign that their states differ.
-    pub(super) fn must_keep_state<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> bool {
+    /// Returns whether the state of this donor could replace the only right state.
+    fn is_doubtful<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>, donor: NodeId) -> bool {
+        let differs = !self.own.verdict.is_unstable
+            && (self.members.get(&donor)).is_some_and(|it| it.comparison.first_mismatch.is_some());
+        // The panic itself can be the first sign that the states differ.
+        let is_pair = engine.replica().servers().count() == 1;
         engine.stall().is_some_and(|it| it.fault == Fault::Panicked)
-            && engine.replica().servers().count() == 1
+            && (differs || is_pair)
             && self.diverged_at().is_none()
-            && !self.resync.is_adopting()
+            && !self.resync.adopts_from(donor)
     }
 }

@@ -58,8 +58,9 @@ pub(super) enum Resync {
         /// Whether a rebuild has brought the old state back. The runtime's second copy still has the new state.
         has_old_state: bool,
     },
-    /// Apply is halted, and the runtime may adopt the state of the only other server.
+    /// Apply is halted, and the runtime may adopt the state of this donor.
     Adopting {
+        from: NodeId,
         end_ms: u64,
     },
     Ended(Result<(), ResyncError>),
@@ -70,8 +71,8 @@ impl Resync {
         !matches!(self, Self::Idle | Self::Ended(_))
     }
 
-    pub(super) fn is_adopting(self) -> bool {
-        matches!(self, Self::Adopting { .. })
+    pub(super) fn adopts_from(self, donor: NodeId) -> bool {
+        matches!(self, Self::Adopting { from, .. } if from == donor)
     }
 
     pub(super) fn is_saving(self) -> bool {
@@ -92,17 +93,23 @@ impl ConsistencyCheck {
     ) -> Result<(), ResyncError> {
         let (replica, node) = (engine.replica(), engine.replica().node());
         let end_ms = now_ms.saturating_add(DONOR_TIMEOUT_MS);
-        if self.must_keep_state(engine) && engine.donors().any(|it| from == Some(it)) {
-            (self.resync, self.is_donor_named) = (Resync::Adopting { end_ms }, true);
+        let named = self.candidates(engine).find(|it| from == Some(*it));
+        if let Some(from) = named.filter(|_| self.keeps_state() && !self.resync.is_running()) {
+            (self.resync, self.is_donor_named) = (Resync::Adopting { from, end_ms }, true);
             return Ok(());
         }
         let (has_diverged, keeps_state) = (self.diverged_at().is_some(), from == Some(node.id()));
+        // A match from before a mismatch says nothing about that mismatch.
+        let mismatches = self.members.values();
+        let since = mismatches
+            .filter_map(|it| it.comparison.first_mismatch)
+            .max();
         let equal = self
             .trusted_peers(replica)
             .filter(|id| {
                 self.members
                     .get(id)
-                    .is_some_and(|it| it.comparison.is_equal() && !it.is_copy)
+                    .is_some_and(|it| it.comparison.is_equal_since(since) && !it.is_copy)
             })
             .chain(voting_servers(replica).filter(|id| *id == node.id() && !self.own.is_copy))
             .count();
@@ -266,11 +273,12 @@ impl ConsistencyCheck {
                 }
             }
             Resync::Adopting { .. } if engine.is_current() => self.complete_resync(engine),
-            Resync::Adopting { end_ms } if now_ms > end_ms => {
+            Resync::Adopting { from, end_ms } if now_ms > end_ms => {
                 let end_ms = now_ms.saturating_add(DONOR_TIMEOUT_MS);
-                self.resync = match engine.stall().is_some() && engine.donors().next().is_none() {
+                let is_gone = self.candidates(engine).all(|it| it != from);
+                self.resync = match engine.stall().is_some() && is_gone {
                     true => Resync::Ended(Err(ResyncError::NoDonor)),
-                    false => Resync::Adopting { end_ms },
+                    false => Resync::Adopting { from, end_ms },
                 };
             }
             _ => {}

@@ -180,7 +180,8 @@ impl ConsistencyCheck {
             .map(|id| (id, Self::DIVERGED))
             .chain(self.is_quarantined().then_some((own, Self::QUARANTINED)))
             .chain(is_undecided.then_some((own, Self::UNDECIDED)))
-            .chain(self.copies.keeps_state.then_some((own, Self::KEEPS_STATE)))
+            .chain(self.keeps_state().then_some((own, Self::KEEPS_STATE)))
+            .chain((self.containment.has_withheld).then_some((own, Self::WITHHOLDS)))
             .map(|(node, trouble)| Problem::Troubled { node, trouble })
     }
 }
