@@ -107,9 +107,15 @@ pub(crate) struct Options {
     /// Build the package and show how to install it, without testing it
     #[arg(long)]
     pack: bool,
+    /// Measure the time of a write with several tabs, instead of testing
+    #[arg(long, conflicts_with = "pack")]
+    measure: bool,
 }
 
 pub(crate) fn run_with(options: &Options) -> Result<()> {
+    if options.measure {
+        return run(consumer("consumer", &pack_all()?)?.1.arg("tabs-times.mjs"));
+    }
     if !options.pack {
         return test();
     }
