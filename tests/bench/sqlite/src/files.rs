@@ -13,6 +13,10 @@ pub(crate) fn evict(path: &Path) -> Result<()> {
     if path.is_dir() {
         return fs::read_dir(path)?.try_for_each(|it| evict(&it?.path()));
     }
+    // A node that was killed leaves its admin socket behind.
+    if !fs::metadata(path)?.is_file() {
+        return Ok(());
+    }
     let file = File::open(path)?;
     file.sync_all()?;
     Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
