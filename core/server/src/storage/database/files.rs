@@ -197,13 +197,24 @@ pub(crate) fn settle(path: &Path) -> Result<Connection> {
 }
 
 /// Runs `quick_check` on a copy. Fails if the copy is corrupt, or as soon as `is_cancelled` returns true.
+///
+/// No other connection of this process may hold a lock on the file.
 pub(crate) fn verify(
     path: &Path,
-    is_cancelled: impl FnMut() -> bool + Send + 'static,
+    mut is_cancelled: impl FnMut() -> bool + Send + 'static,
 ) -> Result<()> {
+    preload(path, &mut is_cancelled)?;
     let mut connection = connect(path)?;
     connection.progress_handler(1_000, Some(is_cancelled))?;
     check_pages(&mut connection)
+}
+
+/// Reads a file into the page cache. `quick_check` visits the pages of a tree from last to first, so the kernel does not read
+/// ahead for it, and each uncached page costs a disk request.
+fn preload(path: &Path, mut is_cancelled: impl FnMut() -> bool) -> io::Result<()> {
+    let (mut file, mut buffer) = (File::open(path)?, vec![0; 1 << 20]);
+    while !is_cancelled() && file.read(&mut buffer)? > 0 {}
+    Ok(())
 }
 
 /// Runs `quick_check` without the application's functions, collations and tokenizers. The connection gets placeholders for

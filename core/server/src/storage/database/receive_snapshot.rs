@@ -116,9 +116,8 @@ impl StagedCopy {
         self.written += bytes.len() as u64;
         if self.written - self.synced >= MAX_UNSYNCED {
             self.wait_for_sync()?;
-            let (file, len) = (self.file.try_clone()?, self.written);
-            let sync = move || file.sync_data().map(|()| uncache(&file, len));
-            self.sync = Some(thread::Builder::new().spawn(sync)?);
+            let file = self.file.try_clone()?;
+            self.sync = Some(thread::Builder::new().spawn(move || file.sync_data())?);
             self.synced = self.written;
         }
         if self.last_report.elapsed() >= PROGRESS_INTERVAL {
@@ -143,14 +142,6 @@ impl StagedCopy {
         let result = self.sync.take().map_or(Ok(Ok(())), JoinHandle::join);
         result.unwrap_or_else(|panic| resume_unwind(panic))
     }
-}
-
-/// Drops the first `len` bytes of a file from the page cache. Later writes reuse that memory, which is faster and evicts
-/// nothing.
-fn uncache(file: &File, len: u64) {
-    #[cfg(target_os = "linux")]
-    let _ = rustix::fs::fadvise(file, 0, len.try_into().ok(), rustix::fs::Advice::DontNeed);
-    let _ = (file, len);
 }
 
 fn create(path: &Path) -> io::Result<File> {
