@@ -70,6 +70,13 @@ pub(crate) async fn compact<D: Database<Command = Vec<String>>>(
         node.write(ballast()).await.unwrap();
     }
     let applied = node.status().applied;
+    for &id in ids {
+        until_snapshot(cluster, id, applied - 7).await;
+    }
+}
+
+/// Waits until a node has a snapshot that reaches this index.
+pub(crate) async fn until_snapshot(cluster: &Cluster, id: u64, reached: u64) {
     let index = |name: &str| {
         name.strip_prefix("snapshot-")?
             .split('-')
@@ -77,12 +84,10 @@ pub(crate) async fn compact<D: Database<Command = Vec<String>>>(
             .parse()
             .ok()
     };
-    let is_recent = |name: &str| index(name).is_some_and(|it: u64| it + 7 >= applied);
-    for id in ids {
-        let files = || cluster.path(id).join("store").read_dir().unwrap().flatten();
-        let has_snapshot = || files().any(|it| is_recent(&it.file_name().to_string_lossy()));
-        until("the node has a recent snapshot", has_snapshot).await;
-    }
+    let is_recent = |name: &str| index(name).is_some_and(|it: u64| it >= reached);
+    let files = || cluster.path(id).join("store").read_dir().unwrap().flatten();
+    let has_snapshot = || files().any(|it| is_recent(&it.file_name().to_string_lossy()));
+    until("the node has a recent snapshot", has_snapshot).await;
 }
 
 pub(crate) async fn names<const VERSION: usize>(node: &Node<VERSION>) -> String {

@@ -87,6 +87,7 @@ impl Fetcher {
         let flag = is_cancelled.clone();
         let store = move || {
             let index = receive_snapshot::store(parts, &path)?;
+            info!("checking all pages of {}", path.display());
             // The file that this copy replaces can be the last healthy one.
             files::verify(&path, move || flag.load(Relaxed)).map(|()| index)
         };

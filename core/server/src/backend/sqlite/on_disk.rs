@@ -12,6 +12,7 @@ use std::time::Instant;
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Checksum, ConsistencyCheck, Done, Finalization, marker};
+use tracing::warn;
 
 use super::database::Database;
 use super::failed_command;
@@ -40,8 +41,10 @@ use crate::{Problem, Stop, StopKind};
 
 /// A transaction batches commands for this long, unless a read needs them earlier.
 const COMMIT_MS: u64 = 50;
-/// A member that has received a copy accepts no entries until it has synced the copy, which can take this long.
-const SETTLE_MS: u64 = 60_000;
+/// A member that has received a copy accepts no entries until it has synced and checked the copy. It is no problem if the
+/// sync takes this long, and the check is as slow as [`CHECKED_BYTES_PER_MS`].
+const SYNC_MS: u64 = 60_000;
+const CHECKED_BYTES_PER_MS: u64 = 20_000;
 
 pub(super) struct SqliteBackend<D> {
     id: NodeId,
@@ -54,12 +57,14 @@ pub(super) struct SqliteBackend<D> {
     committed_ms: u64,
     retention: Retention,
     shrinker: Shrinker,
-    /// When this node was last sending a copy of its database, if that was within [`SETTLE_MS`].
-    sent_copy_ms: Option<u64>,
+    /// Until when a member can be busy with a copy that this node has sent, unless that time has passed.
+    copy_busy_until_ms: Option<u64>,
     finalizer: Finalizer,
     /// The members that run another version of SQLite, each with that version.
     other_libraries: Vec<(NodeId, u32)>,
     fetcher: Fetcher,
+    /// The applied index of the last fetched database, until this node needs another one.
+    copied_index: Option<u64>,
     /// The outcome of the transfer for a resync, until the node takes it.
     resync: Option<Poll<Result<(), String>>>,
     divergence: Divergence,
@@ -111,6 +116,7 @@ impl<D: Database> SqliteBackend<D> {
             divergence: Divergence::new(NodeId::new(context.id), context.peers.clone()),
             other_libraries: Vec::new(),
             fetcher: Fetcher::new(context.peers, files.staged()),
+            copied_index: None,
             files,
             store: context.store_dir,
             inbox: context.inbox,
@@ -118,7 +124,7 @@ impl<D: Database> SqliteBackend<D> {
             committed_ms: 0,
             retention: Retention::default(),
             shrinker: Shrinker::default(),
-            sent_copy_ms: None,
+            copy_busy_until_ms: None,
             held_snapshot: None,
             pending_reads: Vec::new(),
         }))
@@ -138,8 +144,10 @@ impl<D: Database> SqliteBackend<D> {
             open.roll_back(&self.files, engine)?;
         }
         open.handle_events(engine)?;
-        let recently = self.sent_copy_ms.filter(|it| now_ms < it + SETTLE_MS);
-        self.sent_copy_ms = open.wal.has_copy().then_some(now_ms).or(recently);
+        self.copy_busy_until_ms = match open.wal.has_copy() {
+            true => Some(now_ms + SYNC_MS + open.wal.database_len() / CHECKED_BYTES_PER_MS),
+            false => self.copy_busy_until_ms.filter(|it| now_ms < *it),
+        };
         let snapshot_index = engine
             .replica()
             .node()
@@ -158,9 +166,17 @@ impl<D: Database> SqliteBackend<D> {
             now_ms,
         )? {
             self.replace(engine)?;
+            self.copied_index = Some(engine.applied());
         }
         if let Some((from, _, frame)) = self.held_snapshot.take_if(|it| it.1 <= engine.applied()) {
             engine.receive(from, &frame, now_ms);
+        }
+        if self.held_snapshot.is_some() && self.copied_index.take() == Some(engine.applied()) {
+            warn!(
+                "the leader has already dropped the log entries after index {}, where the copy ends, so this node needs \
+                 another copy. If that repeats, reduce the writes until this node has caught up",
+                engine.applied()
+            );
         }
         let mut donors = self.donors(engine, check, snapshot_index)?;
         donors.retain(|id| !check.has_diverged(*id));
@@ -405,7 +421,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             problems.retain(|it| *it != Problem::NotJoined);
             problems.push(Problem::FetchingDatabase { node });
         }
-        if self.sent_copy_ms.is_some() {
+        if self.copy_busy_until_ms.is_some() {
             problems.retain(|it| !matches!(it, Problem::MemberTakesNothing(_)));
         }
     }
