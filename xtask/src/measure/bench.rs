@@ -27,7 +27,7 @@ pub(crate) struct Options {
     /// Compare replicated SQLite with hiqlite, on Linux. It takes about 5 minutes, after a long build with Rust 1.95
     #[arg(long, group = "nodes")]
     sqlite: bool,
-    /// Run the job queue on SQLite with 20 million jobs, on Linux. It takes about 20 minutes, and 40 GB of disk
+    /// Run the job queue on SQLite with 2 million jobs, on Linux. It takes about 4 minutes, and 5 GB of disk
     #[arg(long, group = "nodes")]
     sizes: bool,
     /// Further arguments for `--servers`, `--sqlite` or `--sizes`; `-- --help` lists them

@@ -1,4 +1,4 @@
-//! The job queue with far more jobs than fit into memory: restarts, new nodes, and leaders that die.
+//! The job queue with more jobs than fit into memory: restarts, new nodes, and leaders that die.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -17,8 +17,9 @@ use crate::traffic::{CLIENTS, Traffic};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// The number of jobs, of 500 bytes each. A million need 2 GB of disk
-    #[arg(default_value_t = 20_000_000, value_parser = clap::value_parser!(u64).range(1_000..))]
+    /// The number of jobs, of 500 bytes each. A million need 2 GB of disk. With 20 million on two cores,
+    /// the clients write faster than a node can join
+    #[arg(default_value_t = 2_000_000, value_parser = clap::value_parser!(u64).range(1_000..))]
     jobs: u64,
     /// The address space of each node, in MB, as for `ulimit -v`
     #[arg(long, default_value_t = 1_000)]
