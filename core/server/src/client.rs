@@ -19,6 +19,7 @@ use crate::net::tls::Tls;
 use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::util::checksum::checksum;
 use crate::util::lock::lock;
+use crate::util::resumable::Resumable;
 
 mod connection;
 mod nodes;
@@ -57,10 +58,10 @@ use session::Sessions;
 /// # }
 /// ```
 pub struct Client<M> {
-    nodes: Nodes,
+    nodes: Arc<Nodes>,
     sessions: Sessions,
     /// The last [`State`] that was received. Its type is erased, so that the client is `Sync` even if `M` is not.
-    state: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
+    state: Arc<Mutex<Option<Arc<dyn Any + Send + Sync>>>>,
     machine: PhantomData<fn() -> M>,
     timeout: Duration,
 }
@@ -99,10 +100,11 @@ impl<M: StateMachine> Client<M> {
     async fn connect_with(addresses: Vec<String>, tls: Option<Tls>) -> Result<Self, Error> {
         let timeout = Duration::from_secs(10);
         let addresses = peer_list::split(&addresses).map(str::to_owned).collect();
+        let nodes = Nodes::connect(addresses, (M::SERVICE_NAME, M::VERSION), tls, timeout).await?;
         Ok(Self {
-            nodes: Nodes::connect(addresses, (M::SERVICE_NAME, M::VERSION), tls, timeout).await?,
+            nodes: Arc::new(nodes),
             sessions: Sessions::new(),
-            state: Mutex::new(None),
+            state: Arc::default(),
             machine: PhantomData,
             timeout,
         })
@@ -176,15 +178,17 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         Watch {
             client: self,
             state: None,
+            request: Resumable::new(),
         }
     }
 
     /// Requests a state. Returns `None` if the state that the request names is still current.
-    async fn fetch(
+    fn fetch<R: FnMut(u64) -> Request>(
         &self,
-        request: impl FnMut(u64) -> Request,
-    ) -> Result<Option<Arc<State<M>>>, Error> {
-        let decode = |response, node: Responder| match response {
+        request: R,
+    ) -> impl Future<Output = Result<Option<Arc<State<M>>>, Error>> + use<M, R> {
+        let (nodes, last, timeout) = (self.nodes.clone(), self.state.clone(), self.timeout);
+        let decode = move |response, node: Responder| match response {
             Response::NotModified => Ok(None),
             Response::State { index, bytes } => {
                 let state = Arc::new(State {
@@ -193,14 +197,12 @@ impl<M: StateMachine + Send + Sync> Client<M> {
                     checksum: checksum(&bytes),
                     machine: decode_state(&bytes, node.version)?,
                 });
-                *lock(&self.state) = Some(state.clone());
+                *lock(&last) = Some(state.clone());
                 Ok(Some(state))
             }
             _ => Err("the node has not responded with a state".to_owned()),
         };
-        self.nodes
-            .send_and_decode(self.timeout, request, decode)
-            .await
+        async move { nodes.send_and_decode(timeout, request, decode).await }
     }
 }
 
@@ -230,22 +232,27 @@ fn decode_state<M: StateMachine>(bytes: &[u8], version: Option<u32>) -> Result<M
 pub struct Watch<'a, M> {
     client: &'a Client<M>,
     state: Option<Arc<State<M>>>,
+    request: Resumable<Option<Arc<State<M>>>, Error>,
 }
 
 impl<M: StateMachine + Send + Sync> Watch<'_, M> {
-    /// The first call returns the current state. Later calls wait for a newer state, and may skip intermediate states.
+    /// The first call returns the current state. Later calls wait for a newer state, and may skip intermediate states. A
+    /// newer state can equal the previous one, as after an election.
     ///
     /// If the node loses contact with a quorum or with this client, the watch moves to another node within two seconds. It
     /// fails if no node can serve it for the client's [timeout](Client::with_timeout). After an error you can call this again.
+    ///
+    /// This is cancel safe: the next call continues the request of a cancelled call.
     pub async fn next(&mut self) -> Result<&M, Error> {
         loop {
-            let request = |incarnation| match &self.state {
+            let known = self.state.as_ref().map(|it| (it.incarnation, it.index));
+            let request = move |incarnation| match known {
                 None => Request::Watch { known: 0 },
-                Some(it) if it.incarnation == incarnation => Request::Watch { known: it.index },
+                Some((from, known)) if from == incarnation => Request::Watch { known },
                 // Another incarnation can lag, or have a different history. A linearizable read is right in both cases.
                 Some(_) => Request::Read { known: 0 },
             };
-            let Some(state) = self.client.fetch(request).await? else {
+            let Some(state) = self.request.run(|| self.client.fetch(request)).await? else {
                 continue;
             };
             let old = self.state.as_ref().map(|it| (it.index, it.checksum));

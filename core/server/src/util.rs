@@ -9,6 +9,7 @@ pub(crate) mod lock;
 pub(crate) mod panics;
 pub(crate) mod progress;
 pub(crate) mod queue_limit;
+pub(crate) mod resumable;
 pub(crate) mod running_command;
 pub(crate) mod signals;
 pub(crate) mod tasks;

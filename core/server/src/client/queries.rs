@@ -9,23 +9,26 @@ use super::Client;
 use crate::Error;
 use crate::protocol::format::Format;
 use crate::protocol::{Request, Response, When};
+use crate::util::resumable::Resumable;
 
 /// An encoded query, or the reason why it cannot be encoded.
 type Encoded = Result<Arc<Vec<u8>>, Error>;
+/// The digest of a query's result, and the encoded result.
+type Found = (u64, Arc<Vec<u8>>);
 
 impl<M: Queries> Client<M> {
     /// A linearizable query: the result reflects every write that was acknowledged before this call.
     ///
     /// The nodes need [`Builder::queries`](crate::Builder::queries).
     pub async fn query(&self, query: M::Query) -> Result<M::Found, Error> {
-        Ok(self.find(encode::<M>(query), When::Fresh).await?.1)
+        decode_found::<M>(&self.find(encode::<M>(query), When::Fresh).await?.1)
     }
 
     /// A stale query: one node evaluates it on its local state. The result can be out of date, but this works without a
     /// quorum.
     #[doc(alias = "query_stale")]
     pub async fn query_old(&self, query: M::Query) -> Result<M::Found, Error> {
-        Ok(self.find(encode::<M>(query), When::Old).await?.1)
+        decode_found::<M>(&self.find(encode::<M>(query), When::Old).await?.1)
     }
 
     /// Subscribes to changes of a query's result.
@@ -34,30 +37,37 @@ impl<M: Queries> Client<M> {
             client: self,
             query: encode::<M>(query),
             when: When::Fresh,
+            request: Resumable::new(),
         }
     }
 
-    /// Returns the digest of the result, and the result.
-    async fn find(&self, query: Encoded, when: When) -> Result<(u64, M::Found), Error> {
-        let query = query?;
-        let request = |_| Request::Query {
-            when,
-            query: query.clone(),
-        };
-        loop {
-            return match self.nodes.send_request(self.timeout, request).await? {
-                Response::NotModified => continue,
-                Response::Found { digest, bytes } => {
-                    decode(&bytes).map(|it| (digest, it)).ok_or_else(|| {
-                        Error::Invalid(
-                            "this binary cannot read the answer to the query: upgrade it".into(),
-                        )
-                    })
-                }
-                _ => Err(Error::TimedOut),
+    fn find(
+        &self,
+        query: Encoded,
+        when: When,
+    ) -> impl Future<Output = Result<Found, Error>> + use<M> {
+        let (nodes, timeout) = (self.nodes.clone(), self.timeout);
+        async move {
+            let query = query?;
+            let request = |_| Request::Query {
+                when,
+                query: query.clone(),
             };
+            loop {
+                return match nodes.send_request(timeout, request).await? {
+                    Response::NotModified => continue,
+                    Response::Found { digest, bytes } => Ok((digest, bytes)),
+                    _ => Err(Error::TimedOut),
+                };
+            }
         }
     }
+}
+
+fn decode_found<M: Queries>(bytes: &[u8]) -> Result<M::Found, Error> {
+    decode(bytes).ok_or_else(|| {
+        Error::Invalid("this binary cannot read the answer to the query: upgrade it".into())
+    })
 }
 
 #[expect(
@@ -75,6 +85,7 @@ pub struct WatchQuery<'a, M> {
     client: &'a Client<M>,
     query: Encoded,
     when: When,
+    request: Resumable<Found, Error>,
 }
 
 impl<M: Queries> WatchQuery<'_, M> {
@@ -82,8 +93,12 @@ impl<M: Queries> WatchQuery<'_, M> {
     ///
     /// If the node loses contact with a quorum or with this client, the watch moves to another node within two seconds. It
     /// fails if no node can serve it for the client's [timeout](Client::with_timeout). After an error you can call this again.
+    ///
+    /// This is cancel safe: the next call continues the request of a cancelled call.
     pub async fn next(&mut self) -> Result<M::Found, Error> {
-        let (digest, found) = self.client.find(self.query.clone(), self.when).await?;
+        let find = || self.client.find(self.query.clone(), self.when);
+        let (digest, bytes) = self.request.run(find).await?;
+        let found = decode_found::<M>(&bytes)?;
         self.when = When::Changed(digest);
         Ok(found)
     }

@@ -6,10 +6,12 @@ use std::sync::Arc;
 use raftbare_service::{Queries, StateMachine};
 use tokio::sync::watch;
 use tokio::time::Instant;
+use tracing::warn;
 
 use super::Service;
 use crate::cluster::problems::{exclusion, is_quarantine};
-use crate::inbox::Call;
+use crate::inbox::{Call, Completion};
+use crate::util::resumable::Resumable;
 use crate::util::watch_pace::WatchPace;
 use crate::{Error, Status};
 
@@ -59,9 +61,18 @@ impl<M: StateMachine + Send> Service<M> {
     ///
     /// To learn the index of a write, return [`Context::index`](crate::Context::index) in its answer. Fails with
     /// [`Error::TimedOut`] after the [timeout](crate::Builder::timeout), and with [`Error::Stopped`] if this node stops first.
+    /// An index from before a [`restore`](crate::restore) means nothing in the restored cluster.
     #[doc(alias("wait_applied", "read_your_writes", "barrier"))]
     pub async fn wait_for_applied(&self, index: u64) -> Result<(), Error> {
-        self.wait_for(|status| status.applied >= index).await
+        let result = self.wait_for(|status| status.applied >= index).await;
+        if result == Err(Error::TimedOut) {
+            let applied = self.status.borrow().applied;
+            warn!(
+                "gave up waiting for index {index}, because this node has applied only {applied}. It lags, or the index \
+                 is not from this cluster"
+            );
+        }
+        result
     }
 
     fn changes<T>(&self, read: Read<M, T>) -> Changes<'_, M, T> {
@@ -70,6 +81,7 @@ impl<M: StateMachine + Send> Service<M> {
             read,
             is_quorum_lost: self.quorum.is_lost.subscribe(),
             pace: WatchPace::new(),
+            call: Resumable::new(),
             index: 0,
             value: None,
         }
@@ -86,6 +98,8 @@ pub struct Changes<'a, M: StateMachine + Send, T> {
     read: Read<M, T>,
     is_quorum_lost: watch::Receiver<bool>,
     pace: WatchPace,
+    /// Yields the applied index, and the value at that index.
+    call: Resumable<(u64, Result<T, String>), Error>,
     index: u64,
     value: Option<T>,
 }
@@ -99,10 +113,12 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
     /// quarantined. The next call is then like the first, so it tells you when the node serves again.
     ///
     /// After an error you can call this again.
+    ///
+    /// This is cancel safe: the next call continues the request of a cancelled call.
     pub async fn next(&mut self) -> Result<&T, Error> {
         loop {
             let (read, is_fresh) = (self.read.clone(), self.value.is_none());
-            if !is_fresh {
+            if !is_fresh && !self.call.is_pending() {
                 self.pace.ready().await;
                 let (mut status, index) = (self.service.status.clone(), self.index);
                 // If the node has stopped or is excluded, the call below returns the error.
@@ -121,11 +137,12 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                     return Err(self.service.timed_out());
                 }
             }
-            let call = self
-                .service
-                .call_read(Call::Query { is_fresh }, move |end| {
-                    (end.applied, read(end.state))
-                });
+            let call = self.call.run(|| {
+                let mut service = self.service.borrowed();
+                service.query_limit = self.service.query_limit.clone();
+                let read = move |end: Completion<'_, M>| (end.applied, read(end.state));
+                async move { service.call_read(Call::Query { is_fresh }, read).await }
+            });
             let (index, value) = call.await?;
             let value = value.map_err(Error::Invalid)?;
             self.index = index;

@@ -18,6 +18,8 @@ pub(crate) enum Query {
     Panic,
     /// Passes the gate twice.
     Wait,
+    /// Like `Highest`, but takes 100 ms.
+    Slow,
 }
 
 impl Queries for Numbers {
@@ -30,6 +32,10 @@ impl Queries for Numbers {
             Query::Spaces(len) => " ".repeat(len),
             Query::Panic => panic!("a planted panic"),
             Query::Wait => format!("{:?}", [GATE.wait(), GATE.wait()]),
+            Query::Slow => {
+                std::thread::sleep(std::time::Duration::from_millis(100));
+                self.find(Query::Highest)
+            }
         }
     }
 }

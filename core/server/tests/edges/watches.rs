@@ -1,13 +1,14 @@
 //! Watches at a node that is partitioned.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use raftbare_kit::log::logged;
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_kit::{Link, Proxy};
 use raftbare_server::{Client, Error};
 use tokio::time::timeout;
 
-use crate::numbers::{Numbers, push, running};
+use crate::numbers::{Cluster, Numbers, push, running};
 use crate::queries::Query;
 
 /// After 20 s, a long poll ends even if nobody notices the partition.
@@ -86,4 +87,48 @@ async fn a_stale_read_includes_the_index_that_was_waited_for() {
         cluster[id].shutdown()
     );
     assert!(matches!(waited, Err(Error::Stopped(_))), "{waited:?}");
+}
+
+#[tokio::test]
+async fn a_watch_that_is_cancelled_sooner_than_its_response_still_gets_each_change() {
+    async fn with_ticks(mut next: impl AsyncFnMut() -> String) -> String {
+        let begun = Instant::now();
+        loop {
+            match timeout(Duration::from_millis(20), next()).await {
+                Ok(value) => return value,
+                Err(_) => assert!(begun.elapsed() < TIMEOUT, "the watch starves"),
+            }
+        }
+    }
+    let cluster = running(1).await;
+    let link = Proxy::new(cluster.address(1));
+    let slow = Client::<Numbers>::connect([link.address()]).await.unwrap();
+    let (slow, client) = (slow.with_timeout(TIMEOUT), cluster.client([1]).await);
+    link.set(Link::Throttled(100_000));
+    let mut local = cluster[1].watch_query(Query::Slow);
+    let (mut query, mut state) = (client.watch_query(Query::Slow), slow.watch());
+    for number in 1..=2 {
+        cluster[1]
+            .write((number, "x".repeat(20_000)))
+            .await
+            .unwrap();
+        let highest = async || state.next().await.unwrap().0.last().unwrap().to_string();
+        let found = tokio::join!(
+            with_ticks(async || local.next().await.unwrap().clone()),
+            with_ticks(async || query.next().await.unwrap()),
+            with_ticks(highest),
+        );
+        assert_eq!(<[_; 3]>::from(found), [(); 3].map(|()| number.to_string()));
+    }
+}
+
+#[tokio::test]
+async fn the_log_tells_why_an_index_was_not_reached() {
+    let cluster = Cluster::new(1);
+    let node = cluster
+        .base::<Numbers>(1)
+        .timeout(Duration::from_millis(50));
+    let node = node.start().await.unwrap();
+    assert_eq!(node.wait_for_applied(987_654).await, Err(Error::TimedOut));
+    logged("for index 987654, because this node has applied only").await;
 }
