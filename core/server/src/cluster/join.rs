@@ -7,10 +7,11 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use raftbare_service::engine::Refused;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::net::frames::{read_frame, write_frame};
 use crate::net::handshake::{Details, Hello, dial};
@@ -63,20 +64,31 @@ pub(crate) async fn join(
     info!(member, "asking to join the cluster");
     let begun = Instant::now();
     let (mut heard, mut turn) = (begun, 0);
-    let mut is_first_refusal = true;
+    let (mut is_first_refusal, mut was_reached) = (true, false);
     loop {
         let mut addresses = peers.others();
         addresses.retain(|it| it != member);
         addresses.insert(0, member.to_owned());
         let address = &addresses[turn % addresses.len()];
         let to = (address.as_str(), &peers.identity.details());
-        match request_join(peers, status, store_dir, to, || heard = Instant::now()).await {
+        let on_progress = || {
+            heard = Instant::now();
+            was_reached |= status.borrow().leader.is_some();
+        };
+        match request_join(peers, status, store_dir, to, on_progress).await {
             // The entry that promotes this node may not have arrived here yet.
             Ok(Ok(())) if !status.borrow().has_vote => {}
             Ok(Ok(())) => return Ok(()),
             // The leader may just have abandoned the request of an earlier incarnation of this node.
             Ok(Err(_)) if is_first_refusal && begun.elapsed() < KEEPALIVE_TIMEOUT => {
                 is_first_refusal = false;
+            }
+            // A leader has reached this node, so its address is right. The copy of a large state survives this.
+            Ok(Err(stop)) if was_reached && stop.to_string() == Refused::Silent.to_string() => {
+                warn!(
+                    "the leader has lost contact with this node, which asks to join again. If that repeats, check the \
+                     network between them"
+                );
             }
             Ok(Err(stop)) => {
                 let stop = stop.map_text(|it| format!("cannot join: {it}"));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use raftbare_kit::Link;
+use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{Error, Finding, Problem, Service, Stop, StopKind};
 use tokio::task::JoinHandle;
@@ -47,6 +48,22 @@ async fn a_join_continues_when_the_asked_member_goes_silent() {
     let joining = stalled_join(&cluster).await;
     cluster.proxy(1).set(Link::Stalled);
     cluster.kill(1).await;
+    cluster.proxy(4).set(Link::Open);
+    let fourth = timeout(TIMEOUT, joining).await.unwrap().unwrap().unwrap();
+    assert_eq!(fourth.write(push(2)).await, Ok(2));
+}
+
+#[tokio::test]
+async fn a_join_continues_after_the_leader_has_given_up_on_the_node() {
+    let cluster = running(1).await;
+    let joining = stalled_join(&cluster).await;
+    let has_arrived = || cluster.proxy(4).bytes_to_target() > 60_000;
+    until("node 4 has heard the leader for a while", has_arrived).await;
+    cluster.proxy(4).set(Link::Stalled);
+    tokio::select! {
+        () = logged("asks to join again") => {}
+        () = until("the join has ended", || joining.is_finished()) => {}
+    }
     cluster.proxy(4).set(Link::Open);
     let fourth = timeout(TIMEOUT, joining).await.unwrap().unwrap().unwrap();
     assert_eq!(fourth.write(push(2)).await, Ok(2));
