@@ -82,6 +82,9 @@ impl<M: StateMachine + Send> AdminServer<M> {
                 "node {id} allows no administration over the network: use --data-dir on its machine, or start it with TLS \
                  and `remote_admin`"
             )),
+            Some(_) if identity.with_membership(|it| it.members().is_empty()) => {
+                Some(reports::KNOWS_NO_MEMBERS.into())
+            }
             Some(&PeerInfo {
                 id: from, store, ..
             }) => {

@@ -2,10 +2,12 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
+use raftbare_kit::log::Pause;
 use raftbare_kit::{Cluster, wait};
 use raftbare_server::sqlite::Sqlite;
-use raftbare_server::{Problem, StopKind};
+use raftbare_server::{Problem, StopKind, restore};
 use serde_json::Value;
 
 use crate::{IS_ENDLESS, POISON, Rows, Sum, TURN, UNEVEN, eventually, expect, paste};
@@ -52,6 +54,36 @@ async fn a_follower_shows_and_changes_its_cluster() {
     expect(&dirs[2], "remove 2", 0, "removed");
     assert_eq!(cluster[2].stopped().await.kind(), StopKind::Removed);
     expect(&dirs[2], "status", 1, "has no admin socket");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_copies_the_database_is_shown_as_joining() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sqlite<Rows>>::running(1).await;
+    let [one, four] = [1, 4].map(|id| cluster.path(id));
+    cluster[1].write(()).await.unwrap();
+    // The database of a restored cluster is ahead of its log.
+    cluster[1].backup(cluster.path("backup")).await.unwrap();
+    cluster.kill_all().await;
+    std::fs::remove_dir_all(&one).unwrap();
+    restore(cluster.path("backup"), 1, &one).unwrap();
+    cluster.resume(1).await;
+    // This join fails, and leaves its address behind.
+    let lost = cluster.builder(5).listen(cluster.address(6));
+    lost.start().await.unwrap_err();
+
+    let pause = Pause::at(&format!("all pages of {}", four.display()));
+    let joining = tokio::spawn(cluster.builder(4).start());
+    eventually(&one, "status", 4, "node 4 is joining: it does not have");
+    let output = eventually(&one, "status", 4, "node 4 is still joining");
+    assert!(!output.contains("doctor") && !output.contains("unreachable"));
+    // A node reports a peer after three seconds.
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let output = eventually(&four, "status", 5, "copies the database");
+    assert!(!output.contains("node 5"), "{output}");
+    drop(pause);
+    let _fourth = joining.await.unwrap().unwrap();
+    eventually(&one, "status", 0, "healthy");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -22,6 +22,9 @@ use crate::{Finding, Member, Service};
 /// A node that needs longer for a linearizable read counts as not serving. An election takes less.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
+/// How a node refuses the requests of members until it has the cluster's state.
+pub(super) const KNOWS_NO_MEMBERS: &str =
+    "it does not have the cluster's state yet. Its own log and status show the progress";
 
 pub(super) async fn of_node<M: StateMachine + Send>(service: &Service<M>) -> NodeReport {
     let state = match timeout(READ_TIMEOUT, service.read(|_| ())).await {
@@ -111,13 +114,23 @@ async fn of_server(peers: &Arc<Peers>, id: u64) -> NodeReport {
     match connect(peers, id).await {
         Ok(mut session) => {
             let report = session.request(Request::Node, REPORT_TIMEOUT).await;
-            report.unwrap_or_else(unreachable)
+            report.unwrap_or_else(failed)
         }
         Err(Failure::OlderVersion) => NodeReport {
             state: State::OlderVersion,
             ..NodeReport::OK
         },
-        Err(Failure::Unreachable(reason)) => unreachable(reason),
+        Err(Failure::Unreachable(reason)) => failed(reason),
+    }
+}
+
+fn failed(reason: String) -> NodeReport {
+    match reason.ends_with(KNOWS_NO_MEMBERS) {
+        true => NodeReport {
+            state: State::NotServing,
+            ..unreachable(reason)
+        },
+        false => unreachable(reason),
     }
 }
 

@@ -139,7 +139,9 @@ impl Discovery {
                     self.gossip.extend(nodes);
                 }
                 Err(failure) => {
-                    problems.extend(self.on_failure(id, failure, own.first_nodes.is_some()));
+                    let is_initial = own.first_nodes.is_some();
+                    let problem = self.on_failure(id, failure, is_initial);
+                    problems.extend(problem.filter(|it| is_initial || self.is_relevant(it)));
                 }
             }
         }
@@ -156,6 +158,15 @@ impl Discovery {
             problems,
             initial_cluster,
         }
+    }
+
+    /// A joining node also gets the addresses of nodes whose join has failed. Once it has a leader, it misses only members.
+    fn is_relevant(&self, problem: &Problem) -> bool {
+        let Problem::Unreachable { node } = problem else {
+            return true;
+        };
+        let status = self.status.borrow();
+        status.leader.is_none() || status.members.iter().any(|it| it.id == node.get())
     }
 
     /// Asks the listed peers that are not among `members` who they are. That finds members that have all moved at once, and

@@ -44,7 +44,7 @@ impl ShowStatus {
             }
             print(format_args!("Fault tolerance: {tolerance}."));
             print(summary(health));
-            if health != Health::Healthy
+            if !members.iter().all(|it| is_fine(it) || is_joining(it))
                 && let Some(command) = self.target.doctor_command("status")
             {
                 print(format_args!("For the steps in order, run: {command}"));
@@ -72,14 +72,21 @@ pub(super) fn exit(health: Health) -> Outcome {
 
 fn health(members: &[MemberReport]) -> Health {
     let serves = |it: &MemberReport| !it.is_witness && it.node.state == State::Ok;
-    let is_fine = |it: &MemberReport| {
-        matches!(it.node.state, State::Ok | State::OlderVersion) && problems(it).next().is_none()
-    };
     match (members.iter().any(serves), members.iter().all(is_fine)) {
         (false, _) => Health::Unavailable,
         (true, false) => Health::Degraded,
         (true, true) => Health::Healthy,
     }
+}
+
+fn is_fine(member: &MemberReport) -> bool {
+    matches!(member.node.state, State::Ok | State::OlderVersion)
+        && problems(member).next().is_none()
+}
+
+/// Returns whether a learner responds, but gives no status because it does not know the other members yet.
+fn is_joining(member: &MemberReport) -> bool {
+    !member.is_voter && member.node.state == State::NotServing && member.node.error.is_some()
 }
 
 fn leader(members: &[MemberReport]) -> Option<&MemberReport> {
@@ -128,7 +135,12 @@ fn remarks(member: &MemberReport) -> Vec<String> {
         id => format!("node {id}"),
     };
     let error = member.node.error.iter();
-    let error = error.map(|it| format!("{name} is unreachable: {it}"));
+    let state = match member.node.state {
+        _ if is_joining(member) => "is joining",
+        State::NotServing => "does not serve",
+        _ => "is unreachable",
+    };
+    let error = error.map(|it| format!("{name} {state}: {it}"));
     let problems = problems(member).map(|it| format!("{name} reports: {it}"));
     error.chain(problems).collect()
 }

@@ -174,9 +174,13 @@ impl ToleranceTracker {
         let is_older =
             |id: &NodeId| diagnostics.hears(*id) && !self.reports.contains_key(&id.get());
         let older = replica.servers().find(is_older);
+        let unknown = |id| match config.voters.contains(&id) {
+            true => no_report(id),
+            false => FaultTolerance::unknown(format!("node {id} is still joining")),
+        };
         Assessment {
             term,
-            tolerance: older.map_or_else(|| evidence.assess(), no_report),
+            tolerance: older.map_or_else(|| evidence.assess(), unknown),
             lagging,
         }
     }

@@ -45,7 +45,7 @@ pub(super) fn row(problem: Problem) -> Row {
         Problem::NotFounded => ("not_bootstrapped", DOCTOR,
             "the cluster does not exist until all first nodes are up for the first time".into()),
         Problem::NotJoined => ("not_joined", DOCTOR,
-            "this node is not a member of a cluster yet. It needs `join` with the address of a member".into()),
+            "this node is not a member of a cluster yet. Unless it is joining, it needs `join` with the address of a member".into()),
         Problem::NotUpgraded { node, version } => ("not_upgraded", InstallVersion { version }.at(node.get()),
             format!("version {version} waits for node {node}, which runs an older binary or does not answer. \
                      If you are rolling back, ignore this")),
