@@ -20,10 +20,15 @@ const FAILED_READ: &str = "cannot be used: database disk image is malformed|SQLi
 const FAULTS: [Fault; 6] = [
     (Errno::NOSPC, "W state.sqlite-wal", SMALL, "Free some space"),
     (Errno::IO, "G state.sqlite*", FOR_WAL, FAILED_READ),
-    (Errno::IO, "S state.sqlite-wal", FOR_LOG, "restart the"),
+    (
+        Errno::IO,
+        "S state.sqlite-wal",
+        FOR_LOG,
+        "Restart the machine",
+    ),
     (Errno::IO, "W state.sqlite-wal", FOR_WAL, "I/O error"),
     (Errno::NOSPC, "W state.sqlite", FOR_WAL, "Free some space"),
-    (Errno::IO, "S state.sqlite", FOR_WAL, "restart the"),
+    (Errno::IO, "S state.sqlite", FOR_WAL, "Restart the machine"),
 ];
 
 #[tokio::test]
