@@ -36,8 +36,8 @@ pub use queries::Changes;
 /// A node of a replicated state machine.
 ///
 /// You can write and read on every node, whether or not it is the leader. Share the service between tasks in an
-/// [`Arc`]. The node runs on its own threads, so its heartbeats continue while your tasks block. Only `apply` and
-/// the functions of [`read`](Self::read) and [`peek`](Self::peek) can delay them.
+/// [`Arc`]. The node runs on its own threads, so its heartbeats continue while your tasks block. But `apply`, the
+/// functions of [`read`](Self::read) and [`peek`](Self::peek), and a `tracing` subscriber that blocks can delay them.
 ///
 /// When you drop the service, the node stops as if it had crashed: no acknowledged write is lost, and another node takes
 /// over within about a second. Call [`shutdown`](Self::shutdown) to spare the cluster this pause, and before you restart the
