@@ -151,10 +151,10 @@ fn decode(wires: &Path, recording: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Builds all firmware, and checks its sizes.
-pub(crate) fn build_all() -> Result<()> {
+/// Builds the firmware for QEMU and the Pico, and checks its sizes. [`chips::build_all`] builds the rest.
+pub(crate) fn build_emulated() -> Result<()> {
     // The examples are built as applications outside of the repository.
-    build::build(|board| !board.is_example)?;
+    build::build(|board| !board.is_example && !chips::is_modelled(board))?;
     checks::compile()?;
     applications().map(drop)
 }
