@@ -3,10 +3,9 @@
 use crate::{
     checks::host::BENCH,
     firmware,
-    measure::sqlite_bench,
+    measure::{panics, sqlite_bench},
     npm,
     release::crates,
-    setup::toolchain::Toolchain,
     util::process::{self, cargo, program, root, run, target_dir},
 };
 use anyhow::{Context, Result};
@@ -69,12 +68,7 @@ pub(crate) fn workspace() -> Result<()> {
 pub(crate) fn cross() -> Result<()> {
     let mut commands = npm::clippy_commands()?;
     commands.extend(firmware::clippy_commands()?);
-    let mut footprint = Toolchain::for_target("thumbv7m-none-eabi")?.cargo("clippy");
-    footprint.args(["--locked", "--release"]).args(FOOTPRINT);
-    footprint
-        .arg("--target-dir")
-        .arg(target_dir().join("cross"));
-    commands.push(footprint);
+    commands.push(panics::footprint_cargo("clippy")?);
     commands.iter_mut().try_for_each(deny_warnings)
 }
 

@@ -6,7 +6,7 @@ use crate::{
     firmware,
     util::{
         console,
-        process::{program, root, target_dir},
+        process::{outside_target_dir, program, root},
     },
 };
 use anyhow::{Context, Result, bail, ensure};
@@ -52,7 +52,7 @@ pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
 
 /// Gives all packages below `scratch` one lasting target directory. Commands inside the checkout keep their own.
 fn share_builds(scratch: &Path) -> Result<()> {
-    let target = serde_json::to_string(&target_dir().join("tutorials"))?;
+    let target = serde_json::to_string(&outside_target_dir())?;
     let config = format!("build.target-dir = {target}\nprofile.dev.debug = false\n");
     fs::create_dir(scratch.join(".cargo"))?;
     Ok(fs::write(scratch.join(".cargo/config.toml"), config)?)

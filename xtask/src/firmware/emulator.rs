@@ -31,7 +31,7 @@ fn with_firmware(board: &str) -> Result<Command> {
     );
     Tool::Qemu.require()?;
     let firmware = build::board(board)?;
-    let mut cluster = program(workspace::binary("raftbare-emulator")?);
+    let mut cluster = program(workspace::emulator()?);
     cluster
         .arg(firmware)
         // Inherit the user's working directory, for relative paths, and standard input.

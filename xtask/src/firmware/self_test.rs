@@ -26,7 +26,7 @@ pub(super) struct Options {
 
 pub(super) fn run(options: &Options) -> Result<()> {
     ensure!(cfg!(unix), "the self-test needs Linux or macOS");
-    let mut command = Command::new(workspace::binary("raftbare-emulator")?);
+    let mut command = Command::new(workspace::emulator()?);
     command.arg("--self-test").args(&options.devices);
     command.arg("--log").arg(target_dir().join("self-test.log"));
     for script in scripts()? {

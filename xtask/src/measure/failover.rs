@@ -61,10 +61,7 @@ fn board() -> Result<[PathBuf; 2]> {
         "the serial links to the board are pseudo-terminals: run this on Linux or macOS"
     );
     Tool::Qemu.require()?;
-    Ok([
-        workspace::binary("raftbare-emulator")?,
-        firmware::emulated_witness()?,
-    ])
+    Ok([workspace::emulator()?, firmware::emulated_witness()?])
 }
 
 fn command(example: &Path, server: &Path, [emulator, firmware]: &[PathBuf; 2]) -> Command {

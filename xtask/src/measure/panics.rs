@@ -15,10 +15,10 @@ use crate::{
 };
 use anyhow::{Context, Result, bail};
 use program::{Frame, Program};
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{collections::BTreeMap, fs, path::PathBuf, process::Command};
 
 const TARGET: &str = "thumbv7m-none-eabi";
-const DIRECTORY: &str = "xtask/footprint";
+const MANIFEST: &str = "xtask/footprint/Cargo.toml";
 const BASELINE: &str = "xtask/footprint/panics.txt";
 /// Limit for the code size of a node with all of its documented API. This includes the optional extensions, even when
 /// they are disabled.
@@ -140,24 +140,32 @@ pub(crate) fn run_all() -> Result<()> {
     check_baseline(&sites, &compiler)
 }
 
-/// Builds both programs. Returns their directory, and the name of the compiler.
-fn build() -> Result<(PathBuf, String)> {
-    let toolchain = Toolchain::for_target(TARGET)?;
-    let directory = target_dir().join("footprint");
-    let manifest = format!("{DIRECTORY}/Cargo.toml");
-    run(cargo().args(["fmt", "--manifest-path", &manifest, "--check"]))?;
-    run(toolchain
-        .cargo("build")
-        .args(["--locked", "--release", "--manifest-path", &manifest])
+/// A cargo command for both programs. Builds and lints share its flags, so the standard library is compiled once.
+pub(crate) fn footprint_cargo(subcommand: &str) -> Result<Command> {
+    let mut command = Toolchain::for_target(TARGET)?.cargo(subcommand);
+    command
+        .args(["--locked", "--release", "--manifest-path", MANIFEST])
         // Compilers report the stack size of functions only on request, and stable ones only with this override.
         .env("RUSTFLAGS", "-Zemit-stack-sizes")
         .env("RUSTC_BOOTSTRAP", "1")
         .arg("--target-dir")
-        .arg(&directory))?;
+        .arg(output_directory());
+    Ok(command)
+}
+
+fn output_directory() -> PathBuf {
+    target_dir().join("footprint")
+}
+
+/// Builds both programs. Returns their directory, and the name of the compiler.
+fn build() -> Result<(PathBuf, String)> {
+    let toolchain = Toolchain::for_target(TARGET)?;
+    run(cargo().args(["fmt", "--manifest-path", MANIFEST, "--check"]))?;
+    run(&mut footprint_cargo("build")?)?;
     let compiler =
         ask(program(toolchain.rustc()).arg("--version")).context("no compiler answers")?;
     let version = compiler.split(' ').nth(1).unwrap_or_default().to_owned();
-    Ok((directory.join(TARGET).join("release"), version))
+    Ok((output_directory().join(TARGET).join("release"), version))
 }
 
 fn panics(name: &str) -> bool {

@@ -6,7 +6,7 @@
 use crate::{
     firmware::cargo_like_boards,
     util::{
-        process::{self, cargo, program, root, target_dir},
+        process::{self, cargo, outside_target_dir, program, root, target_dir},
         readme,
     },
 };
@@ -56,7 +56,7 @@ pub(crate) fn run() -> Result<()> {
     run_witness(&directory)?;
     for name in ["std", "no_std", "sim"] {
         let package = lay_out(name, &directory)?;
-        let build = directory.join("build");
+        let build = outside_target_dir();
         process::run(in_package(
             cargo().args(["run", "--quiet"]),
             &package,
@@ -69,7 +69,7 @@ pub(crate) fn run() -> Result<()> {
     }
     let package = lay_out("server", &directory)?;
     fs::write(package.join("src/main.rs"), readme::program()?)?;
-    let build = directory.join("build");
+    let build = outside_target_dir();
     process::run(in_package(cargo().arg("build"), &package, &build))?;
     let program = build.join("debug/consumer-server");
     readme::run(&program, &directory.join("nodes"))
@@ -103,7 +103,7 @@ fn run_witness(directory: &Path) -> Result<()> {
     fs::write(manifest, text)?;
     // The packed lock file names the other crates in the registry.
     fs::remove_file(package.join("Cargo.lock"))?;
-    let build = directory.join("build");
+    let build = outside_target_dir();
     process::run(in_package(cargo().arg("build"), &package, &build))?;
     process::run(Command::new(build.join("debug").join(WITNESS)).arg("--version"))
 }

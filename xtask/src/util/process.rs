@@ -23,6 +23,11 @@ pub(crate) fn target_dir() -> PathBuf {
     root().join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
+/// The target directory in which packages outside the workspace share their compiled dependencies.
+pub(crate) fn outside_target_dir() -> PathBuf {
+    target_dir().join("outside")
+}
+
 /// A command for the cargo that started this task, as [`program`] prepares it.
 pub(crate) fn cargo() -> Command {
     program(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))

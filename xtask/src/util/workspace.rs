@@ -30,6 +30,15 @@ pub(crate) fn kv_server() -> Result<PathBuf> {
     build(&["--bin=raftbare-kv", "--example=failover"], "raftbare-kv")
 }
 
+/// Builds the program that runs firmware in QEMU, and returns its path.
+pub(crate) fn emulator() -> Result<PathBuf> {
+    // With a test among the targets, its libraries have the same features as in the tests.
+    build(
+        &["--bin=raftbare-emulator", "--test=serial"],
+        "raftbare-emulator",
+    )
+}
+
 fn build(targets: &[&str], file: &str) -> Result<PathBuf> {
     run(cargo_build().args(targets))?;
     Ok(target_dir().join(format!("debug/{file}{EXE_SUFFIX}")))

@@ -172,6 +172,6 @@ impl Firmware {
 
 fn in_qemu(firmware: &Path) -> Result<()> {
     Tool::Qemu.require()?;
-    let mut cluster = program(workspace::binary("raftbare-emulator")?);
+    let mut cluster = program(workspace::emulator()?);
     run(cluster.arg(firmware).args(["--script", SCRIPT]))
 }
