@@ -2,10 +2,11 @@
 
 use raftbare::{ClusterConfig, Log, LogEntries, LogPosition, Message, Node, Role};
 use raftbare_sim::notation::{parse_entries, parse_log};
+use raftbare_tests::cluster::{run, sent};
 use raftbare_tests::disk::Disk;
 use raftbare_tests::values::{
-    append_call, append_reply, assert_actions, at, candidate, config, drain, follower, id, index,
-    joint, leader, term, vote_call,
+    append_call, append_reply, assert_actions, at, candidate, config, drain, follower, id, ids,
+    index, joint, leader, term, vote, vote_call,
 };
 
 /// Ends at 1/6.
@@ -74,6 +75,51 @@ fn section_7_the_term_of_a_snapshot_is_adopted() {
         assert_eq!(node.voted_for(), None);
         assert_actions(&mut node, &["SaveCurrentTerm", "SaveVotedFor"]);
     }
+}
+
+#[test]
+fn section_7_a_candidate_gives_up_when_a_snapshot_replaces_its_log() {
+    for position in [at(1, 9), at(2, 9), at(2, 4)] {
+        let mut node = candidate(1, 2, LOG);
+        assert!(node.handle_snapshot_installed(position, config(&[1, 2])));
+        node.handle_message(vote(2, 2, 1));
+        assert_eq!(node.role(), Role::Follower, "{position}");
+        assert_eq!(node.current_term(), term(2));
+        assert_eq!(node.voted_for(), Some(id(1)));
+    }
+}
+
+#[test]
+fn section_7_a_snapshot_with_fewer_voters_makes_no_second_leader_of_its_term() {
+    let mut nodes = [1, 2, 3, 4, 5].map(|it| Node::start(id(it)));
+    nodes[0].create_cluster(&ids(&[1, 2, 3, 4, 5]));
+    run(&mut nodes, |_, _| true);
+
+    // Node 2 campaigns in term 2. Only node 3 votes for it, and that vote is slow.
+    nodes[1].handle_election_timeout();
+    let (.., request) = sent(&mut nodes).swap_remove(0);
+    nodes[2].handle_message(request);
+    let (.., slow_vote) = sent(&mut nodes).swap_remove(0);
+
+    // Node 1 restarts and wins the same term. Then it removes the nodes that have elected it.
+    let without_node_2 = |from, to| from != 2 && to != 2;
+    let log = nodes[0].log().clone();
+    nodes[0] = Node::restart(id(1), term(1), Some(id(1)), log);
+    nodes[0].handle_election_timeout();
+    run(&mut nodes, without_node_2);
+    let smaller = nodes[0].config().to_joint_consensus(&[], &ids(&[4, 5]));
+    nodes[0].propose_config(smaller);
+    run(&mut nodes, without_node_2);
+    let position = nodes[0].log().last_position();
+    assert!(nodes[0].get_commit_status(position).is_committed());
+    assert_eq!(*nodes[0].config(), three());
+
+    // By the snapshot's configuration, the votes of nodes 2 and 3 would be a majority.
+    assert!(nodes[1].handle_snapshot_installed(position, three()));
+    nodes[1].handle_message(slow_vote);
+    let state = |node: &Node| (node.role(), node.current_term());
+    assert_eq!(state(&nodes[0]), (Role::Leader, term(2)));
+    assert_eq!(state(&nodes[1]), (Role::Follower, term(2)));
 }
 
 #[test]

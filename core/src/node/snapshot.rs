@@ -8,7 +8,8 @@ impl Node {
     ///
     /// First store the snapshot with its position and configuration. It replaces all log entries up to
     /// `last_included_position`. If the log contains this position, the entries after it are kept; otherwise all
-    /// entries are dropped. The commit index rises at least to the index of the snapshot.
+    /// entries are dropped, and a candidate becomes a follower. The commit index rises at least to the index of the
+    /// snapshot.
     ///
     /// Preconditions, otherwise `false` is returned and nothing changes:
     /// - the position is not below that of the current snapshot;
@@ -48,10 +49,12 @@ impl Node {
         if !self.accepts_snapshot(position, &last_included_config) {
             return false;
         }
-        if position.term > self.current_term {
+        let is_in_log = self.log.entries().contains(position);
+        if !is_in_log {
+            // §5.2, §6: a candidate gives up, also in its own term. It has asked for votes with the old log, and would
+            // count them by the snapshot's configuration, whose majority can miss the one that has elected a leader.
             self.become_follower(position.term);
         }
-        let is_in_log = self.log.entries().contains(position);
         let drops_entries = !is_in_log && position.index < self.log.last_position().index;
         self.tell_configs_of_snapshot(position, is_in_log, &last_included_config);
         self.log.compact(position, last_included_config);
