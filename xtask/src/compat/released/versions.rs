@@ -8,7 +8,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 5] = [
+pub(super) const RELEASES: [Release; 6] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -28,6 +28,10 @@ pub(super) const RELEASES: [Release; 5] = [
     Release {
         version: "0.1.4",
         commit: "626cd8a6fac90315786a36201d2ddc377ed4244b",
+    },
+    Release {
+        version: "0.1.5",
+        commit: "0d7276924862110a4d2a9d4da7546e56f8095755",
     },
 ];
 
