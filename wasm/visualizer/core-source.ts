@@ -28,7 +28,7 @@ export function coreSource(): Plugin {
 
 /** The function of this name with its comment, as rustfmt has laid it out. Throws unless there is exactly one. */
 export function excerptOf(source: string, name: string, file: string): Excerpt {
-  const lines = source.split("\n");
+  const lines = source.split(/\r?\n/);
   const head = new RegExp(`^ *(pub(\\([a-z]+\\))? )?(const )?fn ${name}[(<]`);
   const places = lines.flatMap((line, at) => (head.test(line) ? [at] : []));
   const [place] = places;

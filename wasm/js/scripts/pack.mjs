@@ -3,12 +3,12 @@
 //
 // Packs FOLDER/package as FOLDER/raftbare.tgz. Prints the sizes of the modules.
 import { fail } from "node:assert";
-import { execFileSync, spawn } from "node:child_process";
+import { execSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, join, toNamespacedPath } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
@@ -105,7 +105,11 @@ for (const file of readdirSync(wasm)) {
   if (file.endsWith(".js") || (file.endsWith("_bg.wasm") && !isInlinedOnly))
     cpSync(join(wasm, file), join(target, "dist/wasm", file));
 }
-cpSync(join(js, "src"), join(target, "src"), { recursive: true, filter: (path) => path !== wasm });
+cpSync(join(js, "src"), join(target, "src"), {
+  recursive: true,
+  // On Windows, some versions of Node.js pass namespaced paths to the filter.
+  filter: (path) => toNamespacedPath(path) !== toNamespacedPath(wasm),
+});
 cpSync(join(js, "examples"), join(target, "examples"), { recursive: true });
 cpSync(join(js, "README.md"), join(target, "README.md"));
 for (const licence of ["LICENSE-MIT", "LICENSE-APACHE"]) cpSync(join(root, licence), join(target, licence));
@@ -119,8 +123,8 @@ for (const [path, { types, default: main }] of Object.entries(manifest.exports))
   manifest.files.push(path.slice(2));
 }
 writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-const npm = process.platform === "win32" ? "npm.cmd" : "npm";
-const packed = execFileSync(npm, ["pack", "--json", "--silent", "--pack-destination", folder], { cwd: target });
+// On Windows, npm is a batch file, which only a shell can start.
+const packed = execSync("npm pack --json --silent", { cwd: target });
 const [{ filename, size, entryCount }] = Object.values(JSON.parse(packed.toString()));
-renameSync(join(folder, filename), join(folder, "raftbare.tgz"));
+renameSync(join(target, filename), join(folder, "raftbare.tgz"));
 console.log(`${filename}: ${size} bytes, ${entryCount} files`);

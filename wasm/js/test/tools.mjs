@@ -7,7 +7,7 @@ import { createReadStream, existsSync, readFileSync, statSync, symlinkSync } fro
 import http from "node:http";
 import { createRequire } from "node:module";
 import net from "node:net";
-import { dirname, extname, join, normalize } from "node:path";
+import { dirname, extname, join, posix } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL, fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -77,7 +77,7 @@ const TYPES = {
 /** Serves a folder to a test, with a Content Security Policy if there is one. `pages` are files that are not on disk. */
 export async function serve(test, folder, { csp, pages = {} } = {}) {
   const server = http.createServer((request, response) => {
-    const path = normalize(decodeURIComponent(new URL(request.url, "http://localhost").pathname));
+    const path = posix.normalize(decodeURIComponent(new URL(request.url, "http://localhost").pathname));
     const file = join(folder, path);
     const headers = { "content-type": TYPES[extname(path)] ?? "application/octet-stream" };
     if (csp !== undefined) headers["content-security-policy"] = csp;

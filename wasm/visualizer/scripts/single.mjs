@@ -15,7 +15,8 @@ function only(extension) {
   const [found, ...others] = names.filter((name) => name.endsWith(extension));
   if (found === undefined || others.length > 0)
     throw new Error(`one ${extension} was expected in ${assets}, not ${names}`);
-  return readFileSync(join(assets, found), "utf8");
+  // A browser normalizes line endings before it computes the hash.
+  return readFileSync(join(assets, found), "utf8").replaceAll("\r\n", "\n");
 }
 
 /** @param {string} text */

@@ -1,8 +1,11 @@
 //! Finds the programs that run JavaScript: Node.js and a browser.
 
-use crate::util::process::{ask, is_installed, program};
+use crate::util::process::{ask, npm, program};
 use anyhow::{Result, bail};
-use std::{env, path::PathBuf};
+use std::{
+    env::{self, consts::EXE_SUFFIX},
+    path::{Path, PathBuf},
+};
 
 /// The oldest Node.js version that the package's tools support.
 const NODE: (u32, u32) = (20, 19);
@@ -16,12 +19,20 @@ const BROWSERS: [&str; 5] = [
     "google-chrome-stable",
 ];
 
+/// The browsers that an installer puts outside of `PATH`, relative to one of the [`application_directories`].
+const APPLICATIONS: [&str; 4] = [
+    "Google Chrome.app/Contents/MacOS/Google Chrome",
+    "Chromium.app/Contents/MacOS/Chromium",
+    r"Google\Chrome\Application\chrome.exe",
+    r"Chromium\Application\chrome.exe",
+];
+
 /// Fails with what to install if node is missing or too old.
 pub(crate) fn require_node() -> Result<()> {
     let (major, minor) = NODE;
     let found = ask(program("node").arg("--version"));
     let is_enough = found.as_deref().and_then(version) >= Some(NODE);
-    if !is_enough || !is_installed("npm") {
+    if !is_enough || ask(npm().arg("--version")).is_none() {
         bail!(
             "node {major}.{minor} or newer with npm is needed, and {} was found; on Debian, nodejs of a release that \
              has it, else from the makers of node",
@@ -40,19 +51,42 @@ fn version(text: &str) -> Option<(u32, u32)> {
 
 /// The browser that the user has named, or one that is installed.
 pub(crate) fn browser() -> Option<PathBuf> {
-    env::var_os("CHROMIUM").map_or_else(|| find_program(&BROWSERS), |path| Some(path.into()))
+    env::var_os("CHROMIUM")
+        .map(PathBuf::from)
+        .or_else(|| find_program(&BROWSERS))
+        .or_else(|| find_file(APPLICATIONS, &application_directories()))
+}
+
+/// Where macOS and Windows install applications, for all users and for the current user.
+fn application_directories() -> Vec<PathBuf> {
+    if cfg!(windows) {
+        let variables = ["ProgramFiles", "ProgramFiles(x86)", "LOCALAPPDATA"];
+        let values = variables.into_iter().filter_map(env::var_os);
+        values.map(PathBuf::from).collect()
+    } else {
+        let parents = [Some(PathBuf::from("/")), env::home_dir()]
+            .into_iter()
+            .flatten();
+        parents.map(|it| it.join("Applications")).collect()
+    }
 }
 
 /// The first of these executables that is in `PATH`.
 pub(super) fn find_program(names: &[&str]) -> Option<PathBuf> {
-    let path = env::var_os("PATH")?;
-    let directories: Vec<_> = env::split_paths(&path).collect();
-    let candidates = names.iter().flat_map(|name| {
-        directories
-            .iter()
-            .map(move |directory| directory.join(name))
-    });
-    candidates.into_iter().find(|path| path.is_file())
+    let directories: Vec<_> = env::split_paths(&env::var_os("PATH")?).collect();
+    let files = names.iter().map(|name| format!("{name}{EXE_SUFFIX}"));
+    find_file(files, &directories)
+}
+
+/// The first of these files that is in one of the directories.
+fn find_file(
+    files: impl IntoIterator<Item: AsRef<Path>>,
+    directories: &[PathBuf],
+) -> Option<PathBuf> {
+    files.into_iter().find_map(|file| {
+        let mut candidates = directories.iter().map(|it| it.join(&file));
+        candidates.find(|path| path.is_file())
+    })
 }
 
 pub(crate) const NO_NAMESPACES: &str = "WebRTC and pulled cables are not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)";
@@ -73,5 +107,18 @@ mod tests {
         assert!(version("v20.9.0") < Some(NODE));
         assert!(version("v22.0.0") >= Some(NODE));
         assert_eq!(version("20"), None);
+    }
+
+    #[test]
+    fn an_installed_application_is_found() -> Result<()> {
+        let (empty, applications) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let directories = [&empty, &applications].map(|it| it.path().to_owned());
+        assert_eq!(find_file(APPLICATIONS, &directories), None);
+        let bundle = applications.path().join("Chromium.app/Contents/MacOS");
+        std::fs::create_dir_all(&bundle)?;
+        std::fs::write(bundle.join("Chromium"), "")?;
+        let found = find_file(APPLICATIONS, &directories);
+        assert_eq!(found, Some(bundle.join("Chromium")));
+        Ok(())
     }
 }
