@@ -16,14 +16,18 @@ use crate::{
     util::{
         console,
         long::share_of,
-        once::once_per_run,
         process::{npm, program, root, run, run_and_read, target_dir},
         workspace,
     },
 };
 use anyhow::{Context, Result};
 use clap::Args;
-use std::{fs, path::Path, path::PathBuf, process::Command};
+use std::{
+    fs::{self, File},
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
@@ -40,7 +44,9 @@ impl Module {
     fn cargo(&self, subcommand: &str) -> Result<Command> {
         let mut command = Toolchain::for_target(TARGET)?.cargo(subcommand);
         command
-            .args(["--locked", "-p", "raftbare-wasm", "--lib", "--profile=wasm"])
+            .args(["--locked", "-p", "raftbare-wasm", "--profile=wasm"])
+            // The sizes and speeds in the manual are those without LTO.
+            .arg("--config=profile.wasm.lto=false")
             .args(["--no-default-features", "--features", self.features])
             .arg("--target-dir")
             .arg(directory().join("build"))
@@ -48,14 +54,15 @@ impl Module {
         Ok(command)
     }
 
-    /// Compiles the module, and returns its file. The next module overwrites that file.
+    /// Compiles the module, and returns its file. Cargo keeps each build, but links the next module to the same path.
     fn compile(&self) -> Result<PathBuf> {
         let mut command = self.cargo("build")?;
+        command.arg("--example=module");
         for setting in self.settings {
             command.args(OWN.map(|name| format!("--config=profile.wasm.package.{name}.{setting}")));
         }
         run(&mut command)?;
-        Ok(directory().join(format!("build/{TARGET}/wasm/raftbare_wasm.wasm")))
+        Ok(directory().join(format!("build/{TARGET}/wasm/examples/module.wasm")))
     }
 }
 
@@ -99,9 +106,6 @@ const TRACES: [(&str, u64, u64); 4] = [
     ("options+async-storage", 20_000, 30),
 ];
 
-/// The tests that start the examples of `raftbare-server`.
-const CLIENT_TESTS: [&str; 2] = ["client.test.mjs", "shop.test.mjs"];
-
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// Build the package and show how to install it, without testing it
@@ -129,9 +133,31 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
 
 /// Packs the package, and tests the packed file.
 pub(crate) fn test() -> Result<()> {
-    let packed = pack_all()?;
-    test_alone(&packed)?;
-    test_with_servers(&packed)
+    let (consumer, mut node) = consumer("consumer", &pack_all()?)?;
+    if !has_network_namespaces() {
+        console::note(NO_NAMESPACES);
+        fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
+    }
+    fs::write(consumer.join("trace.txt"), host_traces()?)?;
+    with_size_limits(&mut node)?;
+    run(with_servers(&mut node)?.arg(concurrency()))
+}
+
+/// The option that runs one test file more than there are cores, because many tests wait in real time. By default,
+/// Node.js runs one fewer.
+fn concurrency() -> String {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    format!("--test-concurrency={}", (cores + 1).min(8))
+}
+
+/// Runs the simulations of [`TRACES`] on the host, and returns their hashes.
+fn host_traces() -> Result<String> {
+    let mut trace = program(workspace::example("traces")?);
+    for (kind, steps, worlds) in TRACES {
+        let worlds = share_of(worlds);
+        trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
+    }
+    run_and_read(&mut trace)
 }
 
 /// The commands that lint each module.
@@ -142,30 +168,6 @@ pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
         .collect()
 }
 
-/// Runs the tests that need no server in Rust.
-fn test_alone(packed: &Path) -> Result<()> {
-    let (consumer, mut node) = consumer("consumer", packed)?;
-    for file in CLIENT_TESTS {
-        fs::remove_file(consumer.join(file))?;
-    }
-    if !has_network_namespaces() {
-        console::note(NO_NAMESPACES);
-        fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
-    }
-    let mut trace = program(workspace::example("traces")?);
-    for (kind, steps, worlds) in TRACES {
-        let worlds = share_of(worlds);
-        trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
-    }
-    fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;
-    run(node.env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
-}
-
-fn test_with_servers(packed: &Path) -> Result<()> {
-    let (_, mut node) = consumer("clients", packed)?;
-    run(with_servers(&mut node)?.args(CLIENT_TESTS))
-}
-
 /// Builds the servers that tests start, and passes their paths.
 pub(crate) fn with_servers(node: &mut Command) -> Result<&mut Command> {
     Ok(node
@@ -173,10 +175,10 @@ pub(crate) fn with_servers(node: &mut Command) -> Result<&mut Command> {
         .env("RAFTBARE_SHOP", workspace::example("shop")?))
 }
 
-/// The limit for the module with `Node`, in bytes of gzip. A prebuilt standard library is not optimized for size.
-fn most_gzip() -> Result<u32> {
-    let builds_library = Toolchain::for_target(TARGET)?.builds_library();
-    Ok(if builds_library { 27_500 } else { 31_400 })
+/// Tells the tests to check the size limits of the package and the page, if the limits hold for this toolchain.
+pub(crate) fn with_size_limits(tests: &mut Command) -> Result<&mut Command> {
+    let holds = Toolchain::for_target(TARGET)?.checks_sizes();
+    Ok(tests.envs(holds.then_some(("RAFTBARE_CHECKS_SIZES", "1"))))
 }
 
 fn js() -> PathBuf {
@@ -208,15 +210,16 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
 
 /// Installs the development dependencies and makes the package. Returns the packed file, which is always
 /// `npm/raftbare.tgz` in the target directory.
+///
+/// Other processes can read that file meanwhile, because it is replaced by a rename.
 pub(crate) fn pack_all() -> Result<PathBuf> {
-    // Cargo keeps only the last build of a `cdylib`, so each call would compile all four modules again.
-    once_per_run("npm", pack).map(|()| packed())
-}
-
-fn pack() -> Result<()> {
     require_node()?;
-    install_packages(&js())?;
     let bindgen = workspace::binary("raftbare-bindgen")?;
+    // All processes that pack write the same intermediate files.
+    fs::create_dir_all(directory())?;
+    let lock = File::create(directory().join("pack.lock"))?;
+    lock.lock().context("cannot lock the package's directory")?;
+    install_packages(&js())?;
     let modules = js().join("src/wasm");
     fs::create_dir_all(&modules)?;
     for module in &MODULES {
@@ -227,12 +230,8 @@ fn pack() -> Result<()> {
     }
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
-        .arg(directory()))
-}
-
-/// The file that [`pack_all`] writes.
-pub(crate) fn packed() -> PathBuf {
-    directory().join("raftbare.tgz")
+        .arg(directory()))?;
+    Ok(directory().join("raftbare.tgz"))
 }
 
 /// Installs the packed file beside a copy of the tests. Returns their directory, and the command that runs them.

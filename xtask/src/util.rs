@@ -5,7 +5,6 @@
 pub(crate) mod checksums;
 pub(crate) mod console;
 pub(crate) mod long;
-pub(crate) mod once;
 pub(crate) mod process;
 pub(crate) mod readme;
 pub(crate) mod recordings;

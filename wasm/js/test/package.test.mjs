@@ -6,11 +6,11 @@ import test from "node:test";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { here, installed, packed, run, tool } from "./tools.mjs";
 
-/** The most bytes of the module with `Node`, compressed as servers do; depends on how the library was built. */
-const MOST_GZIP = Number(process.env.RAFTBARE_MOST_GZIP);
+/** The most bytes of the module with `Node`, compressed as servers do. */
+const MOST_GZIP = 27_500;
 
 /** The same of the module with a service, which is inlined. */
-const MOST_SERVICE_GZIP = 4 * MOST_GZIP + 10_000;
+const MOST_SERVICE_GZIP = 120_000;
 
 /** The same of the simulator, which brings messages along, and of the JavaScript around it. */
 const MOST_SIMULATOR_GZIP = { module: 200_000, javascript: 20_000 };
@@ -96,18 +96,26 @@ test("attw finds nothing", async () => {
   assert.equal(code, 0, output);
 });
 
+/** Checks pairs of a size and its limit, if `cargo xtask npm` has used the toolchain that the limits hold for. */
+function checkLimits(t, sizes) {
+  if (process.env.RAFTBARE_CHECKS_SIZES === undefined) t.skip("the limits were measured with another toolchain");
+  else for (const [size, most] of sizes) assert.ok(size <= most, `${size} bytes exceed the limit of ${most}`);
+}
+
 test("the modules are small", (t) => {
+  const sizes = [];
   for (const name of ["raftbare", "raftbare_dev", "simulator"]) {
     const bytes = readFileSync(join(installed, `dist/wasm/${name}_bg.wasm`));
     const [gzip, brotli] = [gzipSync(bytes, { level: 9 }).length, brotliCompressSync(bytes).length];
     t.diagnostic(`${name}_bg.wasm: ${bytes.length} bytes, ${gzip} gzip, ${brotli} brotli`);
-    if (name === "raftbare") assert.ok(gzip <= MOST_GZIP, `${gzip}`);
-    if (name === "simulator") assert.ok(gzip <= MOST_SIMULATOR_GZIP.module, `${gzip}`);
+    if (name === "raftbare") sizes.push([gzip, MOST_GZIP]);
+    if (name === "simulator") sizes.push([gzip, MOST_SIMULATOR_GZIP.module]);
   }
   const service = readFileSync(join(installed, "dist/wasm/service_inline.js"));
   const gzip = gzipSync(service, { level: 9 }).length;
   t.diagnostic(`service_inline.js: ${service.length} bytes, ${gzip} gzip`);
-  assert.ok(gzip <= MOST_SERVICE_GZIP, `${gzip}`);
+  sizes.push([gzip, MOST_SERVICE_GZIP]);
+  checkLimits(t, sizes);
 });
 
 test("the JavaScript around the simulator is small", async (t) => {
@@ -116,7 +124,7 @@ test("the JavaScript around the simulator is small", async (t) => {
   const { outputFiles } = await build({ entryPoints, bundle: true, minify: true, format: "esm", write: false });
   const gzip = gzipSync(outputFiles[0].contents, { level: 9 }).length;
   t.diagnostic(`simulator: ${gzip} gzip`);
-  assert.ok(gzip <= MOST_SIMULATOR_GZIP.javascript, `${gzip}`);
+  checkLimits(t, [[gzip, MOST_SIMULATOR_GZIP.javascript]]);
 });
 
 /** How the documented names are called in JavaScript, where that is not the same name in camel case. */

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { copyFileSync, readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import test, { after } from "node:test";
+import { after, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { here, installed, linkTool, serve, tool } from "./tools.mjs";
 
@@ -68,78 +68,81 @@ async function allShow(pages, texts) {
     await until(async () => `${await page.getByRole("listitem").allTextContents()}` === `${texts}`);
 }
 
-test("browsers find each other through a relay, and go on without it", { timeout: TIMEOUT }, async (t) => {
-  linkTool("ws");
-  copyFileSync(join(installed, "examples/signal.mjs"), join(here, "signal.mjs"));
-  const pages = await open(t, "direct.html");
-  const [ann, bob, cem] = pages;
-  await says(bob, /this device is offline/); // Chromium does not count `lo` as a network.
-  const server = spawn(process.execPath, ["signal.mjs"], { cwd: here, stdio: "inherit" });
-  t.after(() => server.kill("SIGKILL"));
-  await ann.getByRole("button", { name: "Begin" }).click();
-  await add(bob, "milk");
-  await allShow(pages, ["milk"]);
+// The first test waits half a minute for a connection to fail. The others run meanwhile.
+describe("WebRTC", { concurrency: 2 }, () => {
+  test("an answer from a browser that has given up is an error", { timeout: TIMEOUT }, async (t) => {
+    const [ann, bob] = await open(t, "invite.html");
+    const textOf = (page) => page.getByLabel("Send this text").inputValue();
+    await ann.evaluate(() => transport.invite());
+    await bob.evaluate((text) => transport.accept(text).then(() => list.stop()), await textOf(ann));
+    const message = await ann.evaluate(
+      (text) => transport.accept(text).catch((error) => error.message),
+      await textOf(bob),
+    );
+    assert.match(message, /cannot be reached: begin with a new invitation/);
+  });
 
-  await cem.reload();
-  await add(ann, "eggs");
-  await allShow(pages, ["milk", "eggs"]);
+  test("browsers find each other through a relay, and go on without it", { timeout: TIMEOUT }, async (t) => {
+    linkTool("ws");
+    copyFileSync(join(installed, "examples/signal.mjs"), join(here, "signal.mjs"));
+    const pages = await open(t, "direct.html");
+    const [ann, bob, cem] = pages;
+    await says(bob, /this device is offline/); // Chromium does not count `lo` as a network.
+    const server = spawn(process.execPath, ["signal.mjs"], { cwd: here, stdio: "inherit" });
+    t.after(() => server.kill("SIGKILL"));
+    await ann.getByRole("button", { name: "Begin" }).click();
+    await add(bob, "milk");
+    await allShow(pages, ["milk"]);
 
-  server.kill("SIGKILL");
-  await once(server, "exit");
-  await bob.evaluate(async () => {
-    await list.write("x".repeat(1_000_000));
-  }); // Four times the limit of one message.
-  await until(() => cem.evaluate(() => list.state[2] === "x".repeat(1_000_000)));
-});
+    await cem.reload();
+    await add(ann, "eggs");
+    await allShow(pages, ["milk", "eggs"]);
 
-test("browsers connect by copied texts, and one connection leads to all", { timeout: TIMEOUT }, async (t) => {
-  const pages = await open(t, "invite.html");
-  const [ann, bob, cem] = pages;
-  /** Returns the text that a page shows after an act. */
-  const textAfter = async (page, act) => {
-    const field = page.getByLabel("Send this text");
-    const before = await field.inputValue();
-    await act();
-    await until(async () => (await field.inputValue()) !== before);
-    return field.inputValue();
-  };
-  const paste = (page, text) => page.getByLabel("Paste").fill(text);
-  const introduce = async (host, guest) => {
-    const invitation = await textAfter(host, () => host.getByRole("button", { name: "Invite" }).click());
-    const answer = await textAfter(guest, () => paste(guest, invitation.replace(/.{72}/g, "$&\n")));
-    await host.evaluate((text) => transport.accept(text), answer);
-    return { invitation, answer };
-  };
-  await ann.getByRole("button", { name: "Begin" }).click();
-  const { invitation, answer } = await introduce(ann, bob);
-  await introduce(bob, cem);
-  await add(cem, "milk");
-  await allShow(pages, ["milk"]);
+    server.kill("SIGKILL");
+    await once(server, "exit");
+    await bob.evaluate(async () => {
+      await list.write("x".repeat(1_000_000));
+    }); // Four times the limit of one message.
+    await until(() => cem.evaluate(() => list.state[2] === "x".repeat(1_000_000)));
+  });
 
-  const refusal = (page, text) =>
-    page.evaluate((it) => transport.accept(it).catch(({ code, message }) => `${code}: ${message}`), text);
-  assert.match(await refusal(bob, "hello"), /invalid: this text is no invitation/);
-  assert.match(await refusal(bob, invitation.slice(0, 200)), /invalid: this text is no invitation/);
-  assert.match(await refusal(ann, invitation), /invalid: this text is from this browser/);
-  for (const page of [ann, cem]) assert.match(await refusal(page, answer), /invalid: this text was used already/);
+  test("browsers connect by copied texts, and one connection leads to all", { timeout: TIMEOUT }, async (t) => {
+    const pages = await open(t, "invite.html");
+    const [ann, bob, cem] = pages;
+    /** Returns the text that a page shows after an act. */
+    const textAfter = async (page, act) => {
+      const field = page.getByLabel("Send this text");
+      const before = await field.inputValue();
+      await act();
+      await until(async () => (await field.inputValue()) !== before);
+      return field.inputValue();
+    };
+    const paste = (page, text) => page.getByLabel("Paste").fill(text);
+    const introduce = async (host, guest) => {
+      const invitation = await textAfter(host, () => host.getByRole("button", { name: "Invite" }).click());
+      const answer = await textAfter(guest, () => paste(guest, invitation.replace(/.{72}/g, "$&\n")));
+      await host.evaluate((text) => transport.accept(text), answer);
+      return { invitation, answer };
+    };
+    await ann.getByRole("button", { name: "Begin" }).click();
+    const { invitation, answer } = await introduce(ann, bob);
+    await introduce(bob, cem);
+    await add(cem, "milk");
+    await allShow(pages, ["milk"]);
 
-  // A browser that vanishes is noticed after ten seconds, and one that stops at once.
-  await (process.env.RAFTBARE_LONG === undefined ? bob.evaluate(() => list.stop()) : bob.context().close());
-  await add(cem, "eggs");
-  await allShow([ann, cem], ["milk", "eggs"]);
-  await cem.evaluate(() => void Object.defineProperty(navigator, "onLine", { value: true }));
-  await ann.evaluate(() => list.stop());
-  await says(cem, /have ended: exchange a new invitation/);
-});
+    const refusal = (page, text) =>
+      page.evaluate((it) => transport.accept(it).catch(({ code, message }) => `${code}: ${message}`), text);
+    assert.match(await refusal(bob, "hello"), /invalid: this text is no invitation/);
+    assert.match(await refusal(bob, invitation.slice(0, 200)), /invalid: this text is no invitation/);
+    assert.match(await refusal(ann, invitation), /invalid: this text is from this browser/);
+    for (const page of [ann, cem]) assert.match(await refusal(page, answer), /invalid: this text was used already/);
 
-test("an answer from a browser that has given up is an error", { timeout: TIMEOUT }, async (t) => {
-  const [ann, bob] = await open(t, "invite.html");
-  const textOf = (page) => page.getByLabel("Send this text").inputValue();
-  await ann.evaluate(() => transport.invite());
-  await bob.evaluate((text) => transport.accept(text).then(() => list.stop()), await textOf(ann));
-  const message = await ann.evaluate(
-    (text) => transport.accept(text).catch((error) => error.message),
-    await textOf(bob),
-  );
-  assert.match(message, /cannot be reached: begin with a new invitation/);
+    // A browser that vanishes is noticed after ten seconds, and one that stops at once.
+    await (process.env.RAFTBARE_LONG === undefined ? bob.evaluate(() => list.stop()) : bob.context().close());
+    await add(cem, "eggs");
+    await allShow([ann, cem], ["milk", "eggs"]);
+    await cem.evaluate(() => void Object.defineProperty(navigator, "onLine", { value: true }));
+    await ann.evaluate(() => list.stop());
+    await says(cem, /have ended: exchange a new invitation/);
+  });
 });

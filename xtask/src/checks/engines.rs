@@ -1,62 +1,54 @@
-//! `cargo xtask engines`: runs the browser tests of the npm package and of the visualizer in Firefox and WebKit.
+//! Runs the browser tests of the npm package and of the visualizer in Firefox and WebKit.
 
 use crate::{
     npm,
-    setup::{
-        debian::{Found, install},
-        engines::{find, in_engine},
-    },
-    util::{
-        console,
-        long::LONG,
-        process::{root, run},
-    },
+    setup::{engines::in_engine, tools::Tool},
+    util::process::{root, run, target_dir},
     visualizer,
 };
 use anyhow::Result;
-use std::{env, fs, path::Path};
+use std::{fs, path::Path};
 
-/// The main scenarios. A long run has all tests that use a browser.
-const PACKAGE: [&str; 3] = [
-    "booking.test.mjs",
-    "service-browser.test.mjs",
-    "tabs-engines.test.mjs",
-];
-const VISUALIZER: [&str; 1] = ["e2e/stage.test.ts"];
+pub(crate) fn package_in_firefox() -> Result<()> {
+    test_package("firefox")
+}
 
-pub(crate) fn test() -> Result<()> {
-    if let Found::Debian(packages) = find() {
-        install(&packages)?;
-    }
-    if let Found::Missing(reason) = find() {
-        console::note(&reason);
-        return Ok(());
-    }
+pub(crate) fn package_in_webkit() -> Result<()> {
+    test_package("webkit")
+}
+
+pub(crate) fn visualizer_in_firefox() -> Result<()> {
+    test_visualizer("firefox")
+}
+
+pub(crate) fn visualizer_in_webkit() -> Result<()> {
+    test_visualizer("webkit")
+}
+
+fn test_package(engine: &str) -> Result<()> {
+    Tool::Engines.require()?;
+    let packed = npm::pack_all()?;
+    let (directory, mut node) = npm::consumer(engine, &packed)?;
+    install_frameworks(&packed, &directory.join("frameworks"))?;
+    npm::with_servers(&mut node)?.args(browser_tests(&directory)?);
+    run(&mut in_engine(engine, &node))
+}
+
+fn test_visualizer(engine: &str) -> Result<()> {
+    Tool::Engines.require()?;
     let (build, page) = visualizer::built()?;
     let mut vitest = visualizer::in_browser(&build, &page)?;
-    let (directory, mut node) = npm::consumer("engines", &npm::packed())?;
-    vitest
-        .arg("--no-file-parallelism")
-        .env("RAFTBARE_SCENARIOS", directory.join("scenarios"));
-    if env::var_os(LONG).is_some() {
-        install_frameworks(&directory.join("frameworks"))?;
-        npm::with_servers(&mut node)?.args(browser_tests(&directory)?);
-        visualizer::with_servers(&mut vitest)?.arg("e2e/");
-    } else {
-        node.args(PACKAGE);
-        vitest.args(VISUALIZER);
-    }
-    for engine in ["firefox", "webkit"] {
-        run(&mut in_engine(engine, &node))?;
-        run(&mut in_engine(engine, &vitest))?;
-    }
-    Ok(())
+    let scenarios = target_dir().join(format!("visualizer/scenarios-{engine}"));
+    visualizer::with_servers(&mut vitest)?
+        .args(["--no-file-parallelism", "e2e/"])
+        .env("RAFTBARE_SCENARIOS", scenarios);
+    run(&mut in_engine(engine, &vitest))
 }
 
 /// Installs the dependencies of `frameworks.test.mjs`, which cannot reach a registry from the network namespace.
-fn install_frameworks(directory: &Path) -> Result<()> {
+fn install_frameworks(packed: &Path, directory: &Path) -> Result<()> {
     npm::copy(&root().join("wasm/js/examples/frameworks"), directory)?;
-    npm::install_packed(&npm::packed(), directory)
+    npm::install_packed(packed, directory)
 }
 
 /// The names of the package's test files that use a browser.

@@ -4,7 +4,6 @@ use super::steps::{BACKGROUND, CROSS, HOST, REAL_TIME, Step};
 use crate::util::{
     console::{self, Look, paint},
     long::LONG,
-    once::RUN_DIRECTORY,
     process::target_dir,
 };
 use anyhow::{Context, Result};
@@ -48,8 +47,6 @@ pub(super) struct Runner<'a> {
     /// Whether further steps start after a failure.
     pub(super) keeps_going: bool,
     pub(super) is_long: bool,
-    /// See [`RUN_DIRECTORY`].
-    pub(super) directory: &'a Path,
 }
 
 type Outcomes = Mutex<Vec<Outcome>>;
@@ -89,7 +86,6 @@ impl Runner<'_> {
         let log = logs().join(step.name).with_extension("log");
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
         let mut command = command(step, self.is_long)?;
-        command.env(RUN_DIRECTORY, self.directory);
         command.stdout(file.try_clone()?).stderr(file);
         let mut child = command.spawn().context("cannot start xtask again")?;
         let (start, mut shown) = (Instant::now(), Instant::now());
