@@ -10,8 +10,8 @@ export default defineConfig({
     testTimeout: 600_000,
     hookTimeout: 180_000,
     expect: { poll: { timeout: 60_000 } },
-    // A page keeps one core busy.
-    maxWorkers: Math.min(availableParallelism(), 4),
+    // A page keeps one core busy, except while it waits for a frame or a server.
+    maxWorkers: Math.min(availableParallelism() + 1, 4),
     // The files share their modules, so Playwright is loaded once.
     isolate: false,
   },

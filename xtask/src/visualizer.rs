@@ -48,9 +48,6 @@ const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
 /// The screenshot that shared links show.
 const PREVIEW: &str = "preview.png";
 
-/// The tests that need servers or boards.
-const LIVE: [&str; 2] = ["e2e/boards.test.ts", "e2e/live.test.ts"];
-
 pub(crate) fn run(options: &Options) -> Result<()> {
     let (build, page) = built()?;
     if options.screenshots {
@@ -94,37 +91,23 @@ pub(crate) fn test_units() -> Result<()> {
     )
 }
 
-/// Tests the page in a browser.
+/// Tests the page in a browser: alone, on running servers and on emulated boards. Rust then checks the recording and
+/// replays the scenarios that the tests have saved.
 pub(crate) fn test() -> Result<()> {
     let (build, page) = built()?;
-    test_alone(&mut in_browser(&build, &page)?)?;
-    test_live(&mut in_browser(&build, &page)?)
-}
-
-/// Tests the page alone. Rust then checks the recording and replays the scenarios that were saved there.
-fn test_alone(vitest: &mut Command) -> Result<()> {
     let scenarios = directory().join("scenarios");
     if scenarios.exists() {
         fs::remove_dir_all(&scenarios)?;
     }
-    let others = LIVE.map(|file| format!("--exclude={file}"));
+    let mut vitest = in_browser(&build, &page)?;
+    npm::with_size_limits(&mut vitest)?;
     run_command(
-        vitest
+        with_servers(&mut vitest)?
             .arg("e2e/")
-            .args(others)
             .env("RAFTBARE_SCENARIOS", &scenarios),
     )?;
     recordings::check(&scenarios.join("recording.jsonl"))?;
     play(&scenarios)
-}
-
-/// Tests the page on running servers and emulated boards.
-fn test_live(vitest: &mut Command) -> Result<()> {
-    run_command(
-        with_servers(vitest)?
-            .args(LIVE)
-            .arg("--no-file-parallelism"),
-    )
 }
 
 /// Builds the servers and the firmware that tests start, and passes their paths.
