@@ -4,67 +4,18 @@ use std::io;
 use std::sync::Arc;
 
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
 use tokio::time::sleep;
 use tracing::warn;
 
 use super::stream::CONNECT_TIMEOUT;
 use crate::util::tasks::{Task, task};
 
+mod limit;
 mod pending;
 
+pub use limit::{ClientLimit, raise_file_limit};
 pub use pending::ConnectionPermit;
 use pending::{PendingHandshakes, Serve};
-
-/// File descriptors that clients may not use. They are kept for the store, peers and pending handshakes.
-const RESERVED_FILES: u64 = 250;
-
-/// Limits the number of client connections. Clones share the limit.
-#[derive(Debug, Clone)]
-pub struct ClientLimit {
-    free: Arc<Semaphore>,
-}
-
-impl ClientLimit {
-    /// Derives the limit from the process's limit on open files. At least 16 clients are allowed.
-    #[must_use]
-    pub fn new() -> Self {
-        #[cfg(unix)]
-        let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
-        #[cfg(not(unix))]
-        let files: Option<u64> = None;
-        let limit = files.unwrap_or(10_000).saturating_sub(RESERVED_FILES);
-        let limit = usize::try_from(limit.max(16)).unwrap_or(usize::MAX);
-        let limit = limit.min(Semaphore::MAX_PERMITS);
-        let free = Arc::new(Semaphore::new(limit));
-        Self { free }
-    }
-
-    /// Returns a permit for one more client, or `None` at the limit.
-    #[must_use]
-    pub fn take(&self) -> Option<ConnectionPermit> {
-        let permit = self.free.clone().try_acquire_owned().ok()?;
-        Some(ConnectionPermit(Arc::new(permit)))
-    }
-}
-
-impl Default for ClientLimit {
-    fn default() -> Self {
-        Self::new()
-    }
-}
-
-/// Raises the soft limit on open files to the hard limit, which is often much higher.
-pub fn raise_file_limit() {
-    #[cfg(unix)]
-    {
-        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-        let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-        let current = maximum;
-        // A failure only lowers the number of clients.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
-    }
-}
 
 /// Serves each connection in its own task. `serve` must drop the permit as soon as the handshake is complete.
 pub fn accept<F>(

@@ -10,6 +10,8 @@ mod board;
 mod cables;
 #[cfg(unix)]
 mod cli;
+#[cfg(unix)]
+mod file_limit;
 mod peers;
 
 use std::collections::{BTreeMap, BTreeSet};

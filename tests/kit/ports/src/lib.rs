@@ -3,6 +3,8 @@
 //! Port 0 does not suffice: nodes must know each other's addresses before they start, and a stopped node needs its port
 //! back. So a process reserves a block of ports by listening on the block's first port. The operating system makes that
 //! reservation exclusive, and releases it when the process ends, even after `kill -9`.
+//!
+//! The first reservation also raises the process's limit on open files, because a test that takes ports opens sockets.
 
 use socket2::{Domain, Socket, Type};
 use std::collections::BTreeMap;
@@ -53,6 +55,8 @@ pub fn addresses(count: u64) -> BTreeMap<u64, String> {
 
 impl Block {
     fn reserve() -> Self {
+        #[cfg(unix)]
+        raise_file_limit();
         let reserve = |first| {
             Some(Self {
                 _reservation: TcpListener::bind(local(first)).ok()?,
@@ -86,6 +90,18 @@ pub fn is_free(port: u16) -> bool {
         socket.bind(&local(port).into())
     };
     probe().is_ok()
+}
+
+/// A shell on macOS allows 256 open files, and the clusters of parallel tests share one process.
+#[cfg(unix)]
+fn raise_file_limit() {
+    use rustix::process::{Resource, getrlimit, setrlimit};
+    /// The most that every version of macOS accepts.
+    const WANTED: u64 = 10_240;
+    let mut limit = getrlimit(Resource::Nofile);
+    let wanted = WANTED.min(limit.maximum.unwrap_or(WANTED));
+    limit.current = limit.current.map(|current| current.max(wanted));
+    setrlimit(Resource::Nofile, limit).expect("a soft limit below the hard limit is allowed");
 }
 
 fn local(port: u16) -> SocketAddr {

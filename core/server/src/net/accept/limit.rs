@@ -1,0 +1,86 @@
+//! [`ClientLimit`], and the process's limit on open files from which it derives.
+
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+use tracing::warn;
+
+use super::ConnectionPermit;
+
+/// File descriptors that clients may not use. They are kept for the store, peers and pending handshakes.
+const RESERVED_FILES: u64 = 250;
+/// The number of clients that are allowed however low the limit on open files is.
+const FEWEST_CLIENTS: u64 = 16;
+/// The usual soft limit on Linux. A library must not go higher on its own, because other code in the process may use
+/// `select`, which cannot handle more descriptors.
+const USUAL_FILES: u64 = 1024;
+/// `OPEN_MAX` of macOS, whose hard limit is unlimited, but which can refuse a soft limit above this value.
+const MACOS_FILES: u64 = 10_240;
+/// The limit that is assumed where the operating system has none.
+const UNLIMITED_FILES: u64 = 10_000;
+
+/// Limits the number of client connections. Clones share the limit.
+#[derive(Debug, Clone)]
+pub struct ClientLimit {
+    free: Arc<Semaphore>,
+}
+
+impl ClientLimit {
+    /// Derives the limit from the process's soft limit on open files, which it first raises to 1,024 if it is lower, as on
+    /// macOS. At least 16 clients are allowed.
+    #[must_use]
+    pub fn new() -> Self {
+        let files = raise_soft_limit(USUAL_FILES).unwrap_or(UNLIMITED_FILES);
+        let clients = files.saturating_sub(RESERVED_FILES).max(FEWEST_CLIENTS);
+        if files < USUAL_FILES {
+            warn!(
+                "the hard limit of {files} open files allows only {clients} client connections: raise it with \
+                 `ulimit -n`, or with LimitNOFILE in a systemd unit"
+            );
+        }
+        let clients = usize::try_from(clients).unwrap_or(usize::MAX);
+        let free = Arc::new(Semaphore::new(clients.min(Semaphore::MAX_PERMITS)));
+        Self { free }
+    }
+
+    /// Returns a permit for one more client, or `None` at the limit.
+    #[must_use]
+    pub fn take(&self) -> Option<ConnectionPermit> {
+        let permit = self.free.clone().try_acquire_owned().ok()?;
+        Some(ConnectionPermit(Arc::new(permit)))
+    }
+}
+
+impl Default for ClientLimit {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+/// Raises the soft limit on open files to the hard limit, which is often much higher. Only a `main` should do that.
+pub fn raise_file_limit() {
+    raise_soft_limit(MACOS_FILES);
+    raise_soft_limit(u64::MAX);
+}
+
+/// Raises the soft limit on open files to `wanted`, or as far as the hard limit allows. Returns the soft limit, if there
+/// is one.
+#[cfg(unix)]
+fn raise_soft_limit(wanted: u64) -> Option<u64> {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let wanted = wanted.min(maximum.unwrap_or(u64::MAX));
+    let raised = Rlimit {
+        current: Some(wanted),
+        maximum,
+    };
+    if current? < wanted && setrlimit(Resource::Nofile, raised).is_ok() {
+        return Some(wanted);
+    }
+    current
+}
+
+#[cfg(not(unix))]
+fn raise_soft_limit(_wanted: u64) -> Option<u64> {
+    None
+}
