@@ -14,15 +14,17 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser},
 };
 use runner::{Outcome, Runner};
-use std::time::Instant;
-use steps::Step;
-pub(crate) use steps::find as find_step;
+use std::{env::consts::OS, time::Instant};
+use steps::{ALIASES, Step, called};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Use four to five times the random inputs in the slowest tests, and add the steps that are marked
+    /// Run everything, as before a release: the marked steps, all inputs of the slowest tests, and all earlier releases
     #[arg(long)]
     long: bool,
+    /// Fail if this machine cannot run a step or a part of it, instead of skipping that
+    #[arg(long)]
+    strict: bool,
     /// Run the other steps after one has failed
     #[arg(long)]
     keep_going: bool,
@@ -44,19 +46,22 @@ pub(crate) struct Options {
 }
 
 fn names() -> PossibleValuesParser {
-    let name = |step: &Step| PossibleValue::new(step.name).aliases(step.aliases());
-    PossibleValuesParser::new(steps::all().map(name))
+    let steps = steps::all().map(|step| PossibleValue::new(step.name));
+    let aliases = ALIASES.map(|(alias, _)| PossibleValue::new(alias).hide(true));
+    PossibleValuesParser::new(steps.chain(aliases))
 }
 
-/// Adds a subcommand for each step. A step with options has its subcommand already.
-pub(crate) fn add_steps(cli: Command) -> Command {
-    steps::all().fold(cli, |cli, step| match cli.find_subcommand(step.name) {
-        Some(_) => cli.mut_subcommand(step.name, |command| command.aliases(step.aliases())),
-        None => {
+/// Adds a subcommand for each step and alias. A step with options has its subcommand already.
+pub(crate) fn add_steps(mut cli: Command) -> Command {
+    for step in steps::all() {
+        if cli.find_subcommand(step.name).is_none() {
             let about = format!("A step of `cargo xtask test`: {}", step.what);
-            cli.subcommand(Command::new(step.name).about(about).aliases(step.aliases()))
+            cli = cli.subcommand(Command::new(step.name).about(about));
         }
-    })
+    }
+    cli.subcommands(ALIASES.map(|(alias, steps)| {
+        Command::new(alias).about(format!("Stands for {}", steps.join(", ")))
+    }))
 }
 
 /// The end of the help text.
@@ -65,35 +70,40 @@ pub(crate) fn help() -> String {
     format!("The steps. `cargo xtask STEP` runs one alone:\n\n{list}")
 }
 
-/// If `name` is a deprecated name, says which larger step it now stands for.
-pub(crate) fn explain_alias(name: &str) {
-    if let Some(step) = find_step(name).filter(|step| step.name != name) {
-        let Step {
-            name: whole, what, ..
-        } = step;
-        console::note(&format!(
-            "`{name}` now stands for the whole step `{whole}`: {what}"
-        ));
+/// If `name` is an alias, says which steps it stands for.
+fn explain_alias(name: &str) {
+    if let Some((_, steps)) = ALIASES.iter().find(|(alias, _)| *alias == name) {
+        console::note(&format!("`{name}` stands for {}", steps.join(", ")));
     }
+}
+
+/// Whether `name` is that of a step, or an alias.
+pub(crate) fn is_step(name: &str) -> bool {
+    called(name).next().is_some()
+}
+
+/// `cargo xtask STEP`: runs a step, or the steps of an alias, in this process.
+pub(crate) fn run_alone(name: &str) -> Result<()> {
+    explain_alias(name);
+    called(name).try_for_each(|step| (step.run)())
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let named = options.only.iter().chain(&options.skip);
     named.for_each(|name| explain_alias(name));
-    let chosen = options.chosen();
-    ensure!(!chosen.is_empty(), "these options leave no step to run");
+    let (chosen, impossible) = options.chosen_for(OS)?;
     if options.list {
         print!("{}", list(chosen));
         return Ok(());
     }
     let start = Instant::now();
-    prepare::prepare(&chosen)?;
-    if let (Some(_), [step]) = (&options.only, &chosen[..]) {
-        return process::run(&mut runner::command(step, options.long)?);
+    impossible.iter().for_each(|it| console::note(it));
+    let untested = prepare::prepare(&chosen, options.strict)?;
+    if options.only.is_some() {
+        let run = |step| process::run(&mut runner::command(step, options.long)?);
+        return chosen.into_iter().try_for_each(run);
     }
-    let directory = tempfile::tempdir()?;
     let runner = Runner {
-        directory: directory.path(),
         chosen: &chosen,
         keeps_going: options.keep_going,
         is_long: options.long,
@@ -101,6 +111,9 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let outcomes = runner.run()?;
     eprintln!("\n{}", paint(Look::Bold, "=== summary"));
     outcomes.iter().for_each(|it| eprintln!("{}", it.line()));
+    for skipped in impossible.iter().chain(&untested) {
+        console::note(skipped);
+    }
     let seconds = start.elapsed().as_secs();
     eprintln!("total: {} min {} s", seconds / 60, seconds % 60);
     options.judge(&outcomes)
@@ -108,16 +121,33 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 
 impl Options {
     fn chosen(&self) -> Vec<&'static Step> {
-        let is =
-            |step: &Step, name: &String| find_step(name).is_some_and(|it| it.name == step.name);
         steps::all()
-            .skip_while(|step| self.from.as_ref().is_some_and(|name| !is(step, name)))
+            .skip_while(|step| self.from.as_ref().is_some_and(|name| !step.is_called(name)))
             .filter(|step| match &self.only {
-                Some(name) => is(step, name),
+                Some(name) => step.is_called(name),
                 None => self.long || !step.is_long_only,
             })
-            .filter(|step| !self.skip.iter().any(|name| is(step, name)))
+            .filter(|step| !self.skip.iter().any(|name| step.is_called(name)))
             .collect()
+    }
+
+    /// Returns the chosen steps that the operating system `os` can run, and a sentence on each of the others.
+    fn chosen_for(&self, os: &str) -> Result<(Vec<&'static Step>, Vec<String>)> {
+        let (mut possible, mut impossible) = (Vec::new(), Vec::new());
+        for step in self.chosen() {
+            let name = step.name;
+            match step.other_platform(os) {
+                None => possible.push(step),
+                Some(platform) if self.strict || self.only.is_some() => {
+                    bail!("the step `{name}` needs {platform}")
+                }
+                Some(platform) => {
+                    impossible.push(format!("the step `{name}` is skipped: it needs {platform}"));
+                }
+            }
+        }
+        ensure!(!possible.is_empty(), "these options leave no step to run");
+        Ok((possible, impossible))
     }
 
     /// Fails if a step has failed. The error has the commands with which to go on.
@@ -178,11 +208,34 @@ mod tests {
         assert!(!chosen("").contains(&"bench-lint"));
         assert_eq!(chosen("--only bench-lint"), ["bench-lint"]);
         assert_eq!(chosen("--only host"), ["rust"]);
+        assert_eq!(chosen("--only engines").len(), 4);
         assert_eq!(
             chosen("--long --from released-boards"),
             ["released-boards", "deploy", "incidents", "operator"]
         );
         assert_eq!(chosen("--long --skip docs,kv").len(), all.len() - 2);
+    }
+
+    #[test]
+    fn each_alias_names_steps() {
+        for (alias, steps) in ALIASES {
+            let found: Vec<_> = called(alias).map(|step| step.name).collect();
+            assert_eq!(found, steps);
+        }
+    }
+
+    #[test]
+    fn steps_that_a_platform_cannot_have_are_skipped_by_name() {
+        let skipped = |os| options("").chosen_for(os).unwrap().1;
+        assert!(skipped("linux").is_empty());
+        let limits = "the step `limits` is skipped: it needs Linux";
+        assert_eq!(skipped("macos"), [limits]);
+        let tutorials = "the step `tutorials` is skipped: it needs Linux or macOS";
+        assert!(skipped("windows").iter().any(|it| it == tutorials));
+        for line in ["--strict", "--only limits"] {
+            let error = options(line).chosen_for("macos").unwrap_err();
+            assert_eq!(error.to_string(), "the step `limits` needs Linux");
+        }
     }
 
     #[test]
@@ -194,7 +247,7 @@ mod tests {
     #[test]
     fn a_failure_names_the_commands_with_which_to_go_on() {
         let outcome = |name, is_success| Outcome {
-            step: find_step(name).unwrap(),
+            step: called(name).next().unwrap(),
             time: Duration::ZERO,
             is_success,
         };

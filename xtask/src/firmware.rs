@@ -22,7 +22,8 @@ mod uf2;
 
 use anyhow::{Context, Result};
 pub(crate) use applications::{TUTORIAL, images as applications, tutorial_cargo};
-pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images};
+pub(crate) use boards::package_targets;
+pub(crate) use build::{MANIFEST, board_build, cargo_like_boards, convert, fmt, image, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use emulate::emulator as pico_emulator;
 use std::{
@@ -151,12 +152,17 @@ fn decode(wires: &Path, recording: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Builds the firmware for QEMU and the Pico, and checks its sizes. [`chips::build_all`] builds the rest.
+/// Builds the firmware that runs in QEMU and on the emulated Pico, and checks its sizes.
 pub(crate) fn build_emulated() -> Result<()> {
     // The examples are built as applications outside of the repository.
-    build::build(|board| !board.is_example && !chips::is_modelled(board))?;
+    build::build_within_limits(|board| board.is_emulated() && !board.is_example)?;
     checks::compile()?;
     applications().map(drop)
+}
+
+/// Builds all other firmware, and checks its sizes.
+pub(crate) fn build_others() -> Result<()> {
+    build::build_within_limits(|board| !board.is_emulated())
 }
 
 /// The commands that lint all firmware.

@@ -55,14 +55,14 @@ struct Cli {
 /// The tasks, apart from the steps of `test` that have no options. `help.rs` puts them in groups.
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Run all tests, step by step, as CI does
+    /// Run the tests for each change, as CI does; with `--long`, all tests
     #[command(after_help = ci::help())]
     Test(ci::Options),
     /// Test the core against the Raft paper: quick, and needs only Rust
     Paper,
     /// Follow the tutorials of the manual, and check their output
     Tutorials(tutorials::Options),
-    /// Check that the servers compile for Windows; with `--wine`, test them
+    /// Check that the workspace compiles for Windows; with `--wine`, test the server
     Windows(windows::Options),
     /// Restore, recover, move and replace the nodes of a service under client load
     Faults(faults::Options),
@@ -118,14 +118,11 @@ enum Task {
 
 fn main() -> ExitCode {
     let matches = cli().get_matches();
-    // clap does not tell which alias was typed.
-    let typed = std::env::args_os().nth(1).unwrap_or_default();
-    ci::explain_alias(&typed.to_string_lossy());
-    let step = matches.subcommand_name().and_then(ci::find_step);
-    let result = match (Cli::from_arg_matches(&matches), step) {
-        (Ok(cli), _) => run(cli.task),
-        (Err(_), Some(step)) => (step.run)(),
-        (Err(error), None) => error.exit(),
+    let name = matches.subcommand_name().unwrap_or_default();
+    let result = match Cli::from_arg_matches(&matches) {
+        Ok(cli) => run(cli.task),
+        Err(_) if ci::is_step(name) => ci::run_alone(name),
+        Err(error) => error.exit(),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -177,13 +174,13 @@ mod tests {
 
     #[test]
     fn released_subcommands_are_accepted() {
-        let names = "bench-lint boards build chips clippy compare compat docs documented e2e e2e-live embedded examples \
+        let names = "bench-lint boards build chips clippy compare compat docs documented e2e e2e-live embedded engines examples \
             firmware-test fmt gates host images journeys kv kv-board limits npm npm-clients pack package page panics peers \
             pico released released-boards released-npm rust targets windows worlds";
         for name in names.split(' ') {
             let matches = cli().try_get_matches_from(["xtask", name]).unwrap();
-            let step = ci::find_step(matches.subcommand_name().unwrap());
-            assert!(step.is_some(), "`{name}` runs no step");
+            let is_step = ci::is_step(matches.subcommand_name().unwrap());
+            assert!(is_step, "`{name}` runs no step");
         }
     }
 
@@ -194,7 +191,7 @@ mod tests {
         for command in cli.get_subcommands() {
             let name = command.get_name();
             let count = grouped.iter().filter(|grouped| **grouped == &name).count();
-            let is_step = ci::find_step(name).is_some();
+            let is_step = ci::is_step(name);
             assert!(
                 count == 1 || count == 0 && is_step,
                 "`{name}` is in {count} groups"

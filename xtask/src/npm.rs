@@ -45,8 +45,6 @@ impl Module {
         let mut command = Toolchain::for_target(TARGET)?.cargo(subcommand);
         command
             .args(["--locked", "-p", "raftbare-wasm", "--profile=wasm"])
-            // The sizes and speeds in the manual are those without LTO.
-            .arg("--config=profile.wasm.lto=false")
             .args(["--no-default-features", "--features", self.features])
             .arg("--target-dir")
             .arg(directory().join("build"))

@@ -2,6 +2,7 @@
 //!
 //! May import only `util`.
 
+pub(crate) mod conda;
 pub(crate) mod debian;
 pub(crate) mod deploy;
 pub(crate) mod engines;

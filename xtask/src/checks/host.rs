@@ -1,14 +1,32 @@
 //! The tasks that are plain cargo commands for this machine.
 
-use crate::util::process::{cargo, run, target_dir};
+use crate::util::{
+    long::LONG,
+    process::{cargo, run, target_dir},
+};
 use anyhow::Result;
+use std::env;
 
 /// The workspace that compares the core with other Raft crates.
 pub(crate) const BENCH: [&str; 2] = ["--manifest-path", "tests/bench/Cargo.toml"];
 
-/// Runs all tests that need only Rust and a C compiler.
+/// Parts of the names of the tests that take longest in a long run. There, each has a step of its own.
+pub(crate) const PUMP: &str = "the_pump_lasts_ten_years";
+
+/// Runs all tests that need only Rust and a C compiler. A long run leaves the slowest to [`test_only`].
 pub(crate) fn test() -> Result<()> {
-    run(cargo().args(["test", "--locked", "--no-fail-fast"]))
+    let mut command = cargo();
+    command.args(["test", "--locked", "--no-fail-fast"]);
+    if env::var_os(LONG).is_some() {
+        command.args(["--", "--skip", PUMP]);
+    }
+    run(&mut command)
+}
+
+/// Runs the tests whose names contain `name`, with all their inputs.
+pub(crate) fn test_only(name: &str) -> Result<()> {
+    let arguments = ["test", "--locked", "--tests", name, "--", "--nocapture"];
+    run(cargo().args(arguments).env(LONG, "1"))
 }
 
 /// Runs the ignored test of the server that provokes elections.

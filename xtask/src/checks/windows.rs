@@ -1,4 +1,4 @@
-//! `cargo xtask windows`: checks that the servers compile for Windows, or runs the tests of `raftbare-server` under Wine.
+//! `cargo xtask windows`: checks that the workspace compiles for Windows, or runs the tests of `raftbare-server` under Wine.
 
 use crate::{
     setup::{
@@ -9,7 +9,7 @@ use crate::{
 };
 use anyhow::Result;
 use clap::Args;
-use std::{fs, path::Path};
+use std::{fs, path::Path, process::Command};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -22,21 +22,16 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     if options.wine { wine() } else { check() }
 }
 
-/// The feature `tls` is left to [`wine`], because it needs a C compiler for Windows.
+/// Checks the whole workspace, with its tests.
 pub(crate) fn check() -> Result<()> {
-    run(Toolchain::for_target(WINDOWS)?
-        .cargo("check")
-        .args([
-            "--locked",
-            "-p",
-            "raftbare-server",
-            "-p",
-            "raftbare-kv",
-            "-p",
-            "raftbare-witness",
-            "--target-dir",
-        ])
-        .arg(target_dir()))
+    let mut check = Toolchain::for_target(WINDOWS)?.cargo("check");
+    check.args(["--locked", "--workspace", "--all-targets", "--target-dir"]);
+    run(without_c_compiler(check.arg(target_dir())))
+}
+
+/// Lets the build scripts of SQLite and ring succeed without a C compiler for the target. `cargo check` links nothing.
+pub(crate) fn without_c_compiler(check: &mut Command) -> &mut Command {
+    check.env("TARGET_CC", "true").env("TARGET_AR", "true")
 }
 
 fn wine() -> Result<()> {

@@ -25,8 +25,11 @@ const MANIFESTS: [&str; 3] = [
 ];
 
 /// Installs and downloads what the steps need. If something is missing, the error names the steps that can run without it.
-pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
+///
+/// Returns a sentence on each optional tool that is missing. If `is_strict`, no tool is optional.
+pub(crate) fn prepare(steps: &[&Step], is_strict: bool) -> Result<Vec<String>> {
     check_space()?;
+    let mut untested = Vec::new();
     let mut missing = Vec::new();
     let mut packages = Vec::new();
     let mut tools: Vec<Tool> = steps.iter().flat_map(|step| step.tools).copied().collect();
@@ -36,7 +39,10 @@ pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
         match tool.find() {
             Found::Ready => {}
             Found::Debian(more) => packages.extend(more.into_iter().map(|package| (package, tool))),
-            Found::Missing(remedy) if tool.is_optional() => console::note(&remedy),
+            Found::Missing(remedy) if tool.is_optional() && !is_strict => {
+                console::note(&remedy);
+                untested.push(remedy);
+            }
             Found::Missing(remedy) => missing.push((remedy, tool)),
         }
     }
@@ -59,7 +65,7 @@ pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
         fetch.args(["fetch", "--quiet", "--locked", "--manifest-path", manifest]);
         run(&mut fetch).context("cannot download the libraries. Is there a network? `cargo xtask paper` needs only a few of them")?;
     }
-    Ok(())
+    Ok(untested)
 }
 
 /// The command that runs the steps without some tools.
@@ -103,7 +109,7 @@ mod tests {
 
     #[test]
     fn steps_without_a_tool_are_named() {
-        let steps = ["page", "docs"].map(|name| crate::ci::find_step(name).unwrap());
+        let steps = ["page", "docs"].map(|name| crate::ci::called(name).next().unwrap());
         assert!(without(&steps, &[Tool::Node]).ends_with(" --skip page"));
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{
     checks::{deploy, engines, examples, host, lint, targets, tutorials, windows},
-    compat::{released, rusqlite, upstream},
+    compat::{compilers, released, rusqlite, upstream},
     firmware::{self, chips, pico},
     measure::{bench, failover, panics},
     npm,
@@ -19,9 +19,12 @@ pub(super) const HOST: &[Step] = &[
     step("docs", "`cargo doc`, without warnings", host::docs, &[]),
     step("resolve", "the feature `sqlite` resolves beside sqlx and diesel", rusqlite::resolve, &[]),
     step("rust", "plain `cargo test`", host::test, &[Namespaces]),
+    step("pump", "a month of the pump application, without jumps in time", || host::test_only(host::PUMP), &[]).long_only(),
     step("rusqlite", "the server compiles with the lowest rusqlite", rusqlite::check_lowest, &[]).long_only(),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
-    step("windows", "the servers compile for Windows", windows::check, &[Cross]).long_only(),
+    step("windows", "the workspace compiles for Windows", windows::check, &[Cross, Unix]).long_only(),
+    step("macos", "the workspace compiles for macOS", compilers::check_macos, &[Conda, Unix]).long_only(),
+    step("oldest-rust", "each crate compiles with the Rust version that it declares", compilers::check_oldest, &[Conda, Unix]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
 ];
 
@@ -29,23 +32,27 @@ pub(super) const HOST: &[Step] = &[
 #[rustfmt::skip]
 pub(super) const CROSS: &[Step] = &[
     step("js-lint", "lints and formatting of TypeScript and JavaScript", lint::javascript, &[Node]),
+    step("python-lint", "lints, formatting and types of the chip models", chips::lint, &[Python]),
     step("links", "links between the pages of the manual", lint::links, &[Node]),
     step("page", "packs the npm package; types and unit tests of the visualizer", visualizer::test_units, &[Cross, Node]),
-    step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]),
-    step("images", "firmware for QEMU and the Pico, within its size limits", firmware::build_emulated, &[Cross]).low_priority(),
+    step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]).long_only(),
+    step("images", "firmware for QEMU and the Pico, within its size limits", firmware::build_emulated, &[Cross, MeasuredRust]).low_priority(),
     step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]).low_priority(),
 ];
 
 /// Steps whose results no other step needs. They follow [`CROSS`], and use the time that real-time tests spend waiting.
 #[rustfmt::skip]
 pub(super) const BACKGROUND: &[Step] = &[
-    step("chip-images", "firmware of the other boards, within its size limits", chips::build_all, &[Cross]).low_priority(),
-    step("cross-lint", "lints of the firmware and of each WebAssembly module", lint::cross, &[Cross, Clippy]).low_priority(),
-    step("chips", "firmware of the other boards on models of their chips", chips::tests, &[Cross, Python]).low_priority(),
+    step("cross-lint", "lints of the firmware for every chip, and of each WebAssembly module", lint::cross, &[Cross, Clippy]).low_priority(),
     step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]).low_priority(),
-    step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross]).low_priority(),
+    step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross, MeasuredRust]).low_priority(),
     step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]).low_priority(),
     step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]).low_priority(),
+    step("chip-images", "firmware of the other boards, within its size limits", firmware::build_others, &[Cross, MeasuredRust]).low_priority().long_only(),
+    step("chip-esp32-c3", "the ESP32-C3's firmware on a model of its chip", || chips::test(chips::ESP32), &[Cross, Python]).low_priority().long_only(),
+    step("chip-nrf52840", "the nRF52840's firmware on a model of its chip", || chips::test(chips::NRF52840), &[Cross, Python]).low_priority().long_only(),
+    step("chip-nucleo", "the Nucleo's firmware on a model of its chip", || chips::test(chips::NUCLEO), &[Cross, Python]).low_priority().long_only(),
+    step("chip-pico2", "the Pico 2's firmware on a model of its chip", || chips::test(chips::PICO_2), &[Cross, Python]).low_priority().long_only(),
 ];
 
 /// Steps that run in real time on the results of [`HOST`] and [`CROSS`]. They run last, in order.
@@ -54,42 +61,50 @@ pub(super) const BACKGROUND: &[Step] = &[
 #[rustfmt::skip]
 pub(super) const REAL_TIME: &[Step] = &[
     step("examples", "the examples, and the README's first command", examples::run, &[Sqlite]),
-    step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Namespaces]),
-    step("engines", "the npm package and the visualizer in Firefox and WebKit", engines::test, &[Cross, Node, Browser, Engines]),
-    step("released", "released Rust programs, and clusters of mixed versions", released::run, &[History, Sqlite]),
-    step("released-npm", "released JavaScript programs", released::npm, &[History, Cross, Node, Browser, Namespaces]),
+    step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Unix, Namespaces, MeasuredRust]),
+    step("released", "Rust programs of the newest release, and clusters with its servers", released::run, &[History, Sqlite, Unix]),
+    step("released-npm", "JavaScript programs of the newest release", released::npm, &[History, Cross, Node, Browser, Unix, Namespaces]),
     step("e2e", "the visualizer in Chromium, also on servers and boards", visualizer::test, &[Cross, Node, Browser]),
-    step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Node]),
-    step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu]),
-    step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu]),
-    step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]).long_only(),
+    step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Node, Unix]),
+    step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu, Unix]),
+    step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu, Unix]),
+    step("firefox-npm", "the npm package in Firefox", engines::package_in_firefox, ENGINES).long_only(),
+    step("firefox-e2e", "the visualizer in Firefox", engines::visualizer_in_firefox, ENGINES).long_only(),
+    step("webkit-npm", "the npm package in WebKit", engines::package_in_webkit, ENGINES).long_only(),
+    step("webkit-e2e", "the visualizer in WebKit", engines::visualizer_in_webkit, ENGINES).long_only(),
+    step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node, Unix]).long_only(),
     step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),
-    step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[]).long_only(),
-    step("operator", "an operator follows the remedies of real nodes, for ten minutes", host::operator, &[]).long_only(),
+    step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[Unix]).long_only(),
+    step("operator", "an operator follows the remedies of real nodes, for ten minutes", host::operator, &[Linux]).long_only(),
 ];
 
-/// Deprecated names that are still accepted, and the step that includes each.
-pub(super) const ALIASES: [(&str, &str); 13] = [
-    ("boards", "firmware-test"),
-    ("build", "rust"),
-    ("documented", "compat"),
-    ("e2e-live", "e2e"),
-    ("embedded", "rust"),
-    ("gates", "limits"),
-    ("host", "rust"),
-    ("journeys", "e2e"),
-    ("kv", "rust"),
-    ("npm-clients", "npm"),
-    ("pack", "page"),
-    ("peers", "compare"),
-    ("worlds", "rust"),
+const ENGINES: &[Tool] = &[Cross, Node, Browser, Engines];
+
+/// Other names for steps: two groups, and then deprecated names with the step that includes each.
+#[rustfmt::skip]
+pub(super) const ALIASES: [(&str, &[&str]); 15] = [
+    ("chips", &["python-lint", "chip-esp32-c3", "chip-nrf52840", "chip-nucleo", "chip-pico2"]),
+    ("engines", &["firefox-npm", "firefox-e2e", "webkit-npm", "webkit-e2e"]),
+    ("boards", &["firmware-test"]),
+    ("build", &["rust"]),
+    ("documented", &["compat"]),
+    ("e2e-live", &["e2e"]),
+    ("embedded", &["rust"]),
+    ("gates", &["limits"]),
+    ("host", &["rust"]),
+    ("journeys", &["e2e"]),
+    ("kv", &["rust"]),
+    ("npm-clients", &["npm"]),
+    ("pack", &["page"]),
+    ("peers", &["compare"]),
+    ("worlds", &["rust"]),
 ];
 
 #[derive(Debug)]
 pub(crate) struct Step {
     pub(super) name: &'static str,
     pub(super) what: &'static str,
-    pub(crate) run: fn() -> Result<()>,
+    pub(super) run: fn() -> Result<()>,
     /// The tools that the step needs besides Rust and a C compiler.
     pub(super) tools: &'static [Tool],
     pub(super) is_long_only: bool,
@@ -128,9 +143,16 @@ impl Step {
         }
     }
 
-    pub(super) fn aliases(&self) -> impl Iterator<Item = &'static str> {
-        let own = ALIASES.iter().filter(|(_, step)| *step == self.name);
-        own.map(|(alias, _)| *alias)
+    /// Whether this is the step's name, or an alias that includes it.
+    pub(super) fn is_called(&self, name: &str) -> bool {
+        let includes =
+            |(alias, steps): &(&str, &[&str])| *alias == name && steps.contains(&self.name);
+        self.name == name || ALIASES.iter().any(includes)
+    }
+
+    /// If the operating system `os` cannot run this step, returns the systems that can.
+    pub(super) fn other_platform(&self, os: &str) -> Option<&'static str> {
+        self.tools.iter().find_map(|tool| tool.other_platform(os))
     }
 }
 
@@ -138,7 +160,7 @@ pub(super) fn all() -> impl Iterator<Item = &'static Step> {
     [HOST, CROSS, BACKGROUND, REAL_TIME].into_iter().flatten()
 }
 
-/// The step with this name or alias.
-pub(crate) fn find(name: &str) -> Option<&'static Step> {
-    all().find(|step| step.name == name || step.aliases().any(|alias| alias == name))
+/// The steps that a name or an alias stands for.
+pub(super) fn called(name: &str) -> impl Iterator<Item = &'static Step> {
+    all().filter(move |step| step.is_called(name))
 }

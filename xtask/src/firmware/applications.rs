@@ -39,7 +39,7 @@ struct Program {
     modules: Vec<PathBuf>,
 }
 
-/// Builds the examples and the test firmware. Returns the name and the image of each.
+/// Builds the examples and the test firmware, within their size limits. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
     let names = [&EXAMPLES[..], &TEST_FIRMWARE].concat();
     let build = |name| {
@@ -47,7 +47,8 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         run(&mut cargo)?;
         let built = binaries.join(name);
         if let Ok(board) = find(&board_name(name)) {
-            build::check_sizes(board, &built)?;
+            build::show_sizes(board, &built)?;
+            build::check_limits(board, &built)?;
         }
         Ok((name, build::convert(BOARD, &built)?))
     };

@@ -5,7 +5,10 @@ use super::hex;
 use super::sizes::Sizes;
 use super::uf2::{self, Family};
 use anyhow::{Context, Result};
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 /// A firmware for a board.
 pub(crate) struct Board {
@@ -24,7 +27,7 @@ pub(crate) struct Board {
     pub(crate) code: (u32, u32),
     /// The image format that users install; `None` for an emulator.
     pub(crate) form: Option<Form>,
-    /// The limits for the firmware. They are about 2 % above the present sizes, so that growth is noticed.
+    /// The limits for the firmware in tests. They are about 2 % above the present sizes, so that growth is noticed.
     pub(crate) most: Sizes,
 }
 
@@ -37,6 +40,11 @@ impl Board {
             most,
             ..self
         }
+    }
+
+    /// Whether tests run this firmware in QEMU or on the emulated Pico, which has no wireless chip.
+    pub(crate) fn is_emulated(&self) -> bool {
+        [QEMU.chip, PICO.chip].contains(&self.chip) && self.features != WIRELESS
     }
 
     pub(crate) fn program(&self) -> &'static str {
@@ -241,10 +249,12 @@ pub(crate) fn names() -> Vec<&'static str> {
 
 /// The packages of the boards.
 pub(crate) fn packages() -> Vec<&'static str> {
-    let mut packages: Vec<_> = BOARDS.iter().map(|board| board.package).collect();
-    packages.sort_unstable();
-    packages.dedup();
-    packages
+    package_targets().into_keys().collect()
+}
+
+/// The target of each package.
+pub(crate) fn package_targets() -> BTreeMap<&'static str, &'static str> {
+    BOARDS.iter().map(|it| (it.package, it.target)).collect()
 }
 
 /// The boards that are built together.

@@ -21,7 +21,7 @@ use std::{
 };
 
 /// The workspace of the boards.
-const MANIFEST: &str = "embedded-example/boards/Cargo.toml";
+pub(crate) const MANIFEST: &str = "embedded-example/boards/Cargo.toml";
 
 /// The libraries that the boards share.
 const LIBRARIES: [&str; 2] = ["board-common", "board-usb"];
@@ -64,6 +64,13 @@ pub(crate) fn images() -> Result<Vec<(PathBuf, &'static str)>> {
         images.push((dist::add(&name, &image)?, usage));
     }
     Ok(images)
+}
+
+/// Builds boards for a test, which fails if one exceeds its size limits.
+pub(super) fn build_within_limits(is_wanted: impl Fn(&Board) -> bool) -> Result<()> {
+    build(&is_wanted)?;
+    let mut wanted = boards::groups().flatten().filter(|board| is_wanted(board));
+    wanted.try_for_each(|board| check_limits(board, &elf_file(board)))
 }
 
 pub(super) fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, &'static str)>> {
@@ -226,11 +233,10 @@ struct Files {
     image: Option<PathBuf>,
 }
 
-/// Copies the firmware of a board from the directory of the programs, makes the image for users, and checks the sizes.
+/// Copies the firmware of a board from the directory of the programs, makes the image for users, and prints the sizes.
 fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
-    let name = board.name;
     let built = programs.join(board.program());
-    let firmware = target_dir().join("firmware").join(format!("{name}.elf"));
+    let firmware = elf_file(board);
     fs::create_dir_all(
         firmware
             .parent()
@@ -243,23 +249,37 @@ fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
         fs::write(&file, form.bytes(&fs::read(&firmware)?)?)?;
         image = Some(dist::add(image_name, &file)?);
     }
-    check_sizes(board, &firmware)?;
+    show_sizes(board, &firmware)?;
     Ok(Files {
         elf: firmware,
         image,
     })
 }
 
-/// Prints the sizes of a board's firmware, and fails if they exceed the limits.
-pub(crate) fn check_sizes(board: &Board, firmware: &Path) -> Result<()> {
-    let elf = fs::read(firmware)?;
-    let sizes = Sizes::of(&elf::segments(&elf).context("the firmware is not an ELF file")?);
+fn elf_file(board: &Board) -> PathBuf {
+    target_dir().join(format!("firmware/{}.elf", board.name))
+}
+
+pub(super) fn show_sizes(board: &Board, firmware: &Path) -> Result<()> {
+    let Sizes { flash, memory } = sizes(firmware)?;
     console::note(&format!(
-        "{}: {} bytes of flash, {} of static memory, in {}",
+        "{}: {flash} bytes of flash, {memory} of static memory, in {}",
         board.name,
-        sizes.flash,
-        sizes.memory,
         firmware.strip_prefix(root()).unwrap_or(firmware).display()
     ));
-    sizes.check(board.name, &board.most)
+    Ok(())
+}
+
+/// Fails if a board's firmware exceeds its limits. They only detect growth, so a user's build never checks them.
+pub(super) fn check_limits(board: &Board, firmware: &Path) -> Result<()> {
+    if Toolchain::for_target(board.target)?.checks_sizes() {
+        sizes(firmware)?.check(board.name, &board.most)?;
+    }
+    Ok(())
+}
+
+fn sizes(firmware: &Path) -> Result<Sizes> {
+    let elf = fs::read(firmware)?;
+    let segments = elf::segments(&elf).context("the firmware is not an ELF file")?;
+    Ok(Sizes::of(&segments))
 }

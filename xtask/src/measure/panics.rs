@@ -8,10 +8,7 @@ mod program;
 
 use crate::{
     setup::toolchain::Toolchain,
-    util::{
-        console,
-        process::{ask, cargo, program, root, run, target_dir},
-    },
+    util::process::{root, run, target_dir},
 };
 use anyhow::{Context, Result, bail};
 use program::{Frame, Program};
@@ -116,14 +113,16 @@ fn place(frame: &Frame) -> String {
 }
 
 pub(crate) fn run_all() -> Result<()> {
-    let (directory, compiler) = build()?;
+    let toolchain = Toolchain::for_target(TARGET)?;
+    let checks_sizes = toolchain.checks_sizes();
+    let directory = build()?;
     let node = fs::read(directory.join("node"))?;
     let node = Program::read(&node)?;
     println!(
         "code of a node, all of the documented API: {} bytes of at most {MAX_TEXT}; wanted {TARGET_TEXT}",
         node.text
     );
-    if node.text > MAX_TEXT {
+    if checks_sizes && node.text > MAX_TEXT {
         bail!(
             "a node takes {} bytes of code, but the limit is {MAX_TEXT}",
             node.text
@@ -137,7 +136,11 @@ pub(crate) fn run_all() -> Result<()> {
     let mut sites = panic_sites(&node)?;
     sites.extend(panic_sites(&whole)?);
     check_own(&sites)?;
-    check_baseline(&sites, &compiler)
+    let counts = show_library_panics(&sites);
+    if checks_sizes {
+        check_baseline(&counts)?;
+    }
+    Ok(())
 }
 
 /// A cargo command for both programs. Builds and lints share its flags, so the standard library is compiled once.
@@ -157,15 +160,10 @@ fn output_directory() -> PathBuf {
     target_dir().join("footprint")
 }
 
-/// Builds both programs. Returns their directory, and the name of the compiler.
-fn build() -> Result<(PathBuf, String)> {
-    let toolchain = Toolchain::for_target(TARGET)?;
-    run(cargo().args(["fmt", "--manifest-path", MANIFEST, "--check"]))?;
+/// Builds both programs, and returns their directory.
+fn build() -> Result<PathBuf> {
     run(&mut footprint_cargo("build")?)?;
-    let compiler =
-        ask(program(toolchain.rustc()).arg("--version")).context("no compiler answers")?;
-    let version = compiler.split(' ').nth(1).unwrap_or_default().to_owned();
-    Ok((output_directory().join(TARGET).join("release"), version))
+    Ok(output_directory().join(TARGET).join("release"))
 }
 
 fn panics(name: &str) -> bool {
@@ -222,11 +220,11 @@ fn counts(sites: &[Site]) -> BTreeMap<String, usize> {
     counts
 }
 
-fn check_baseline(sites: &[Site], compiler: &str) -> Result<()> {
-    let counts = counts(sites);
-    let mut text = format!("compiler {compiler}\n");
-    for (library, count) in &counts {
-        text += &format!("{count:>4}  {library}\n");
+/// Prints the panics inside of libraries, with the ways to them. Returns their counts, as the rows of the baseline.
+fn show_library_panics(sites: &[Site]) -> String {
+    let mut rows = String::new();
+    for (library, count) in &counts(sites) {
+        rows += &format!("{count:>4}  {library}\n");
         println!("{count:>4}  {library}");
         let is_same = |site: &&Site| site.library() == *library;
         let mut ways: Vec<_> = sites.iter().filter(is_same).map(Site::way).collect();
@@ -235,22 +233,16 @@ fn check_baseline(sites: &[Site], compiler: &str) -> Result<()> {
         ways.iter().for_each(|way| println!("        {way}"));
     }
     println!("panics inside of the library: {}", sites.len());
+    rows
+}
+
+/// Like sizes, the counts depend on the compiler and on how its library was built.
+fn check_baseline(rows: &str) -> Result<()> {
     let found = target_dir().join("footprint/panics.txt");
-    fs::write(&found, &text)?;
+    fs::write(&found, rows)?;
     let kept = fs::read_to_string(root().join(BASELINE))
         .with_context(|| format!("cannot read {BASELINE}"))?;
-    let (head, rows) = kept.split_once('\n').unwrap_or_default();
-    if head != format!("compiler {compiler}") {
-        console::note(&format!(
-            "{BASELINE} was written with {head}; this is {compiler}, so they are not compared"
-        ));
-        return Ok(());
-    }
-    let more: Vec<_> = text
-        .lines()
-        .skip(1)
-        .filter(|row| grows(row, rows))
-        .collect();
+    let more: Vec<_> = rows.lines().filter(|row| grows(row, &kept)).collect();
     if !more.is_empty() {
         bail!(
             "there are new ways to panic inside of the library:\n{}\nif they are unavoidable, copy {} to {BASELINE}",

@@ -24,7 +24,7 @@ pub(crate) fn find() -> Found {
         Found::Debian(PACKAGES.to_vec())
     } else {
         Found::Missing(format!(
-            "Firefox and WebKit are not tested: that needs Linux with user namespaces, and the equivalent of \
+            "the tests in Firefox and WebKit need Linux with user namespaces, and the equivalent of \
              `apt-get install {}`",
             PACKAGES.join(" ")
         ))

@@ -9,18 +9,25 @@ use std::{
 
 pub(super) const MISSING: &str = "Python 3.11 or later is missing, or its module venv: install both (on Debian: `apt-get install python3-venv`)";
 
+/// Python's installer for Windows has no `python3`.
+const PYTHON: &str = if cfg!(windows) { "python" } else { "python3" };
+
 pub(super) fn is_ready() -> bool {
     let check = "import ensurepip, sys; assert sys.version_info >= (3, 11)";
-    ask(program("python3").args(["-c", check])).is_some()
+    ask(program(PYTHON).args(["-c", check])).is_some()
 }
 
 /// Creates a virtual environment with these requirements, unless it is up to date. Returns its interpreter.
 pub(crate) fn environment(directory: &Path, requirements: &Path) -> Result<PathBuf> {
-    let python = directory.join("bin/python");
+    let python = directory.join(if cfg!(windows) {
+        "Scripts/python.exe"
+    } else {
+        "bin/python"
+    });
     let installed = directory.join("requirements.txt");
     if !python.exists() || fs::read(&installed).ok() != Some(fs::read(requirements)?) {
         ensure!(is_ready(), MISSING);
-        run(program("python3")
+        run(program(PYTHON)
             .args(["-m", "venv", "--clear"])
             .arg(directory))?;
         run(program(&python)

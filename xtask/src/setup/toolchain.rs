@@ -4,12 +4,11 @@
 //! Debian's compiler and sources, if this is root on Debian; `rustup target add`. If none applies, an error says what to
 //! install.
 
-mod conda;
-
-pub(crate) use conda::WINDOWS;
-
 use crate::{
-    setup::debian::{self, Found, has_package, is_debian_root},
+    setup::{
+        conda,
+        debian::{self, Found, has_package, is_debian_root},
+    },
     util::{
         console,
         process::{ask, cargo, is_installed, program, root, run, target_dir},
@@ -29,10 +28,25 @@ use std::{
 const DEBIAN_PACKAGES: [&str; 4] = ["rustc-web", "cargo-web", "rust-web-clippy", "rust-web-src"];
 const DEBIAN_BIN: &str = "/usr/bin";
 
-/// The library of the active compiler from conda-forge. It is installed when it is first needed.
+/// The target that stands for all microcontrollers when tools are looked for.
+const PICO: &str = "thumbv6m-none-eabi";
+
+/// The Rust version with which all size limits were measured.
+const SIZES_MEASURED_WITH: &str = "1.95";
+
+/// The target for which conda-forge's library is installed ready-made. For all others, it is built from its sources.
+pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
+
+/// A sysroot with the library of the active compiler, from conda-forge. It is installed when it is first needed.
+///
+/// It comes before Debian's packages, because Debian's compiler takes twice as long as that of the Rust project.
 static CONDA: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
     find_rust_lld()?;
-    conda::sysroot(ask(rustc().arg("--version"))?.split(' ').nth(1)?)
+    let version = version_of(&mut rustc())?;
+    let packages = ["rust-src".to_owned(), format!("rust-std-{WINDOWS}")];
+    let directory = target_dir().join("library").join(&version);
+    conda::install_rust(&directory, &version, &packages).ok()?;
+    Some(directory)
 });
 
 /// The facts that the decision depends on.
@@ -180,6 +194,24 @@ impl Toolchain {
         self.debian_linker.is_some() || self.conda.is_some() && self.target != WINDOWS
     }
 
+    /// The compiler's version, such as `1.95.0`.
+    pub(crate) fn version(&self) -> Option<String> {
+        version_of(&mut program(self.rustc()))
+    }
+
+    /// Whether the size limits hold for this toolchain. If they do not, it prints why.
+    pub(crate) fn checks_sizes(&self) -> bool {
+        let is_measured = self.is_measured();
+        if !is_measured {
+            console::note(&no_size_limits());
+        }
+        is_measured
+    }
+
+    fn is_measured(&self) -> bool {
+        has_size_limits(&self.version().unwrap_or_default(), self.builds_library())
+    }
+
     fn build_library(&self, cargo: &mut Command) {
         let parts = if self.has_system() {
             "std"
@@ -194,6 +226,24 @@ impl Toolchain {
     fn has_system(&self) -> bool {
         self.target.contains("windows")
     }
+}
+
+fn version_of(rustc: &mut Command) -> Option<String> {
+    let text = ask(rustc.arg("--version"))?;
+    Some(text.split(' ').nth(1)?.to_owned())
+}
+
+fn no_size_limits() -> String {
+    format!(
+        "size limits are not checked: that needs Rust {SIZES_MEASURED_WITH} without ready-made libraries for other targets, \
+         and `micromamba`, which fetches the library's sources"
+    )
+}
+
+/// Sizes change with each compiler, and rustup's ready-made library is optimized for speed.
+fn has_size_limits(version: &str, builds_library: bool) -> bool {
+    let minor = version.rsplit_once('.').map(|(minor, _patch)| minor);
+    builds_library && minor == Some(SIZES_MEASURED_WITH)
 }
 
 /// Flags for the compiler, so that panics name files by their packages, and not by the directories of this machine.
@@ -213,7 +263,7 @@ pub(crate) fn remapped_paths() -> Vec<String> {
 }
 
 fn cargo_home() -> Option<PathBuf> {
-    let home = || Some(PathBuf::from(env::var_os("HOME")?).join(".cargo"));
+    let home = || Some(env::home_dir()?.join(".cargo"));
     env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home)
 }
 
@@ -286,14 +336,21 @@ fn missing_debian_packages(has_linker: bool) -> Vec<&'static str> {
 
 /// Whether this machine can build for microcontrollers, or how it could.
 pub(crate) fn find() -> Found {
-    let target = "thumbv6m-none-eabi";
-    match decide(Facts::of(target)) {
+    match decide(Facts::of(PICO)) {
         Plan::Active | Plan::Conda | Plan::RustupAdd => Found::Ready,
         Plan::Debian => match missing_debian_packages(find_rust_lld().is_some()) {
             missing if missing.is_empty() => Found::Ready,
             missing => Found::Debian(missing),
         },
-        Plan::Tell => Found::Missing(how_to_install(target)),
+        Plan::Tell => Found::Missing(how_to_install(PICO)),
+    }
+}
+
+/// Whether this machine builds with the toolchain that the size limits were measured with.
+pub(crate) fn find_measured() -> Found {
+    match Toolchain::for_target(PICO).is_ok_and(|it| it.is_measured()) {
+        true => Found::Ready,
+        false => Found::Missing(no_size_limits()),
     }
 }
 
@@ -312,7 +369,8 @@ pub(crate) fn linker() -> PathBuf {
 /// The linker of the active toolchain. Debian's package does not contain one.
 fn find_rust_lld() -> Option<PathBuf> {
     let libraries = ask(rustc().args(["--print", "target-libdir"]))?;
-    let linker = Path::new(&libraries).parent()?.join("bin/rust-lld");
+    let tools = Path::new(&libraries).parent()?.join("bin");
+    let linker = tools.join(format!("rust-lld{}", env::consts::EXE_SUFFIX));
     linker.is_file().then_some(linker)
 }
 
@@ -383,6 +441,15 @@ mod tests {
         ] {
             assert!(!is_inherited(dropped), "{dropped}");
         }
+    }
+
+    #[test]
+    fn size_limits_hold_only_for_the_toolchain_that_they_were_measured_with() {
+        let measured = format!("{SIZES_MEASURED_WITH}.1");
+        assert!(has_size_limits(&measured, true));
+        assert!(!has_size_limits(&measured, false));
+        assert!(!has_size_limits("1.91.0", true));
+        assert!(!has_size_limits("", true));
     }
 
     #[test]

@@ -8,6 +8,7 @@ use crate::{
     util::process::{ask, cargo, is_installed, program},
 };
 use anyhow::{Result, bail};
+use std::env::consts::OS;
 
 /// A prerequisite that a machine may lack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,6 +16,8 @@ pub(crate) enum Tool {
     /// A browser for the pages.
     Browser,
     Clippy,
+    /// `micromamba`, which installs other versions of Rust from conda-forge.
+    Conda,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
     /// What checks the deployment files, or downloads their checkers.
@@ -23,6 +26,10 @@ pub(crate) enum Tool {
     Engines,
     /// The git history, with the released versions.
     History,
+    /// Linux with glibc, whose calls a test can intercept.
+    Linux,
+    /// The toolchain with which the size limits were measured.
+    MeasuredRust,
     /// The linker and C compiler for Windows.
     MinGw,
     /// Network namespaces, in which WebRTC is tested.
@@ -34,6 +41,8 @@ pub(crate) enum Tool {
     Rustfmt,
     /// The program `sqlite3`.
     Sqlite,
+    /// A shell, signals, Unix sockets and pseudo-terminals.
+    Unix,
     Valgrind,
     Wine,
 }
@@ -64,7 +73,14 @@ impl Tool {
                 "chromium-headless-shell",
                 "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
             ),
+            Self::Conda if is_installed("micromamba") => Found::Ready,
+            Self::Conda => Found::Missing("micromamba is missing: install it".to_owned()),
             Self::Cross => toolchain::find(),
+            Self::MeasuredRust => toolchain::find_measured(),
+            Self::Linux | Self::Unix => match self.other_platform(OS) {
+                None => Found::Ready,
+                Some(platform) => Found::Missing(format!("this needs {platform}")),
+            },
             Self::Deploy => deploy::find(),
             Self::Engines => engines::find(),
             Self::History => {
@@ -113,7 +129,18 @@ impl Tool {
 
     /// Returns whether steps can run without the tool, by skipping the tests that need it.
     pub(crate) fn is_optional(self) -> bool {
-        matches!(self, Self::Engines | Self::Namespaces)
+        matches!(self, Self::MeasuredRust | Self::Namespaces)
+    }
+
+    /// If the operating system `os` cannot have this tool, returns the systems that can.
+    pub(crate) fn other_platform(self, os: &str) -> Option<&'static str> {
+        match self {
+            Self::Deploy | Self::Engines | Self::Linux | Self::Valgrind if os != "linux" => {
+                Some("Linux")
+            }
+            Self::Unix if os == "windows" => Some("Linux or macOS"),
+            _ => None,
+        }
     }
 
     /// Installs the tool, or says what to do.
