@@ -56,13 +56,12 @@ pub fn unpack_store(from: &Path, store: &Path) -> Result<()> {
     }
 }
 
-/// Keeps all files in a directory that are not empty.
+/// Keeps the regular files in a directory, except for its lock.
 pub fn pack_directory(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in entries(from)? {
-        let bytes = fs::read(&file)?;
-        if !bytes.is_empty() {
-            pack(&to.join(format!("{}.gz", name(&file))), &bytes)?;
+        if file.is_file() && name(&file) != "lock" {
+            pack(&to.join(format!("{}.gz", name(&file))), &fs::read(&file)?)?;
         }
     }
     Ok(())

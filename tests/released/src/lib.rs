@@ -5,6 +5,7 @@
 //! | [`server`] | a store of the key-value server |
 //! | [`service`] | a store of `raftbare-server` |
 //! | [`sqlite`] | the same with a database |
+//! | [`servers`] | three such stores |
 //! | [`witness`] | two such stores and their witness |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
@@ -21,6 +22,7 @@ pub mod boards;
 pub mod cluster;
 pub mod files;
 pub mod server;
+pub mod servers;
 pub mod service;
 pub mod sqlite;
 pub mod text;

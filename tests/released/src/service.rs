@@ -45,8 +45,33 @@ impl StateMachine for Versioned {
     }
 }
 
+/// A service with the calendar time. It keeps the time of each number but 1, which [`describe`] writes.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Dated(Vec<(u64, Option<u64>)>);
+
+/// A number, and a text that only takes space in the log.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Padded(pub u64, pub String);
+
+impl From<u64> for Padded {
+    fn from(number: u64) -> Self {
+        Self(number, String::new())
+    }
+}
+
+impl StateMachine for Dated {
+    type Command = Padded;
+    type Answer = ();
+    const CALENDAR_TIME_SINCE: Option<u32> = Some(0);
+
+    fn apply(&mut self, Padded(number, _): Padded, context: &Context) {
+        let time = context.unix_time_ms.filter(|_| number != 1);
+        self.0.push((number, time));
+    }
+}
+
 /// Describes the store in this directory, in which node 1 was the only member, and lets the node go on. That changes the store.
-pub async fn describe<M: StateMachine<Command = u64> + Debug + Send>(
+pub async fn describe<M: StateMachine<Command: From<u64>> + Debug + Send>(
     directory: &Path,
 ) -> Result<String> {
     let mut text = String::new();
@@ -58,7 +83,7 @@ pub async fn describe<M: StateMachine<Command = u64> + Debug + Send>(
             .find(|it| it.starts_with("raftbare_snapshot_index"));
         let state = service.read(|it| format!("{it:?}")).await?;
         text += &format!("{what}\n  {state}\n  {}\n", snapshot.unwrap_or_default());
-        service.write(1).await?;
+        service.write(1.into()).await?;
         service.shutdown().await?;
     }
     Ok(text)

@@ -30,16 +30,56 @@ impl Database for Rows {
     }
 }
 
+/// The next version of [`Rows`]. It adds the calendar time, and needs a math function, so its database has format 2.
+#[derive(Debug)]
+pub struct DatedRows;
+
+impl Database for DatedRows {
+    type Command = u64;
+    type Answer = ();
+    const SERVICE_NAME: &str = Rows::SERVICE_NAME;
+    const SCHEMA: &[&str] = &[
+        Rows::SCHEMA[0],
+        Rows::SCHEMA[1],
+        "ALTER TABLE numbers ADD COLUMN date TEXT",
+    ];
+    const CALENDAR_TIME_SINCE: Option<u32> = Some(3);
+
+    fn apply(tables: &Connection, number: u64, context: &Context) -> rusqlite::Result<()> {
+        if context.version < 3 {
+            return Rows::apply(tables, number, context);
+        }
+        let insert = "INSERT INTO numbers VALUES (?, floor(?), datetime('now', 'subsec'))";
+        tables.execute(insert, (number, context.version)).map(drop)
+    }
+}
+
+/// A database that [`describe`] can show.
+pub trait Shown: Database<Command = u64> {
+    /// The SQL for the text of a row.
+    const ROW: &str;
+}
+
+impl Shown for Rows {
+    const ROW: &str = "number || '/' || version";
+}
+
+impl Shown for DatedRows {
+    /// The numbers that [`describe`] writes have another date in each run.
+    const ROW: &str = "concat_ws('/', number, version, iif(number < 100, date, NULL))";
+}
+
 /// Describes this directory, in which node 1 was the only member, and lets the node go on. That changes the directory.
-pub async fn describe(directory: &Path) -> Result<String> {
-    let rows = "SELECT group_concat(number || '/' || version, ' ' ORDER BY rowid) FROM numbers";
+pub async fn describe<D: Shown>(directory: &Path) -> Result<String> {
     let mut text = String::new();
     for (what, number) in [("stored", 100), ("after another write, and a restart", 101)] {
-        let service = Service::<Sqlite<Rows>>::builder(1, directory)
-            .start()
-            .await?;
+        let service = Service::<Sqlite<D>>::builder(1, directory).start().await?;
+        let rows = format!(
+            "SELECT group_concat({}, ' ' ORDER BY rowid) FROM numbers",
+            D::ROW
+        );
         let rows: String = service
-            .read(|db| db.query_one(rows, [], |row| row.get(0)))
+            .read(move |db| db.query_one(&rows, [], |row| row.get(0)))
             .await??;
         text += &format!("{what}\n  {rows}\n");
         service.write(number).await?;

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
-use raftbare_released::{applications, boards, server, service, sqlite, witness, witness_board};
+use raftbare_released::{
+    applications, boards, server, servers, service, sqlite, witness, witness_board,
+};
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
@@ -39,19 +41,38 @@ const NEW_SERVERS: &[(&str, u64)] = &[
 ];
 
 /// Stores of `raftbare-server`.
-const SERVICES: &[&str] = &["0.1.1/service/alone", "0.1.4/service/alone", VERSIONED];
+const SERVICES: &[&str] = &[
+    "0.1.1/service/alone",
+    "0.1.4/service/alone",
+    VERSIONED,
+    DATED,
+    SEGMENTS,
+];
+const DATED: &str = "0.1.5/service/dated";
+const SEGMENTS: &str = "0.1.5/service/segments";
 const VERSIONED: &str = "0.1.4/service/versioned";
 
 /// Data directories of services with a state in SQLite, each with the file to restore from and the other files.
 const DATABASES: &[(&str, &[&str])] = &[
     ("0.1.4/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
     ("0.1.4/sqlite/sealed", &["sqlite"]),
+    ("0.1.5/sqlite/imported", &["sqlite"]),
+    ("0.1.5/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
+    (MIGRATED, &["backup", "sqlite", "sqlite-wal"]),
+    ("0.1.5/sqlite/sealed", &["sqlite"]),
 ];
+const MIGRATED: &str = "0.1.5/sqlite/migrated";
+
+/// The stores of three servers.
+const PEERS: &str = "0.1.5/servers/peers";
+const DIVERGED: &str = "0.1.5/servers/diverged";
+const COPIED: &str = "0.1.5/servers/copied";
+const REMOVED: &str = "0.1.5/servers/removed";
 
 /// The data directories of two servers and a witness, which has let server 1 commit alone.
 const GRANTED: &str = "0.1.4/witness/granted";
-/// The data directory of a witness that has left its cluster.
-const DISMISSED: &str = "0.1.4/witness/dismissed";
+/// Data directories of witnesses that have left their cluster.
+const DISMISSED: &[&str] = &["0.1.4/witness/dismissed", "0.1.5/witness/dismissed"];
 
 /// Flash images of applications on boards.
 const APPLICATIONS: &[&str] = &[
@@ -175,11 +196,56 @@ async fn the_stores_of_services_are_read_and_go_on() {
         unpack_directory(&store, &copy.path().join("store")).expect("it is there");
         let found = match *name {
             VERSIONED => service::describe::<service::Versioned>(copy.path()).await,
+            DATED | SEGMENTS => service::describe::<service::Dated>(copy.path()).await,
             _ => service::describe::<service::Numbers>(copy.path()).await,
         };
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
     }
+}
+
+#[tokio::test]
+async fn the_marker_of_a_log_reveals_a_lost_segment() -> anyhow::Result<()> {
+    let copy = tempfile::tempdir()?;
+    let (from, store) = (
+        directory().join(format!("{SEGMENTS}.store")),
+        copy.path().join("store"),
+    );
+    unpack_directory(&from, &store)?;
+    std::fs::remove_file(store.join("log-2"))?;
+    let found = service::describe::<service::Dated>(copy.path()).await;
+    let error = found.expect_err("the store is refused").to_string();
+    assert!(error.contains("the newest file of the log"), "{error}");
+    Ok(())
+}
+
+async fn compare_servers(
+    name: &str,
+    describe: impl AsyncFn(servers::Cluster) -> anyhow::Result<String>,
+) -> anyhow::Result<()> {
+    let cluster = servers::unpack(&directory().join(format!("{name}.store")))?;
+    compare(&format!("{name}.txt"), &describe(cluster).await?);
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_nodes_of_a_peer_list_keep_their_addresses_and_node_ids() -> anyhow::Result<()> {
+    compare_servers(PEERS, servers::describe_peers).await
+}
+
+#[tokio::test]
+async fn a_diverged_node_keeps_its_verdict() -> anyhow::Result<()> {
+    compare_servers(DIVERGED, servers::describe_diverged).await
+}
+
+#[tokio::test]
+async fn a_copied_state_still_makes_no_majority() -> anyhow::Result<()> {
+    compare_servers(COPIED, servers::describe_copied).await
+}
+
+#[tokio::test]
+async fn a_removed_node_stays_out() -> anyhow::Result<()> {
+    compare_servers(REMOVED, servers::describe_removed).await
 }
 
 #[tokio::test]
@@ -208,7 +274,11 @@ async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> 
         }
         raftbare_server::restore(node.join("state").with_extension(endings[0]), 1, &restored)?;
         for directory in [node, restored] {
-            compare(&format!("{name}.txt"), &sqlite::describe(&directory).await?);
+            let found = match *name {
+                MIGRATED => sqlite::describe::<sqlite::DatedRows>(&directory).await?,
+                _ => sqlite::describe::<sqlite::Rows>(&directory).await?,
+            };
+            compare(&format!("{name}.txt"), &found);
         }
     }
     Ok(())
@@ -230,17 +300,20 @@ async fn a_witness_keeps_its_grant_and_its_servers_go_on() -> anyhow::Result<()>
 
 #[tokio::test]
 async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
-    let (from, copy) = (
-        directory().join(format!("{DISMISSED}.store")),
-        tempfile::tempdir()?,
-    );
-    unpack_directory(&from, &copy.path().join("witness"))?;
-    let cluster = witness::Cluster::new(copy.path(), &[port(), port(), port()]);
-    let _witness = cluster.witness().await?;
-    let [one, two] = cluster.bootstrap().await?;
-    two.shutdown().await?;
-    assert_eq!(one.write(7).await?, 7);
-    Ok(one.shutdown().await?)
+    for name in DISMISSED {
+        let (from, copy) = (
+            directory().join(format!("{name}.store")),
+            tempfile::tempdir()?,
+        );
+        unpack_directory(&from, &copy.path().join("witness"))?;
+        let cluster = witness::Cluster::new(copy.path(), &[port(), port(), port()]);
+        let _witness = cluster.witness().await?;
+        let [one, two] = cluster.bootstrap().await?;
+        two.shutdown().await?;
+        assert_eq!(one.write(7).await?, 7);
+        one.shutdown().await?;
+    }
+    Ok(())
 }
 
 #[test]
@@ -341,7 +414,8 @@ fn every_released_file_is_in_a_table() {
         let files = endings.iter().map(move |end| format!("{name}.{end}.gz"));
         files.chain(forms(name, &["txt"]))
     });
-    let services = SERVICES.iter().chain([&GRANTED, &DISMISSED]);
+    let services = SERVICES.iter().chain(DISMISSED);
+    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED]);
     let services = services.flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
     let npm = [
@@ -351,7 +425,15 @@ fn every_released_file_is_in_a_table() {
     ];
     let npm = npm.iter().flat_map(|name| forms(name, &["rows.gz", "txt"]));
     // And `wasm/js/test/tabs-storage.test.mjs` these.
-    let npm = npm.chain(forms("0.1.4/npm/tabs", &["json.gz", "txt"]));
+    let tabs = [
+        "0.1.4/npm/tabs",
+        "0.1.5/npm/deleted",
+        "0.1.5/npm/rejections",
+    ];
+    let npm = npm.chain(
+        tabs.iter()
+            .flat_map(|name| forms(name, &["json.gz", "txt"])),
+    );
     let tested: BTreeSet<_> = servers
         .chain(services)
         .chain(forms(VERSIONED, &["backup.gz"]))

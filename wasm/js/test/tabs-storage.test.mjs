@@ -56,8 +56,7 @@ function inflateLogEntry([text, bytes]) {
 }
 
 /** In a page, makes a database from its JSON, in which bytes are arrays. */
-function restore(json) {
-  const { name, version, tables } = JSON.parse(json);
+function restore({ name, version, tables }) {
   const opening = indexedDB.open(name, version);
   opening.onupgradeneeded = () => {
     for (const [tableName, rows] of Object.entries(tables)) {
@@ -68,6 +67,16 @@ function restore(json) {
   return new Promise((resolve) => {
     opening.onsuccess = () => resolve(opening.result.close());
   });
+}
+
+/** Opens a tab with the databases that a release has written. Its service has not started. */
+async function releasedTab(t, name) {
+  const kept = join(process.env.RAFTBARE_ROOT, "tests/released", name);
+  const browser = await Browser.open(t);
+  const tab = await browser.blankTab();
+  const databases = [JSON.parse(gunzipSync(readFileSync(`${kept}.json.gz`)))].flat();
+  for (const database of databases) await tab.evaluate(restore, database);
+  return { browser, tab, expected: JSON.parse(readFileSync(`${kept}.txt`, "utf8")) };
 }
 
 describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
@@ -132,11 +141,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   });
 
   test("the store of version 0.1.4 opens, and each of its pending commands is applied once", async (t) => {
-    const kept = join(process.env.RAFTBARE_ROOT, "tests/released/0.1.4/npm/tabs");
-    const expected = JSON.parse(readFileSync(`${kept}.txt`, "utf8"));
-    const browser = await Browser.open(t);
-    const tab = await browser.blankTab();
-    await tab.evaluate(restore, `${gunzipSync(readFileSync(`${kept}.json.gz`))}`);
+    const { browser, tab, expected } = await releasedTab(t, "0.1.4/npm/tabs");
     await tab.evaluate(() => {
       machine.apply = (items, text) => [...items, text].slice(-9);
     });
@@ -146,5 +151,25 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       expected.pending,
     );
     assert.deepEqual(await write(tab, "one more"), [...expected.state.slice(1), "one more"]);
+  });
+
+  test("a snapshot of version 0.1.5 has the rejection for a client's retry", async (t) => {
+    const { browser, tab, expected } = await releasedTab(t, "0.1.5/npm/rejections");
+    // This `apply` rejects nothing, so the rejection can only come from the snapshot.
+    await tab.evaluate(() => {
+      machine.apply = (items, text) => [...items, text].slice(-9);
+    });
+    assert.deepEqual(await read(await browser.start(tab)), expected.state);
+    const retry = await tab.evaluate(() =>
+      outcome(list.writeForClient("milk", { session: 7, number: 2, openFrom: 1 })),
+    );
+    assert.deepEqual([retry.detail, retry.message], ["rejected", expected.rejection]);
+    assert.deepEqual(await write(tab, "one more"), [...expected.state.slice(1), "one more"]);
+  });
+
+  test("a state that version 0.1.5 has deleted does not return from its former store", async (t) => {
+    const { browser, tab, expected } = await releasedTab(t, "0.1.5/npm/deleted");
+    assert.deepEqual(await read(await browser.start(tab)), expected.state);
+    assert.deepEqual(await write(tab, "one more"), ["one more"]);
   });
 });

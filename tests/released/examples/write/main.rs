@@ -9,6 +9,7 @@ mod boards;
 mod programs;
 mod scenarios;
 mod server;
+mod servers;
 mod service;
 mod sqlite;
 mod wires;
@@ -21,12 +22,13 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 9] = [
+const KINDS: [&str; 10] = [
     "applications",
     "boards",
     "recordings",
     "scenarios",
     "server",
+    "servers",
     "service",
     "sqlite",
     "witness",
@@ -56,16 +58,16 @@ fn main() -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
+    if is_wanted("servers") {
+        runtime.block_on(servers::write(directory))?;
+    }
     if is_wanted("service") {
         runtime.block_on(service::write(directory))?;
-    }
-    if is_wanted("sqlite") {
-        runtime.block_on(sqlite::write(directory))?;
     }
     if is_wanted("witness") {
         runtime.block_on(witness::write(directory))?;
     }
-    if !["boards", "recordings", "scenarios", "server"]
+    if !["boards", "recordings", "scenarios", "server", "sqlite"]
         .into_iter()
         .any(is_wanted)
     {
@@ -80,6 +82,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("server") {
         runtime.block_on(server::write(&programs, directory))?;
+    }
+    if is_wanted("sqlite") {
+        runtime.block_on(sqlite::write(&programs, directory))?;
     }
     if is_wanted("recordings") {
         runtime.block_on(server::record(&programs, directory))?;

@@ -8,6 +8,8 @@ use anyhow::{Context as _, Result, ensure};
 pub(crate) struct Programs {
     /// The server.
     pub(crate) kv: PathBuf,
+    /// The admin tool.
+    pub(crate) ctl: PathBuf,
     /// Plays scenarios.
     pub(crate) play: PathBuf,
     /// Makes a recording of what has gone over wires.
@@ -15,7 +17,12 @@ pub(crate) struct Programs {
 }
 
 pub(crate) fn build() -> Result<Programs> {
-    let packages = ["raftbare-kv", "raftbare-sim", "raftbare-embedded"];
+    let packages = [
+        "raftbare-ctl",
+        "raftbare-kv",
+        "raftbare-sim",
+        "raftbare-embedded",
+    ];
     let mut cargo = Command::new("cargo");
     cargo.args(["build", "--locked", "--bins"]);
     cargo.args(["--example", "play", "--example", "decode"]);
@@ -26,6 +33,7 @@ pub(crate) fn build() -> Result<Programs> {
     let kv = examples.with_file_name("raftbare-kv");
     Ok(Programs {
         kv: kv.canonicalize().context("target/debug/raftbare-kv")?,
+        ctl: examples.with_file_name("raftbare-ctl"),
         play: examples.join("play"),
         decode: examples.join("decode"),
     })

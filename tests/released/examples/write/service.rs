@@ -6,14 +6,29 @@ use std::sync::Arc;
 
 use anyhow::{Result, ensure};
 use raftbare_released::files;
-use raftbare_released::service::{Numbers, Versioned, describe};
+use raftbare_released::service::{Dated, Numbers, Padded, Versioned, describe};
 use raftbare_server::Service;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
 pub(crate) async fn write(directory: &Path) -> Result<()> {
     alone(directory).await?;
-    versioned(directory).await
+    versioned(directory).await?;
+    dated(&directory.join("service/dated"), 3, 0).await?;
+    dated(&directory.join("service/segments"), 17, 1_000_000).await
+}
+
+/// A node whose entries have the calendar time. After 16 MiB, its log has a second segment, and therefore a marker.
+async fn dated(to: &Path, commands: u64, padding: usize) -> Result<()> {
+    let dir = TempDir::new()?;
+    let service = Service::<Dated>::builder(1, dir.path()).start().await?;
+    for number in 2..2 + commands {
+        service.write(Padded(number, "x".repeat(padding))).await?;
+    }
+    service.shutdown().await?;
+    files::pack_directory(&dir.path().join("store"), &to.with_extension("store"))?;
+    let text = describe::<Dated>(dir.path()).await?;
+    Ok(fs::write(to.with_extension("txt"), text)?)
 }
 
 /// A node with a name, a version and a skipped command, and its backup.

@@ -1,18 +1,29 @@
-//! The directory of a service with a state in SQLite, and its backup.
+//! The directories of a service with a state in SQLite, and their backups.
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Result, ensure};
+use raftbare_kit::wait::until;
 use raftbare_released::files;
-use raftbare_released::sqlite::{Rows, describe};
+use raftbare_released::sqlite::{DatedRows, Rows, describe};
 use raftbare_server::Service;
-use raftbare_server::sqlite::Sqlite;
+use raftbare_server::sqlite::rusqlite::Connection;
+use raftbare_server::sqlite::{Database, Sqlite};
 use tempfile::TempDir;
+
+use crate::programs::Programs;
+
+pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
+    killed_and_sealed(directory).await?;
+    migrated(&directory.join("sqlite/migrated")).await?;
+    imported(programs, &directory.join("sqlite/imported")).await
+}
 
 /// A node with two steps, a failed command and a skipped one. Its files are taken while it runs, as a kill leaves them, and
 /// again after a shutdown, which seals the database.
-pub(crate) async fn write(directory: &Path) -> Result<()> {
+async fn killed_and_sealed(directory: &Path) -> Result<()> {
     let (to, dir) = (directory.join("sqlite/killed"), TempDir::new()?);
     let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
         .start()
@@ -25,18 +36,74 @@ pub(crate) async fn write(directory: &Path) -> Result<()> {
     service.backup(&backup).await?;
     files::pack(&to.with_extension("backup.gz"), &fs::read(backup)?)?;
     files::pack_directory(&dir.path().join("store"), &to.with_extension("store"))?;
-    for ending in ["sqlite", "sqlite-wal"] {
-        let bytes = fs::read(dir.path().join("state").with_extension(ending))?;
-        files::pack(&to.with_extension(format!("{ending}.gz")), &bytes)?;
-    }
+    pack_database(dir.path(), &to, &["sqlite", "sqlite-wal"])?;
     service.shutdown().await?;
 
     let sealed = to.with_file_name("sealed");
     files::pack_directory(&dir.path().join("store"), &sealed.with_extension("store"))?;
-    let database = fs::read(dir.path().join("state.sqlite"))?;
-    files::pack(&sealed.with_extension("sqlite.gz"), &database)?;
+    pack_database(dir.path(), &sealed, &["sqlite"])?;
 
-    let text = describe(dir.path()).await?;
+    let text = describe::<Rows>(dir.path()).await?;
     fs::write(sealed.with_extension("txt"), &text)?;
     Ok(fs::write(to.with_extension("txt"), text)?)
+}
+
+/// A node that has got a third step, and with it the calendar time. Its database lacks the last commands of its log, as after a
+/// power failure.
+async fn migrated(to: &Path) -> Result<()> {
+    let dir = TempDir::new()?;
+    let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
+        .start()
+        .await?;
+    service.write(1).await?;
+    service.shutdown().await?;
+    let start = || Service::<Sqlite<DatedRows>>::builder(1, dir.path()).start();
+    let service = start().await?;
+    until("the step has run", || service.status().version == 3).await;
+    service.write(2).await?;
+    service.shutdown().await?;
+
+    let service = start().await?;
+    service.write(3).await?;
+    service.read(|_| ()).await?;
+    pack_database(dir.path(), to, &["sqlite", "sqlite-wal"])?;
+    service.write(4).await?;
+    service.write(5).await?;
+    files::pack_directory(&dir.path().join("store"), &to.with_extension("store"))?;
+    let backup = dir.path().join("backup");
+    service.backup(&backup).await?;
+    files::pack(&to.with_extension("backup.gz"), &fs::read(backup)?)?;
+    service.shutdown().await?;
+    let text = describe::<DatedRows>(dir.path()).await?;
+    Ok(fs::write(to.with_extension("txt"), text)?)
+}
+
+/// The result of `raftbare-ctl import`, which does not know the texts of the steps. No node has started on it.
+async fn imported(programs: &Programs, to: &Path) -> Result<()> {
+    let dir = TempDir::new()?;
+    let (file, node) = (dir.path().join("plain.sqlite"), dir.path().join("node"));
+    let sql = Rows::SCHEMA.join(";") + "; INSERT INTO numbers VALUES (7, 0), (3, 0)";
+    Connection::open(&file)?.execute_batch(&sql)?;
+    let mut import = Command::new(&programs.ctl);
+    import.arg("import").arg(file).arg("--data-dir").arg(&node);
+    ensure!(
+        import
+            .args(["--id", "1", "--steps", "2"])
+            .status()?
+            .success()
+    );
+    files::pack_directory(&node.join("store"), &to.with_extension("store"))?;
+    pack_database(&node, to, &["sqlite"])?;
+    Ok(fs::write(
+        to.with_extension("txt"),
+        describe::<Rows>(&node).await?,
+    )?)
+}
+
+fn pack_database(data_dir: &Path, to: &Path, endings: &[&str]) -> Result<()> {
+    for ending in endings {
+        let bytes = fs::read(data_dir.join("state").with_extension(ending))?;
+        files::pack(&to.with_extension(format!("{ending}.gz")), &bytes)?;
+    }
+    Ok(())
 }
