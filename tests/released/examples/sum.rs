@@ -1,4 +1,4 @@
-//! A replicated sum, as a node or as a client, for `tests/upgrade/services.rs`.
+//! A replicated sum, as a node or as a client, for `tests/upgrade`.
 //!
 //! `cargo xtask released` also builds this program on version 0.1.3, so it must use nothing newer.
 //!
@@ -10,11 +10,9 @@ mod node;
 use std::io::stdin;
 
 use anyhow::{Result, bail};
-use node::TIMEOUT;
+use node::{TIMEOUT, Total, summand};
 use raftbare_server::{Client, Context, StateMachine};
 use serde::{Deserialize, Serialize};
-
-type State = Sum;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Sum(u64);
@@ -24,13 +22,15 @@ impl StateMachine for Sum {
     type Answer = u64;
 
     fn apply(&mut self, number: u64, _: &Context) -> u64 {
-        self.0 += number;
+        self.0 += summand(number);
         self.0
     }
 }
 
-fn total(state: &State) -> u64 {
-    state.0
+impl Total for Sum {
+    fn total(&self) -> u64 {
+        self.0
+    }
 }
 
 #[tokio::main(worker_threads = 1)]
@@ -39,7 +39,7 @@ async fn main() -> Result<()> {
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
     match arguments[..] {
         ["client", ref addresses @ ..] => client(addresses).await,
-        _ => node::run(&arguments).await,
+        _ => node::run::<Sum>(&arguments).await,
     }
 }
 

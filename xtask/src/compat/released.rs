@@ -1,4 +1,4 @@
-//! The programs of all released versions, on today's libraries: on this machine, on boards and in JavaScript.
+//! The programs of released versions, on today's libraries: on this machine, on boards and in JavaScript.
 //!
 //! Their sources come from git history. `tests/released/README.md` lists what is compiled and what runs.
 
@@ -18,7 +18,6 @@ pub(crate) use firmware::test as boards;
 use libraries::Libraries;
 pub(crate) use package::test as npm;
 use std::thread;
-use versions::RELEASES;
 
 /// Runs the released programs for this machine, and clusters of released and current servers.
 pub(crate) fn run() -> Result<()> {
@@ -27,7 +26,7 @@ pub(crate) fn run() -> Result<()> {
     build.arg("--examples");
     let compiler = Compiler::for_host(Libraries::of(&mut build, None)?);
     // Both threads below read these.
-    for release in RELEASES {
+    for release in versions::selected() {
         release.sources()?;
     }
     let servers = thread::scope(|scope| {

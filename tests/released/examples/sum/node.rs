@@ -1,66 +1,78 @@
-//! A node of a replicated sum. The crate root defines its `State`, and `total` to read it.
+//! A node of a replicated sum.
 //!
 //! ```text
 //! found ID ADDRESS...      one of the first nodes, which have these addresses
 //! hold ID ADDRESS...       the same, and the node holds upgrades
+//! peers N ADDRESS...       the node at the N-th address of this peer list
 //! join ID ADDRESS MEMBER   a new node
 //! restore ID ADDRESS       the only node of a new cluster, from the last backup
 //! ```
 //!
-//! The data directory is named after the node ID. Each line of input is a request, and gets a number as its response.
+//! The data directory is named after `ID` or `N`. Each line of input is a request, and gets a number as its response.
 
 use std::io::stdin;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use raftbare_server::{Builder, Service, restore};
-
-use crate::{State, total};
+use raftbare_server::{Builder, Service, StateMachine, restore};
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(100);
 const BACKUP: &str = "sum.backup";
 
-/// Lets this file compile with releases before 0.1.5.
-#[allow(dead_code, reason = "today's builder has the method itself")]
-trait Hold: Sized {
+/// Lets this file compile with releases before 0.1.5. Later releases have these functions themselves, which take precedence.
+#[allow(dead_code, reason = "today's types have the functions themselves")]
+trait Fallback<M>: Sized {
     fn hold_upgrades(self, _: bool) -> Self {
         panic!("this release cannot hold an upgrade")
     }
-}
 
-impl Hold for Builder<State> {}
-
-pub(crate) async fn run(arguments: &[&str]) -> Result<()> {
-    let builder = |id: &str| anyhow::Ok(Service::builder(id.parse()?, id));
-    match *arguments {
-        ["found", id, ref all @ ..] => {
-            serve(builder(id)?.first_nodes((1..).zip(all.to_vec()))).await
-        }
-        ["hold", id, ref all @ ..] => {
-            serve(
-                builder(id)?
-                    .first_nodes((1..).zip(all.to_vec()))
-                    .hold_upgrades(true),
-            )
-            .await
-        }
-        ["join", id, own, member] => serve(builder(id)?.address(own).join(member)).await,
-        ["restore", id, own] => {
-            restore(BACKUP, id.parse()?, id)?;
-            serve(builder(id)?.first_nodes([(id.parse()?, own)])).await
-        }
-        _ => bail!("unknown arguments: {arguments:?}"),
+    fn with_peers(_: &str, _: Vec<&str>) -> Builder<M> {
+        panic!("this release has no peer lists")
     }
 }
 
-async fn serve(builder: Builder<State>) -> Result<()> {
+impl<M: Total> Fallback<M> for Builder<M> {}
+impl<M: Total> Fallback<M> for Service<M> {}
+
+/// A state machine that adds each command to its sum, and answers with the new sum.
+pub(crate) trait Total: StateMachine<Command = u64, Answer = u64> + Send {
+    fn total(&self) -> u64;
+}
+
+/// Returns what a command adds. For 13, that is one more at node 3, which then has diverged.
+pub(crate) fn summand(number: u64) -> u64 {
+    let is_third = || std::env::args().any(|it| it == "3");
+    number + u64::from(number == 13 && is_third())
+}
+
+pub(crate) async fn run<M: Total>(arguments: &[&str]) -> Result<()> {
+    let builder = |id: &str| anyhow::Ok(Service::<M>::builder(id.parse()?, id));
+    let builder = match *arguments {
+        ["found", id, ref all @ ..] => builder(id)?.first_nodes((1..).zip(all.to_vec())),
+        ["hold", id, ref all @ ..] => builder(id)?
+            .first_nodes((1..).zip(all.to_vec()))
+            .hold_upgrades(true),
+        ["peers", host, ref all @ ..] => {
+            Service::<M>::with_peers(host, all.to_vec()).address(all[host.parse::<usize>()? - 1])
+        }
+        ["join", id, own, member] => builder(id)?.address(own).join(member),
+        ["restore", id, own] => {
+            restore(BACKUP, id.parse()?, id)?;
+            builder(id)?.first_nodes([(id.parse()?, own)])
+        }
+        _ => bail!("unknown arguments: {arguments:?}"),
+    };
+    serve(builder).await
+}
+
+async fn serve<M: Total>(builder: Builder<M>) -> Result<()> {
     let node = builder.timeout(TIMEOUT).start().await?;
     for line in stdin().lines() {
         let line = line?;
         let answer = match line.split_once(' ').unwrap_or((&line, "")) {
             ("add", number) => node.write(number.parse()?).await?,
             ("backup", _) => node.backup(BACKUP).await.map(|()| 0)?,
-            ("read", _) => node.read(total).await?,
+            ("read", _) => node.read(M::total).await?,
             ("remove", id) => node.remove_node(id.parse()?).await.map(|()| 0)?,
             ("problems", _) => node.status().problems.len().try_into()?,
             ("metric", name) => {

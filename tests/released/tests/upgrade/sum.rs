@@ -1,6 +1,6 @@
-//! Processes of `examples/sum.rs` and `examples/sum_sqlite.rs`, and of `raftbare-witness`.
+//! Processes of `examples/sum.rs`, of `examples/sum_sqlite.rs`, of `raftbare-witness` and of `raftbare-ctl`.
 
-use std::path::PathBuf;
+use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
@@ -8,26 +8,7 @@ use raftbare_kit::{Process, ports, wait};
 use raftbare_server::{Stop, Witness};
 use tempfile::TempDir;
 
-use crate::programs::built;
-
-/// The libraries that the program is built on.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Version {
-    V0_1_3,
-    V0_1_4,
-    Today,
-}
-
-impl Version {
-    fn program(self, name: &str) -> PathBuf {
-        let version = match self {
-            Self::V0_1_3 => "0_1_3",
-            Self::V0_1_4 => "0_1_4",
-            Self::Today => "TODAY",
-        };
-        built(&format!("RAFTBARE_{name}_{version}"))
-    }
-}
+use crate::versions::Version;
 
 /// The directory and the addresses for the nodes 1 to 4, and the sum that they must have.
 pub(crate) struct Cluster {
@@ -58,12 +39,23 @@ impl Cluster {
 
     /// Starts or restarts one of the first `count` nodes.
     pub(crate) fn found(&self, version: Version, id: usize, count: usize) -> Process {
-        self.start(version, &format!("found {id}"), 1..=count)
+        self.start_as(version, "found", id, count)
     }
 
-    /// Like [`found`](Self::found), with today's program, which holds upgrades.
-    pub(crate) fn hold(&self, id: usize, count: usize) -> Process {
-        self.start(Version::Today, &format!("hold {id}"), 1..=count)
+    /// Like [`found`](Self::found), with other first arguments, such as `hold`.
+    pub(crate) fn start_as(
+        &self,
+        version: Version,
+        role: &str,
+        id: usize,
+        count: usize,
+    ) -> Process {
+        self.start(version, &format!("{role} {id}"), 1..=count)
+    }
+
+    /// Deletes the data directory of a stopped node.
+    pub(crate) fn lose_data(&self, id: usize) {
+        fs::remove_dir_all(self.directory.path().join(id.to_string())).unwrap();
     }
 
     pub(crate) fn join(&self, version: Version, id: usize, member: usize) -> Process {
@@ -96,19 +88,27 @@ impl Cluster {
         Process::start(&mut command)
     }
 
-    /// Repeats a command of today's `raftbare-ctl` until it has this exit code, and prints this text.
+    /// Repeats a command of `raftbare-ctl` until it has this exit code, and prints this text. Returns its standard output.
     #[track_caller]
-    pub(crate) fn expect_ctl(&self, arguments: &str, code: i32, text: &str) {
-        let mut command = Command::new(Version::Today.program("CTL"));
+    pub(crate) fn expect_ctl(
+        &self,
+        version: Version,
+        arguments: &str,
+        code: i32,
+        text: &str,
+    ) -> String {
+        let mut command = Command::new(version.program("CTL"));
         command
             .args(arguments.split(' '))
             .current_dir(&self.directory);
         wait::blocking(&format!("`{arguments}` says {text:?}"), || {
             let output = command.output().unwrap();
-            let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-            print!("{printed}");
-            (output.status.code() == Some(code) && printed.contains(text)).then_some(())
-        });
+            let [out, error] =
+                [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+            print!("{out}{error}");
+            let has_text = out.contains(text) || error.contains(text);
+            (output.status.code() == Some(code) && has_text).then_some(out)
+        })
     }
 
     /// Starts a client that is given the address of one node.
@@ -138,6 +138,12 @@ impl Cluster {
             self.sum += 7;
             assert_eq!(ask(process, "add 7"), self.sum, "{process}");
         }
+    }
+
+    /// Adds a number at which node 3 diverges. `node` must be another node.
+    pub(crate) fn diverge(&mut self, node: &mut Process) {
+        self.sum += 13;
+        assert_eq!(ask(node, "add 13"), self.sum, "{node}");
     }
 
     /// Waits until the watch of a client shows the current sum.

@@ -104,13 +104,14 @@ impl Compiler {
         fs::create_dir_all(&directory)?;
         let (stamp, file) = (directory.join(format!("{file}.done")), directory.join(file));
         let code = code(source)?;
-        let mut rustc = self.command(&code);
+        let (mut rustc, crate_name) = (self.command(&code), name.replace('-', "_"));
         // Warnings are allowed: released programs can use deprecated names.
         rustc
             .arg(source)
             .args(["--cap-lints=allow", "-Cmetadata=released"])
-            .args(["--crate-name", &name.replace('-', "_"), flag, "-o"])
+            .args(["--crate-name", &crate_name, flag, "-o"])
             .arg(&file)
+            .env("CARGO_CRATE_NAME", &crate_name)
             .env("CARGO_MANIFEST_DIR", "")
             .env("CARGO_PKG_NAME", name)
             .env("CARGO_PKG_VERSION", release.version);

@@ -27,8 +27,8 @@ const README: &str = "embedded-example/README.md";
 
 /// The packages with programs for the Pico. The Pico 2 has the same sources.
 const PICO: [&str; 4] = ["pico", "pico-pump", "pico-junction", "pico-tank"];
-/// The boards without an emulator. Each has a package of its name.
-const CHIPS: [&str; 3] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re"];
+/// The boards without an emulator, and the firmware that logs through a debug probe. Each has a package of its name.
+const CHECKED: [&str; 4] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re", "pico-defmt"];
 
 /// The libraries of the boards hold only bitcode, so linking generates all code of a program. These flags do that fast.
 const LINK: [&str; 4] = [
@@ -53,7 +53,7 @@ struct Firmware {
 
 /// Runs each released firmware that differs from today's in its emulator.
 pub(crate) fn test() -> Result<()> {
-    check_other_chips()?;
+    check_types()?;
     // The witness for QEMU runs the same library code as the one for the Pico, which is tested below.
     let witness = in_packages(&["qemu-mps2"], &[WITNESS])?;
     build_all("qemu-mps2", &witness, Output::Check, &[])?;
@@ -72,9 +72,9 @@ pub(crate) fn test() -> Result<()> {
         .args(images))
 }
 
-/// Checks the types of each released firmware for the other chips that differs from today's.
-fn check_other_chips() -> Result<()> {
-    for board in CHIPS {
+/// Checks the types of each released firmware that no emulator runs, if it differs from today's.
+fn check_types() -> Result<()> {
+    for board in CHECKED {
         let all = in_packages(&[board], &[MAIN, WITNESS])?;
         build_all(board, &all, Output::Check, &[])?;
     }

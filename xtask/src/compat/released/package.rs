@@ -2,7 +2,7 @@
 
 use super::{
     sources::{change, emptied, read},
-    versions::{RELEASES, Release},
+    versions::{Release, selected},
 };
 use crate::{
     npm::{copy, find_browser, install_packed, node_tests, pack_all},
@@ -36,8 +36,10 @@ const PID_LOCK_TEST: &str = "one process at a time";
 
 /// The tests for the examples that need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &[&str]); 10] = [
+const EXAMPLES: [(&str, &[&str]); 13] = [
+    ("booking.test.mjs", &["booking.html", "booking.mjs", "seats.js"]),
     ("client.test.mjs", &["poll.html"]),
+    ("frameworks.test.mjs", &["frameworks/seats.ts", "frameworks/react/App.tsx", "frameworks/svelte/App.svelte", "frameworks/vue/App.vue"]),
     ("members-example.test.mjs", &["members.mjs"]),
     ("recipes.test.mjs", &["server.mjs"]),
     ("recipes-browser.test.mjs", &["tabs.html", "tabs.js"]),
@@ -45,6 +47,7 @@ const EXAMPLES: [(&str, &[&str]); 10] = [
     ("service-browser.test.mjs", &["list.html"]),
     ("service-browser.test.mjs", &["shared-list.html"]),
     ("service-node.test.mjs", &["relay.mjs"]),
+    ("tabs-everyday.test.mjs", &["private-list.html", "private-relay.mjs"]),
     ("ways-servers.test.mjs", &["client.mjs", "servers.mjs"]),
     (WEB_RTC_TEST, &["direct.html", "invite.html", "signal.mjs"]),
 ];
@@ -82,7 +85,7 @@ pub(crate) fn test() -> Result<()> {
     // `cargo xtask npm` runs today's examples.
     let mut seen = HashSet::new();
     tests_of_new_examples(&root(), &mut seen);
-    for release in RELEASES.into_iter().rev() {
+    for &release in selected().iter().rev() {
         let sources = release.sources()?;
         let directory = install(release, &packed)?;
         let mut node = node_tests(&directory, &packed, &browser);

@@ -3,7 +3,7 @@
 use super::{
     compiler::{Compiler, Output},
     sources::{code, emptied, read},
-    versions::{RELEASES, Release},
+    versions::{Release, selected},
 };
 use crate::{
     checks::{examples, shop},
@@ -26,7 +26,7 @@ type Check = fn(&mut Command) -> Result<()>;
 
 /// The examples of all releases: name, source and check.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, Check); 19] = [
+const EXAMPLES: [(&str, &str, Check); 20] = [
     ("counter", "core/examples/counter.rs", examples::counter),
     ("three_nodes", "core/examples/three_nodes.rs", examples::three_nodes),
     ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
@@ -45,6 +45,7 @@ const EXAMPLES: [(&str, &str, Check); 19] = [
     ("your_integration", "tests/sim/examples/your_integration/main.rs", run),
     ("wasm_trace", "wasm/examples/trace.rs", |it| run(it.args(["basic", "1000", "1"]))),
     ("wasm_traces", "wasm/examples/traces.rs", |it| run(it.args(["basic", "1000", "1"]))),
+    ("consumer_sim", "xtask/consumer/sim/src/main.rs", run),
     ("consumer_std", "xtask/consumer/std/src/main.rs", run),
 ];
 
@@ -58,11 +59,17 @@ const READMES: [(&str, &str); 4] = [
     ("sim_readme", "tests/sim/README.md"),
 ];
 
+/// The tutorials for this machine: the package that each creates, and its page.
+const TUTORIALS: [(&str, &str); 2] = [
+    ("counter", "docs/tutorials/runtime.md"),
+    ("stock", "docs/tutorials/service.md"),
+];
+
 pub(super) fn test(compiler: &Compiler) -> Result<()> {
     let mut compiler = compiler.clone();
     compiler.enable(&["sqlite", "tls"]);
     let mut seen = HashSet::new();
-    for release in RELEASES {
+    for &release in selected() {
         let mut programs = Programs {
             compiler: &compiler,
             release,
@@ -73,6 +80,7 @@ pub(super) fn test(compiler: &Compiler) -> Result<()> {
         programs.without_std(&sources)?;
         programs.readmes(&sources)?;
         programs.manual(&sources)?;
+        programs.tutorials(&sources)?;
     }
     Ok(())
 }
@@ -92,6 +100,10 @@ impl Programs<'_> {
             if !source.exists() {
                 continue;
             }
+            let check = match (name, self.release.version) {
+                ("jobs", "0.1.4") => jobs_with_node_ids,
+                _ => check,
+            };
             let released = code(&source)?;
             match self.compiler.libraries.program(&today) {
                 Some(built) if released == code(&today)? => {
@@ -144,19 +156,50 @@ impl Programs<'_> {
         Ok(())
     }
 
-    /// The first program of the SQLite manual names other hosts, so it is only type-checked.
+    /// The first program of the server's manual names other hosts, so it is only type-checked.
     fn manual(&self, sources: &Path) -> Result<()> {
-        let page = sources.join("core/server/SQLITE.md");
-        if !page.exists() {
-            return Ok(());
-        }
-        let page = read(&page)?;
+        let page = match self.release.version {
+            "0.1.0" | "0.1.1" | "0.1.2" | "0.1.3" => return Ok(()),
+            "0.1.4" => "core/server/SQLITE.md",
+            _ => "core/server/README.md",
+        };
+        let page = read(&sources.join(page))?;
         let text = readme::blocks(&page, "rust").next();
-        let source = self.release.write("sqlite", text.context("no program")?)?;
+        let source = self.release.write("manual", text.context("no program")?)?;
         let checked = self
             .compiler
-            .build(self.release, "sqlite", &source, Output::Check);
+            .build(self.release, "manual", &source, Output::Check);
         checked.map(drop)
+    }
+
+    /// Writes the files of each tutorial in their order. Their binaries have fixed ports, so they are only type-checked.
+    fn tutorials(&self, sources: &Path) -> Result<()> {
+        for (package, page) in TUTORIALS {
+            if !sources.join(page).exists() {
+                continue;
+            }
+            let directory = emptied(self.release.directory().join(package))?;
+            fs::create_dir(directory.join("src"))?;
+            fs::create_dir(directory.join("tests"))?;
+            let mut compiler = self.compiler.clone();
+            for (path, text) in titled_blocks(&read(&sources.join(page))?) {
+                let source = directory.join(path);
+                fs::write(&source, text)?;
+                let build = |output| compiler.build(self.release, package, &source, output);
+                match path {
+                    "src/lib.rs" => {
+                        let library = build(Output::Library)?;
+                        compiler.libraries.add(package, library);
+                    }
+                    "src/main.rs" => drop(build(Output::Check)?),
+                    _ if path.starts_with("tests/") => {
+                        self.run(package, &build(Output::Tests)?, one_seed)?;
+                    }
+                    _ => {}
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Compiles and runs a program, unless an earlier release has the same code.
@@ -177,6 +220,12 @@ impl Programs<'_> {
         )
         .with_context(|| format!("`{name}` of version {} fails", self.release.version))
     }
+}
+
+/// The path and the code of each block of Rust that names its file.
+fn titled_blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
+    let blocks = page.split("```rust title=\"").skip(1);
+    blocks.filter_map(|block| block.split_once("```")?.0.split_once("\"\n"))
 }
 
 fn working_directory(command: &Command) -> Result<&Path> {
@@ -200,19 +249,40 @@ fn decode(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Another command for the same program, in the same working directory.
+/// Another command for the same program, with the same working directory and environment.
 fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
     let mut again = program(command.get_program());
     again
         .args(arguments)
+        .envs(
+            command
+                .get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        )
         .current_dir(working_directory(command)?);
     Ok(again)
 }
 
-/// Three nodes with SQLite take a job, and a worker gets it. The example has fixed ports, which no other test uses.
+/// Three nodes with SQLite take a job, and a worker gets it.
 fn jobs(command: &mut Command) -> Result<()> {
+    let peers = [(); 3].map(|()| raftbare_ports::address());
+    command.env("RAFTBARE_PEERS", peers.join(","));
+    let start = |dir, peer: usize| {
+        let mut serve = again(command, &["serve", "--sqlite", "--data-dir", dir])?;
+        Node::start(serve.args(["--address", &peers[peer]]))
+    };
+    let _nodes = [start("1", 0)?, start("2", 1)?, start("3", 2)?];
+    run_job(command)
+}
+
+/// The same for the example of 0.1.4. It has fixed ports, which no other test uses.
+fn jobs_with_node_ids(command: &mut Command) -> Result<()> {
     let start = |id| Node::start(&mut again(command, &["node", id, "--sqlite"])?);
     let _nodes = [start("1")?, start("2")?, start("3")?];
+    run_job(command)
+}
+
+fn run_job(command: &Command) -> Result<()> {
     run(&mut again(command, &["add", "sweep"])?)?;
     let done = run_and_read(&mut again(command, &["work"])?)?;
     ensure!(done.trim().ends_with(": sweep"), "the worker says {done:?}");

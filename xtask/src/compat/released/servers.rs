@@ -3,7 +3,7 @@
 use super::{
     compiler::{Compiler, Output},
     sources::{change, read},
-    versions::{RELEASES, Release},
+    versions::{RELEASES, Release, selected},
 };
 use crate::{
     npm::copy,
@@ -12,15 +12,15 @@ use crate::{
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 
-/// The directory of the key-value server in releases up to 0.1.4, and the release that it must form a cluster with.
+/// The directory of the key-value server in releases up to 0.1.4.
 const KV: &str = "core/examples/kv";
+/// The release whose key-value server also runs on today's core.
 const KV_RELEASE: Release = RELEASES[0];
 
 /// A binary that the tests run in several versions: the name in its environment variables, and its main source file.
 type Program = (&'static str, &'static str);
-const KV_MAIN: Program = ("KV", "core/examples/kv/src/main.rs");
-/// The key-value server has moved since 0.1.4, so a later release also needs this path.
-const KV_MAIN_TODAY: Program = ("KV", "core/kv/src/main.rs");
+const KV_MAIN: Program = ("KV", "core/kv/src/main.rs");
+const KV_MAIN_EARLIER: Program = ("KV", "core/examples/kv/src/main.rs");
 const CTL: Program = ("CTL", "core/ctl/src/main.rs");
 const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
 const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");
@@ -46,38 +46,49 @@ const NO_SITE: &str = "mod site {
 /// The tests spend most of their time waiting for elections.
 const THREADS: &str = "--test-threads=4";
 
-/// Builds the servers of all versions. Returns each with its environment variable.
+/// The selected releases that have servers in the tests.
+fn releases() -> impl Iterator<Item = Release> {
+    let all = selected().iter().copied();
+    all.filter(|release| !["0.1.1", "0.1.2"].contains(&release.version))
+}
+
+/// Builds today's servers and those of the selected releases. Returns each with its environment variable.
 pub(super) fn build(today: &Compiler) -> Result<Vec<(String, PathBuf)>> {
     let mut programs = Vec::new();
-    for (name, source) in [CTL, KV_MAIN_TODAY, SUM, SUM_SQLITE, WITNESS] {
+    for (name, source) in [CTL, KV_MAIN, SUM, SUM_SQLITE, WITNESS] {
         let built = today.libraries.program(&root().join(source));
         let built = built.with_context(|| format!("cargo has not built {source}"))?;
         programs.push((variable(name, "today"), built.clone()));
     }
-    let first = kv(&mut with_released_core(today, KV_RELEASE)?)?;
-    programs.push((variable(KV_MAIN.0, KV_RELEASE.version), first));
-    for &release in &RELEASES[3..] {
-        programs.extend(later_servers(today, release)?);
+    for release in releases() {
+        if release == KV_RELEASE {
+            let first = kv(&mut with_released_core(today, release)?)?;
+            programs.push((variable(KV_MAIN.0, release.version), first));
+        } else {
+            programs.extend(later_servers(today, release)?);
+        }
     }
     Ok(programs)
 }
 
 /// Runs the tests on the result of [`build`].
-pub(super) fn test(today: &Compiler, mut programs: Vec<(String, PathBuf)>) -> Result<()> {
-    let mut compiler = today.clone();
-    let adapted = kv(&mut compiler)?;
-    kv_tests(&compiler, &adapted)?;
-    programs.push((variable(KV_MAIN.0, "adapted"), adapted));
-    run(cargo()
-        .args([
-            "test",
-            "--locked",
-            "--test=upgrade",
-            "--",
-            "--ignored",
-            THREADS,
-        ])
-        .envs(programs))
+pub(super) fn test(today: &Compiler, programs: Vec<(String, PathBuf)>) -> Result<()> {
+    let versions: Vec<_> = releases().map(|release| release.version).collect();
+    let mut tests = cargo();
+    tests
+        .args(["test", "--locked", "--test=upgrade"])
+        .args(["--", "--ignored", THREADS])
+        .env("RAFTBARE_RELEASES", versions.join(" "))
+        .envs(programs);
+    if selected() == RELEASES {
+        let mut compiler = today.clone();
+        let adapted = kv(&mut compiler)?;
+        kv_tests(&compiler, &adapted)?;
+        tests.env(variable(KV_MAIN.0, "adapted"), adapted);
+    } else {
+        tests.arg("--skip=earlier::");
+    }
+    run(&mut tests)
 }
 
 /// The environment variable with the path of a program, such as `RAFTBARE_KV_0_1_3`.
@@ -100,18 +111,29 @@ fn with_released_core(today: &Compiler, release: Release) -> Result<Compiler> {
 fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, PathBuf)>> {
     let sources = release.sources()?;
     let mut compiler = with_released_core(today, release)?;
-    compiler.enable(&["recording", "sqlite"]);
+    compiler.enable(&["ctl", "recording", "sqlite"]);
     compiler.add(release, "raftbare_service", "core/service")?;
     compiler.add(release, "raftbare_server", "core/server")?;
-    let mut programs = vec![(KV_MAIN, sources.clone()), (SUM, root())];
+    // The tests' own programs come from today's tree.
+    let mut programs = vec![(SUM, root())];
     if release.version == "0.1.3" {
         let source = kv_without_site(release)?.join("lib.rs");
         let library = compiler.build(release, "raftbare_kv", &source, Output::Library)?;
         compiler.libraries.add("raftbare_kv", library);
     } else {
         compiler.add(release, "raftbare_rules", "core/rules")?;
-        compiler.add(release, "raftbare_kv", KV)?;
-        programs.extend([(SUM_SQLITE, root()), (WITNESS, sources)]);
+        let kv = if release.version == "0.1.4" {
+            KV
+        } else {
+            "core/kv"
+        };
+        compiler.add(release, "raftbare_kv", kv)?;
+        programs.push((SUM_SQLITE, root()));
+    }
+    for program in [CTL, KV_MAIN, KV_MAIN_EARLIER, WITNESS] {
+        if sources.join(program.1).exists() {
+            programs.push((program, sources.clone()));
+        }
     }
     let build = |((name, source), tree): (Program, PathBuf)| {
         let file = name.to_lowercase();

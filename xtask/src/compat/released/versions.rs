@@ -1,7 +1,10 @@
 //! The released versions.
 
+use crate::util::long::LONG;
+use std::env;
+
 /// A released version, and the commit with its sources.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Release {
     pub(super) version: &'static str,
     pub(super) commit: &'static str,
@@ -34,6 +37,14 @@ pub(super) const RELEASES: [Release; 6] = [
         commit: "0d7276924862110a4d2a9d4da7546e56f8095755",
     },
 ];
+
+/// The releases whose programs and servers are tested: all in a long run, and otherwise the newest.
+pub(super) fn selected() -> &'static [Release] {
+    match env::var_os(LONG) {
+        Some(_) => &RELEASES,
+        None => &RELEASES[RELEASES.len() - 1..],
+    }
+}
 
 #[cfg(test)]
 mod tests {
