@@ -1,5 +1,7 @@
 //! Selects the backend of a state machine. This is the only place in the server that reads its hooks.
 
+use std::any::Any;
+
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Hooks;
 
@@ -12,10 +14,14 @@ use super::memory::MemoryBackend;
 ///
 /// Panics if `M` has the hooks of a database, but is not this crate's `Sqlite`.
 pub(crate) fn of<M: StateMachine + Send>() -> &'static BackendType<M> {
-    match M::HOOKS {
-        Hooks::None | Hooks::Predecessor(_) => &MemoryBackend::TYPE,
-        Hooks::Database { backend, .. } => backend
-            .downcast_ref()
-            .expect("this state machine has no backend: remove its `HOOKS`"),
-    }
+    // A `match` at run time would compile the memory backend for each database, too.
+    let backend: &'static dyn Any = const {
+        match M::HOOKS {
+            Hooks::None | Hooks::Predecessor(_) => &MemoryBackend::<M>::TYPE,
+            Hooks::Database { backend, .. } => backend,
+        }
+    };
+    backend
+        .downcast_ref()
+        .expect("this state machine has no backend: remove its `HOOKS`")
 }
