@@ -44,7 +44,7 @@ pub(crate) trait Backend<M> {
     fn after_turn(&mut self, engine: &Engine<M, Payload>, now_ms: u64) -> Result<(), Stop>;
 
     /// Completes a read on another thread, against a state that is at least as new as the node's.
-    fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>);
+    fn read(&mut self, engine: &Engine<M, Payload>, then: Callback);
 
     /// Retries the reads that [`read`](Self::read) had to defer. Runs in each turn, once the status is published.
     fn resume_reads(&mut self, _engine: &Engine<M, Payload>) {}
@@ -96,25 +96,25 @@ pub(crate) struct BackendType<M> {
 }
 
 type StartBackend<M> =
-    fn(BackendContext<M>, &mut Engine<M, Payload>) -> Result<Box<dyn Backend<M>>, Stop>;
+    fn(BackendContext, &mut Engine<M, Payload>) -> Result<Box<dyn Backend<M>>, Stop>;
 
 /// The parts of a node that a backend uses.
-pub(crate) struct BackendContext<M> {
+pub(crate) struct BackendContext {
     pub(crate) id: u64,
     /// The directory of the store, or the parent directory if the store is a single file.
     pub(crate) store_dir: Arc<Path>,
     pub(crate) peers: Arc<Peers>,
-    pub(crate) inbox: InboxSender<M>,
+    pub(crate) inbox: InboxSender,
 }
 
 /// Sends events from worker threads to a backend, and wakes the node's thread to handle them.
-pub(crate) struct EventSender<M, T> {
+pub(crate) struct EventSender<T> {
     events: Sender<T>,
-    inbox: InboxSender<M>,
+    inbox: InboxSender,
 }
 
-impl<M, T> EventSender<M, T> {
-    pub(crate) fn new(inbox: InboxSender<M>) -> (Self, Receiver<T>) {
+impl<T> EventSender<T> {
+    pub(crate) fn new(inbox: InboxSender) -> (Self, Receiver<T>) {
         let (events, receiver) = channel();
         (Self { events, inbox }, receiver)
     }
@@ -125,12 +125,12 @@ impl<M, T> EventSender<M, T> {
         self.send_input(Input::WakeBackend);
     }
 
-    pub(crate) fn send_input(&self, input: Input<M>) {
+    pub(crate) fn send_input(&self, input: Input) {
         let _ = self.inbox.send(input);
     }
 }
 
-impl<M, T> Clone for EventSender<M, T> {
+impl<T> Clone for EventSender<T> {
     fn clone(&self) -> Self {
         Self {
             events: self.events.clone(),

@@ -11,35 +11,36 @@ use std::time::Duration;
 
 use raftbare::replica::NewSnapshot;
 use raftbare::{LogPosition, NodeId};
-use raftbare_service::engine::{Change, Checksum, ClientWrite, Engine, Error, Replicated};
+use raftbare_service::engine::{Change, Checksum, ClientWrite, Error};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use crate::Stop;
 use crate::cluster::discovery;
 use crate::cluster::witness_links::WitnessReport;
+use crate::erased::{AnyEngine, AnyState};
 use crate::net::handshake::Refusal;
 use crate::storage::backup;
 #[cfg(feature = "sqlite")]
 use crate::storage::database::SnapshotSender;
-use crate::storage::disk::{Payload, Report, StoreTimes};
+use crate::storage::disk::{Report, StoreTimes};
 use crate::storage::spool::Spool;
 use crate::util::queue_limit::Permit;
 
 /// The way to the node thread.
-pub(crate) type InboxSender<M> = channel::Sender<Input<M>>;
+pub(crate) type InboxSender = channel::Sender<Input>;
 
 /// An event for the node thread.
-pub(crate) enum Input<M> {
+pub(crate) enum Input {
     /// A frame from a peer. The permit applies backpressure until the frame is processed.
     Frame(NodeId, Vec<u8>, Permit),
     /// More bytes of an incomplete frame have arrived from a peer, which is therefore alive.
     FrameProgress(NodeId),
     /// A request, with its completion callback.
-    Call(Call, Callback<M>),
+    Call(Call, Callback),
     /// A batch of client requests.
-    Calls(Vec<(Call, Callback<M>)>),
+    Calls(Vec<(Call, Callback)>),
     /// The disk thread has finished a job, or the store has failed.
-    DiskDone(Box<Report<Replicated<M>>>),
+    DiskDone(Box<Report>),
     /// Peer discovery has finished a round.
     Discovered(discovery::Report),
     /// The state of the link to this witness has changed.
@@ -69,7 +70,7 @@ pub(crate) enum Input<M> {
     /// A request of a [`Monitor`](crate::Monitor).
     Inquiry(Inquiry),
     /// Runs a function on the node thread.
-    Visit(Visit<M>),
+    Visit(Visit),
     /// Shuts down gracefully: transfers leadership, completes the pending requests, and stops.
     ShutDown,
     /// Stops immediately.
@@ -119,8 +120,8 @@ impl Exported {
 }
 
 /// Returns a copy of the node's state, or `None` if the node has stopped.
-pub(crate) async fn export<M>(
-    inbox: &InboxSender<M>,
+pub(crate) async fn export(
+    inbox: &InboxSender,
     is_for_new_cluster: bool,
 ) -> Option<io::Result<Exported>> {
     let (sender, result) = oneshot::channel();
@@ -134,30 +135,27 @@ pub(crate) async fn export<M>(
 }
 
 /// Runs a function on the node thread and returns its result, or `None` if the node has stopped.
-pub(crate) async fn visit<M, T: Send + 'static>(
-    inbox: &InboxSender<M>,
-    visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
+pub(crate) async fn visit<T: Send + 'static>(
+    inbox: &InboxSender,
+    visit: impl FnOnce(VisitContext<'_>) -> T + Send + 'static,
 ) -> Option<T> {
     let (sender, result) = oneshot::channel();
-    let visit = Input::Visit(Box::new(|inside| drop(sender.send(visit(inside)))));
+    let visit = Input::Visit(Box::new(|node| drop(sender.send(visit(node)))));
     inbox.send(visit).ok()?;
     result.await.ok()
 }
 
 /// A function that runs on the node thread, between two turns of the engine.
-pub(crate) type Visit<M> = Box<dyn FnOnce(Inside<'_, M>) + Send>;
+pub(crate) type Visit = Box<dyn FnOnce(VisitContext<'_>) + Send>;
 
-/// Direct access to a node, for a function that runs on the node thread.
-#[derive(Debug)]
-pub struct Inside<'a, M> {
-    /// The node's engine.
-    pub engine: &'a mut Engine<M, Payload>,
+/// The parts of a node that a [`Visit`] can use.
+pub(crate) struct VisitContext<'a> {
+    pub(crate) engine: &'a mut dyn AnyEngine,
     /// The time since the node started.
-    pub now_ms: u64,
+    pub(crate) now_ms: u64,
     /// How long the node thread has been busy since the node started.
-    pub busy: Duration,
-    /// The latencies of the store.
-    pub store_times: &'a StoreTimes,
+    pub(crate) busy: Duration,
+    pub(crate) store_times: &'a StoreTimes,
 }
 
 /// A request from the application or from a client.
@@ -178,8 +176,8 @@ pub(crate) enum Call {
 }
 
 /// The completion callback of a request. It runs on the node thread, and can defer a last step to the network's runtime.
-pub(crate) type Callback<M> =
-    Box<dyn FnOnce(Result<Completion<'_, M>, Error>) -> Option<LastStep> + Send>;
+pub(crate) type Callback =
+    Box<dyn FnOnce(Result<Completion<'_>, Error>) -> Option<LastStep> + Send>;
 
 /// Passes a response to its connection. Waking a task from outside its runtime costs a system call, so these steps are
 /// batched.
@@ -187,8 +185,8 @@ pub(crate) type LastStep = Box<dyn FnOnce() + Send>;
 
 /// The result of a successful request.
 #[derive(Debug)]
-pub(crate) struct Completion<'a, M> {
-    pub(crate) state: &'a M,
+pub(crate) struct Completion<'a> {
+    pub(crate) state: AnyState<'a>,
     /// The index of the last entry that was applied to `state`.
     pub(crate) applied: u64,
     /// The encoded answer, if the request was a command.

@@ -66,6 +66,9 @@ mod net;
 // The data directory: log, snapshots, database files, and the disk thread.
 mod storage;
 
+// The state and the engine, without the type of the state machine.
+mod erased;
+
 // The requests and responses of clients.
 mod protocol;
 

@@ -36,7 +36,7 @@ use crate::cluster::problems;
 use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
-use crate::inbox::{Callback, Export, Input, Inside, LastStep, ReadProbe};
+use crate::inbox::{Callback, Export, Input, LastStep, ReadProbe, VisitContext};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
 use crate::node::commit_notice::CommitNotice;
@@ -68,9 +68,9 @@ const SHUTDOWN_POLL: Duration = Duration::from_millis(20);
 /// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
 struct Node<M> {
     /// Calls that were submitted to the engine and have no result yet.
-    pending_calls: HashMap<RequestId, (Kind, Callback<M>)>,
+    pending_calls: HashMap<RequestId, (Kind, Callback)>,
     /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
-    stale_reads: Vec<(Kind, Callback<M>)>,
+    stale_reads: Vec<(Kind, Callback)>,
     /// The reads of readiness probes that have no result yet.
     read_probes: HashMap<RequestId, ReadProbe>,
     /// Responses of completed calls, which leave when the node next waits for an input.
@@ -80,7 +80,7 @@ struct Node<M> {
     engine: Engine<M, Payload>,
     /// The instant at which the engine's clock reads 0.
     started: Instant,
-    inbox: Receiver<Input<M>>,
+    inbox: Receiver<Input>,
     disk: Disk,
     store_dir: PathBuf,
     backend: Box<dyn Backend<M>>,
@@ -181,7 +181,7 @@ impl<M: StateMachine + Send> Node<M> {
         !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(self.now_ms())
     }
 
-    fn handle_input(&mut self, input: Input<M>) -> Result<(), Stop> {
+    fn handle_input(&mut self, input: Input) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         match input {
             Input::Frame(..) | Input::FrameProgress(_) if self.recording.is_partitioned() => {}
@@ -205,7 +205,7 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Call(..) | Input::Calls(_) => {}
             Input::DiskDone(done) => {
                 let done = (*done).map_err(failure)?;
-                discard(self.engine.finish(done));
+                discard(self.engine.finish(done.into()));
             }
             Input::Discovered(report) => {
                 if let Some(initial_cluster) = report.initial_cluster {
@@ -243,7 +243,7 @@ impl<M: StateMachine + Send> Node<M> {
             Input::WakeBackend => {}
             Input::Failed(stop) => return Err(stop),
             Input::Inquiry(inquiry) => self.on_inquiry(inquiry, now_ms),
-            Input::Visit(visit) => visit(Inside {
+            Input::Visit(visit) => visit(VisitContext {
                 engine: &mut self.engine,
                 now_ms,
                 busy: self.work.turns,

@@ -2,7 +2,7 @@
 //!
 //! Postcard encodes fields and variants by position, so their order is fixed.
 //!
-//! May import `storage` and the modules before it in `lib.rs`.
+//! May import `erased` and the modules before it in `lib.rs`.
 
 pub(crate) mod encoding;
 pub(crate) mod format;

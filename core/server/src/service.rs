@@ -5,6 +5,7 @@
 //! May import `rpc` and the modules before it in `lib.rs`.
 
 use std::fmt;
+use std::marker::PhantomData;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,7 +61,7 @@ pub use queries::Changes;
 /// ```
 #[doc(alias("Raft", "RaftNode", "Server"))]
 pub struct Service<M: StateMachine + Send> {
-    pub(crate) inbox: InboxSender<M>,
+    pub(crate) inbox: InboxSender,
     /// Backpressure for all calls that run on the node's thread.
     call_limit: QueueLimit,
     /// Backpressure for queries, which must not use up the permits for writes when they pile up behind a slow query.
@@ -74,12 +75,13 @@ pub struct Service<M: StateMachine + Send> {
     running: Arc<RunningCommand>,
     /// Whether this is the application's handle, with which the node ends.
     is_owner: bool,
+    machine: PhantomData<fn(M) -> M>,
 }
 
 impl<M: StateMachine + Send> Service<M> {
     /// Call this on the node's thread.
     pub(crate) fn new(
-        inbox: InboxSender<M>,
+        inbox: InboxSender,
         timeout: Duration,
         monitor: Monitor,
         stop: watch::Receiver<Option<Stop>>,
@@ -98,6 +100,7 @@ impl<M: StateMachine + Send> Service<M> {
             quorum,
             running: RunningCommand::of_this_thread(),
             is_owner: true,
+            machine: PhantomData,
         }
     }
 
@@ -157,7 +160,8 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.call_read(Call::Read, |end| read(end.state)).await
+        self.call_read(Call::Read, |end| read(end.state.downcast()))
+            .await
     }
 
     /// Performs a stale read: calls `read` with this node's local state, which may lack recent writes. This works without a
@@ -167,7 +171,8 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.call_read(Call::StaleRead, |end| read(end.state)).await
+        self.call_read(Call::StaleRead, |end| read(end.state.downcast()))
+            .await
     }
 
     /// Returns the role of this node, its leader, and the members of the cluster.
@@ -224,10 +229,10 @@ impl<M: StateMachine + Send> Service<M> {
     async fn call_read<T: Send + 'static>(
         &self,
         call: Call,
-        read: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
+        read: impl FnOnce(Completion<'_>) -> T + Send + 'static,
     ) -> Result<T, Error> {
         let (time, remedy) = (self.timeout / 10 * 9, "raise `Builder::timeout`");
-        let read = move |end: Completion<'_, M>| deadline::within(time, remedy, || read(end));
+        let read = move |end: Completion<'_>| deadline::within(time, remedy, || read(end));
         self.call(call, 0, read).await?.map_err(Error::Invalid)
     }
 
@@ -236,7 +241,7 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         call: Call,
         len: usize,
-        then: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
+        then: impl FnOnce(Completion<'_>) -> T + Send + 'static,
     ) -> Result<T, Error> {
         let _timer = self.monitor.request_times().start(&call);
         let (sender, answer) = oneshot::channel();
@@ -250,7 +255,7 @@ impl<M: StateMachine + Send> Service<M> {
                 _ => &self.call_limit,
             };
             let permit = limit.take(len).await;
-            let then = move |result: Result<Completion<'_, M>, engine::Error>| {
+            let then = move |result: Result<Completion<'_>, engine::Error>| {
                 // A panic in `then` must unwind the caller's task, not the node's thread.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));
                 let _ = sender.send(result.map(run));

@@ -34,7 +34,7 @@ const RETRY_MS: u64 = 2_000;
 pub(super) struct MemoryBackend<M> {
     copy: ReadCopy<M>,
     peers: Arc<Peers>,
-    event_sender: EventSender<M, Result<Transfer<M>, String>>,
+    event_sender: EventSender<Result<Transfer<M>, String>>,
     events: Receiver<Result<Transfer<M>, String>>,
     /// The earliest time for the next state transfer, or `None` while a transfer is in progress.
     next_fetch_ms: Option<u64>,
@@ -66,7 +66,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
     };
 
     fn start(
-        context: BackendContext<M>,
+        context: BackendContext,
         _: &mut Engine<M, Payload>,
     ) -> Result<Box<dyn Backend<M>>, Stop> {
         let copy = ReadCopy::start(context.id, context.store_dir, context.inbox.clone());
@@ -192,7 +192,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         result
     }
 
-    fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>) {
+    fn read(&mut self, engine: &Engine<M, Payload>, then: Callback) {
         self.copy.read(engine, then);
     }
 
@@ -204,7 +204,9 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     fn load_snapshot(&mut self, _: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk) {
         let ((sender, spool), index) = (channel(), snapshot.position().index.get());
         disk.begin(Task::Load(snapshot.clone(), self.copy.new_spool(), sender));
-        let then = |state| Input::DiskDone(Box::new(Ok(Done::Decoded(snapshot, state))));
+        let then = |state| {
+            with_engine::<M>(|engine| discard(engine.finish(Done::Decoded(snapshot, state))))
+        };
         self.copy.load(index, move || spool.recv().ok(), then);
     }
 
@@ -213,8 +215,15 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
             let _ = export
                 .sender
                 .send(spool.map(|it| Exported::Snapshot(end, it)));
-            Input::Visit(Box::new(move |it| it.engine.on_state_encoded(version)))
+            with_engine::<M>(move |engine| engine.on_state_encoded(version))
         };
         self.copy.save(engine, export.is_for_new_cluster, then);
     }
+}
+
+/// Returns an input that calls `work` with the node's engine.
+fn with_engine<M: StateMachine>(
+    work: impl FnOnce(&mut Engine<M, Payload>) + Send + 'static,
+) -> Input {
+    Input::Visit(Box::new(|node| work(node.engine.downcast())))
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftbare::replica::Stored;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, ClientWrite, Error, Member};
+use raftbare_service::engine::{Change, ClientWrite, Engine, Error, Member};
 use raftbare_service::witness::{Frame, Record};
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
@@ -21,13 +22,13 @@ use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode};
 use crate::net::stream::Stream;
 use crate::node::start::launch;
 use crate::rpc::connection::Connections;
+use crate::storage::disk::StoreTimes;
 use crate::storage::log::{Payload, Store};
 use crate::telemetry::recorder::Recorder;
 use crate::util::tasks::task;
 use crate::{Builder, Service, Status, Stop, StopKind};
 
 pub use crate::cluster::troubles::{STORAGE_SLOW, SURPLUS};
-pub use crate::inbox::Inside;
 pub use crate::net::handshake::verify_peer::Dialect;
 pub use crate::telemetry::watch_feed::WATCH_PORT;
 
@@ -134,6 +135,19 @@ pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
 /// A handle to a node, for tasks on its network's runtime. Requests return `None` once the node has stopped.
 #[derive(Debug)]
 pub struct Access<M>(Connections<M>);
+
+/// Direct access to a node, for a function that runs on the node thread.
+#[derive(Debug)]
+pub struct Inside<'a, M> {
+    /// The node's engine.
+    pub engine: &'a mut Engine<M, Payload>,
+    /// The time since the node started.
+    pub now_ms: u64,
+    /// How long the node thread has been busy since the node started.
+    pub busy: Duration,
+    /// The latencies of the store.
+    pub store_times: &'a StoreTimes,
+}
 
 /// An incoming connection whose handshake frame has been read.
 #[derive(Debug)]
@@ -285,7 +299,9 @@ impl<M: StateMachine + Send> Access<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
-        self.0.call(Call::Read, |end| read(end.state)).await
+        self.0
+            .call(Call::Read, |end| read(end.state.downcast()))
+            .await
     }
 
     /// Changes the membership. The request is cancelled if `cancel` completes first.
@@ -298,6 +314,14 @@ impl<M: StateMachine + Send> Access<M> {
         &self,
         visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
     ) -> Option<T> {
-        inbox::visit(&self.0.inbox, visit).await
+        inbox::visit(&self.0.inbox, |node| {
+            visit(Inside {
+                engine: node.engine.downcast(),
+                now_ms: node.now_ms,
+                busy: node.busy,
+                store_times: node.store_times,
+            })
+        })
+        .await
     }
 }

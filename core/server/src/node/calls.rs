@@ -5,13 +5,14 @@ use raftbare_service::engine::{Error, RequestId};
 
 use super::Node;
 use crate::backend;
+use crate::erased::AnyState;
 use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::progress;
 
 impl<M: StateMachine + Send> Node<M> {
     /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
-    pub(super) fn submit_call(&mut self, call: Call, then: Callback<M>, now_ms: u64) {
+    pub(super) fn submit_call(&mut self, call: Call, then: Callback, now_ms: u64) {
         let kind = Kind::of(&call);
         let begun = match call {
             // The answer to a write would come from the diverged state, too.
@@ -55,13 +56,13 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn complete_call(&mut self, kind: Kind, then: Callback<M>, answer: Result<Vec<u8>, Error>) {
+    fn complete_call(&mut self, kind: Kind, then: Callback, answer: Result<Vec<u8>, Error>) {
         progress::step();
         let is_slow_read = matches!(kind, Kind::Read) && backend::of::<M>().has_slow_reads;
         if (is_slow_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.backend.read(&self.engine, then);
         }
-        let (state, applied) = (self.engine.machine(), self.engine.applied());
+        let (state, applied) = (AnyState::new(self.engine.machine()), self.engine.applied());
         self.last_steps.extend(then(answer.map(|answer| Completion {
             state,
             applied,

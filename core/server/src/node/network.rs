@@ -83,7 +83,7 @@ impl Network {
     pub(crate) fn start<M: StateMachine + Send>(
         config: NetworkConfig,
         identity: Arc<Identity>,
-        inbox: InboxSender<M>,
+        inbox: InboxSender,
         monitor: Monitor,
         readers: ReadSharing<M>,
     ) -> Result<(Self, Connections<M>), Stop> {

@@ -11,8 +11,7 @@ use raftbare::replica::Snapshot;
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
-    Diagnostics, Engine, Membership, NodeInfo, Options, PoisonRecovery, Replicated,
-    membership_in_log,
+    Diagnostics, Engine, Membership, NodeInfo, Options, PoisonRecovery, membership_in_log,
 };
 use tokio::sync::{oneshot, watch};
 use tracing::info;
@@ -163,9 +162,9 @@ pub(crate) async fn start<M: StateMachine + Send>(
 }
 
 /// The channels between a node and the rest of the process.
-struct Channels<M> {
-    inbox: InboxSender<M>,
-    inputs: Receiver<Input<M>>,
+struct Channels {
+    inbox: InboxSender,
+    inputs: Receiver<Input>,
     status: watch::Sender<Status>,
     monitor: Monitor,
 }
@@ -190,7 +189,7 @@ struct Threads<M> {
 
 fn create_node<M: StateMachine + Send>(
     config: NodeConfig<M>,
-    channels: Channels<M>,
+    channels: Channels,
 ) -> Result<(Node<M>, Connections<M>), Stop> {
     let (mut network, mut recording) = (config.network, config.recording);
     let (id, store_dir, is_custom) = (network.id, config.store_dir, config.dialect.is_some());
@@ -448,7 +447,7 @@ fn start_threads<M: StateMachine + Send>(
     store: Box<dyn Store>,
     store_dir: &Path,
     engine: &mut Engine<M, Payload>,
-    Channels { inbox, monitor, .. }: &Channels<M>,
+    Channels { inbox, monitor, .. }: &Channels,
 ) -> Result<Threads<M>, Stop> {
     let id = config.id;
     let (network, connections) = Network::start(
@@ -469,7 +468,7 @@ fn start_threads<M: StateMachine + Send>(
     let backend = (backend::of::<M>().start)(context, engine)?;
     let inbox = inbox.clone();
     let report = move |done| drop(inbox.send(Input::DiskDone(Box::new(done))));
-    let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
+    let disk = Disk::start(id, store, network.links.clone(), report);
     let disk = disk.map_err(|error| Stop::cannot_start("a thread", error))?;
     Ok(Threads {
         network,

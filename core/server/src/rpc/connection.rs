@@ -61,14 +61,14 @@ impl fmt::Debug for ServeAdmin {
 pub(crate) struct Connections<M> {
     pub(crate) identity: Arc<Identity>,
     pub(crate) peers: Arc<Peers>,
-    pub(crate) inbox: InboxSender<M>,
+    pub(crate) inbox: InboxSender,
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) quorum: Quorum,
     pub(super) monitor: Monitor,
     /// Backpressure for frames from peers.
     frame_limit: QueueLimit,
     /// Batches the calls of clients on their way to the inbox.
-    pub(crate) calls: Batcher<(Call, Callback<M>)>,
+    pub(crate) calls: Batcher<(Call, Callback)>,
     /// Backpressure for client requests other than queries.
     pub(crate) request_limit: QueueLimit,
     /// Backpressure for queries.
@@ -109,7 +109,7 @@ impl<M> Clone for Connections<M> {
 impl<M: StateMachine + Send> Connections<M> {
     pub(crate) fn new(
         peers: Arc<Peers>,
-        inbox: InboxSender<M>,
+        inbox: InboxSender,
         monitor: Monitor,
         max_frame: usize,
         tls: Option<Tls>,

@@ -90,9 +90,9 @@ impl<M: StateMachine + Send> Connections<M> {
             self.readers.clone(),
             index.max(self.status.borrow().applied),
         );
-        let encode = move |end: Completion<'_, M>| {
+        let encode = move |end: Completion<'_>| {
             let cached = readers.cached(format, index);
-            cached.unwrap_or_else(|| readers.encode(format, end.state, end.applied))
+            cached.unwrap_or_else(|| readers.encode(format, end.state.downcast(), end.applied))
         };
         let response = match self.readers.cached(format, index) {
             Some(response) => response,
@@ -140,10 +140,10 @@ impl<M: StateMachine + Send> Connections<M> {
     ) -> Response {
         self.throttle(&self.readers.queries, max_delay).await;
         let (readers, query) = (self.readers.clone(), query.clone());
-        let find = move |end: Completion<'_, M>| {
+        let find = move |end: Completion<'_>| {
             let begun = Instant::now();
-            let response =
-                (readers.find)(end.state, format, &query).map_or_else(Response::Invalid, found);
+            let response = (readers.find)(end.state.downcast(), format, &query)
+                .map_or_else(Response::Invalid, found);
             readers.queries.spend(begun.elapsed() + PER_REQUEST);
             response
         };

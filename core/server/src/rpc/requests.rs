@@ -40,11 +40,9 @@ impl<M: StateMachine + Send> Connections<M> {
                     open_from: first_unacked,
                     command,
                 };
-                let answer =
-                    |end: Completion<'_, M>| (backend::of::<M>().command_result)(end.answer);
-                let response = move |end: Completion<'_, M>| {
-                    answer(end).map_or_else(Response::Invalid, written)
-                };
+                let answer = |end: Completion<'_>| (backend::of::<M>().command_result)(end.answer);
+                let response =
+                    move |end: Completion<'_>| answer(end).map_or_else(Response::Invalid, written);
                 self.respond(Call::ClientWrite(write), response).await
             }
             Request::Read { .. } | Request::Watch { .. } if backend::of::<M>().has_database => {
@@ -79,7 +77,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn respond(
         &self,
         call: Call,
-        then: impl FnOnce(Completion<'_, M>) -> Response + Send + 'static,
+        then: impl FnOnce(Completion<'_>) -> Response + Send + 'static,
     ) -> Response {
         let end = self.call(call, then).await;
         end.map_or(Response::Failed, |it| it.unwrap_or_else(Response::from))
@@ -89,7 +87,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         call: Call,
-        then: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
+        then: impl FnOnce(Completion<'_>) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
         let _timer = self.monitor.request_times().start(&call);
         // Queries that pile up behind a slow query must not use up the permits for writes.
@@ -100,7 +98,7 @@ impl<M: StateMachine + Send> Connections<M> {
         };
         let permit = limit.take(0).await;
         let (sender, answer) = oneshot::channel();
-        let then = move |end: Result<Completion<'_, M>, Error>| {
+        let then = move |end: Result<Completion<'_>, Error>| {
             let end = end.map(then);
             let last_step = move || {
                 // The client may have disconnected.

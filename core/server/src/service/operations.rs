@@ -13,7 +13,7 @@ use tracing::warn;
 use super::Service;
 use crate::cluster::reachability::{check_removal, check_transfer};
 use crate::cluster::{bootstrap, problems};
-use crate::inbox::{Call, Exported, Inside, export, visit};
+use crate::inbox::{Call, Exported, VisitContext, export, visit};
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::util::tasks::{job, task};
@@ -161,7 +161,7 @@ impl<M: StateMachine + Send> Service<M> {
             self.on_network(async move { check_transfer(&peers, to).await })
                 .await?;
         }
-        let transfer = move |it: Inside<'_, M>| {
+        let transfer = move |it: VisitContext<'_>| {
             let (replica, to) = (it.engine.replica_mut(), NodeId::new(to));
             match replica.node().leader_id() == Some(to) {
                 true => Ok(()),
@@ -203,7 +203,7 @@ impl<M: StateMachine + Send> Service<M> {
     }
 
     pub(super) async fn request_skip(&self, index: u64) -> Result<(), Error> {
-        let skip = move |it: Inside<'_, M>| {
+        let skip = move |it: VisitContext<'_>| {
             check_skip(&it, index)?;
             let is_requested = it.engine.request_skip(index);
             is_requested
@@ -230,7 +230,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// Starts an operation on the node's thread, and waits until the status shows that it is done.
     async fn start_and_wait(
         &self,
-        begin: impl FnOnce(Inside<'_, M>) -> Result<(), String> + Send + 'static,
+        begin: impl FnOnce(VisitContext<'_>) -> Result<(), String> + Send + 'static,
         is_done: impl FnMut(&Status) -> bool,
     ) -> Result<(), Error> {
         self.on_node(begin).await?;
@@ -250,7 +250,7 @@ impl<M: StateMachine + Send> Service<M> {
 
     pub(super) async fn on_node<T: Send + 'static>(
         &self,
-        work: impl FnOnce(Inside<'_, M>) -> Result<T, String> + Send + 'static,
+        work: impl FnOnce(VisitContext<'_>) -> Result<T, String> + Send + 'static,
     ) -> Result<T, Error> {
         match timeout(self.timeout, visit(&self.inbox, work)).await {
             Ok(Some(result)) => result.map_err(Error::Invalid),
@@ -295,10 +295,7 @@ fn check_state_remains(status: &Status, id: u64) -> Result<(), Error> {
 }
 
 /// Returns the encoded command at this index, if this node is halted there and may skip the command.
-fn check_skip<'a, M: StateMachine>(
-    node: &'a Inside<'_, M>,
-    index: u64,
-) -> Result<&'a [u8], String> {
+fn check_skip<'a>(node: &'a VisitContext<'_>, index: u64) -> Result<&'a [u8], String> {
     let engine = &*node.engine;
     let waits = engine.stall().is_some_and(|it| it.index == index);
     if waits && engine.has_failed_step() {

@@ -32,7 +32,7 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
 
     async fn find(&self, query: M::Query, is_fresh: bool) -> Result<M::Found, Error> {
         let call = Call::Query { is_fresh };
-        let found = self.call_read(call, |end| end.state.find_or_explain(query));
+        let found = self.call_read(call, |end| end.state.downcast::<M>().find_or_explain(query));
         found.await?.map_err(Error::Invalid)
     }
 
@@ -140,7 +140,7 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
             let call = self.call.run(|| {
                 let mut service = self.service.borrowed();
                 service.query_limit = self.service.query_limit.clone();
-                let read = move |end: Completion<'_, M>| (end.applied, read(end.state));
+                let read = move |end: Completion<'_>| (end.applied, read(end.state.downcast()));
                 async move { service.call_read(Call::Query { is_fresh }, read).await }
             });
             let (index, value) = call.await?;

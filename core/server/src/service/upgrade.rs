@@ -6,7 +6,7 @@ use raftbare_service::StateMachine;
 use tokio::time::sleep;
 
 use super::Service;
-use crate::inbox::Inside;
+use crate::inbox::VisitContext;
 use crate::{Action, Error, Finding};
 
 const POLL: Duration = Duration::from_millis(20);
@@ -33,7 +33,7 @@ impl<M: StateMachine + Send> Service<M> {
                 &Action::RunDoctor.here().after(fact),
             )));
         }
-        let order = move |it: Inside<'_, M>| {
+        let order = move |it: VisitContext<'_>| {
             let is_done = it.engine.finalize_upgrade(it.now_ms);
             is_done.map_err(|it| cannot(&it.to_string()))
         };

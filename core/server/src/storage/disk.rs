@@ -35,7 +35,23 @@ use send_snapshot::SnapshotSender;
 pub const SNAPSHOT_LOADED: &str = "continues from a snapshot";
 
 /// The result of a task. An error is final: the thread exits.
-pub(crate) type Report<S> = Result<Done<S, Payload>, StoreError>;
+pub(crate) type Report = Result<Durable, StoreError>;
+
+/// What a task has made durable.
+#[expect(clippy::large_enum_variant, reason = "as for `Task`")]
+pub(crate) enum Durable {
+    Batch(Batch<Payload>),
+    Snapshot(NewSnapshot),
+}
+
+impl<S> From<Durable> for Done<S, Payload> {
+    fn from(durable: Durable) -> Self {
+        match durable {
+            Durable::Batch(batch) => Self::Stored(batch),
+            Durable::Snapshot(new) => Self::Saved(new),
+        }
+    }
+}
 
 /// A task for the disk thread.
 #[expect(
@@ -67,11 +83,11 @@ pub(crate) struct Disk {
 
 impl Disk {
     /// Starts the thread, which calls `report` for each finished job until the store fails.
-    pub(crate) fn start<S>(
+    pub(crate) fn start(
         id: u64,
         store: Box<dyn Store>,
         links: Links,
-        report: impl Fn(Report<S>) + Send + 'static,
+        report: impl Fn(Report) + Send + 'static,
     ) -> io::Result<Self> {
         let (tasks, inbox) = channel();
         let times = Arc::new(StoreTimes::default());
@@ -134,7 +150,7 @@ impl Worker {
     }
 
     /// Runs tasks, and small steps of background work between them.
-    fn run<S>(mut self, tasks: &Receiver<Task>, report: impl Fn(Report<S>)) {
+    fn run(mut self, tasks: &Receiver<Task>, report: impl Fn(Report)) {
         let mut has_stored = false;
         loop {
             let is_idle = !self.needs_cleanup && self.background.is_empty();
@@ -158,7 +174,7 @@ impl Worker {
         }
     }
 
-    fn execute<S>(&mut self, task: Task) -> Result<Option<Done<S, Payload>>, StoreError> {
+    fn execute(&mut self, task: Task) -> Result<Option<Durable>, StoreError> {
         Ok(match task {
             Task::Store(batch) => {
                 let start = Instant::now();
@@ -172,7 +188,7 @@ impl Worker {
                     self.needs_cleanup = true;
                     self.sender.on_new_snapshot(snapshot);
                 }
-                Some(Done::Stored(batch))
+                Some(Durable::Batch(batch))
             }
             Task::SendChunk(to, chunk) => {
                 self.sender.send(&*self.store, &self.links, to, &chunk)?;
@@ -195,7 +211,7 @@ impl Worker {
         })
     }
 
-    fn continue_background<S>(&mut self) -> Result<Option<Done<S, Payload>>, StoreError> {
+    fn continue_background(&mut self) -> Result<Option<Durable>, StoreError> {
         // Clean up first, to free disk space for the next snapshot.
         if self.needs_cleanup {
             self.needs_cleanup = self.store.clean()?;
@@ -207,6 +223,6 @@ impl Worker {
         let (rest, saved) = background.step(&mut *self.store, std::mem::take(&mut self.logged))?;
         rest.into_iter()
             .for_each(|it| self.background.push_front(it));
-        Ok(saved.map(Done::Saved))
+        Ok(saved.map(Durable::Snapshot))
     }
 }

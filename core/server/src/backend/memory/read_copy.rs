@@ -12,6 +12,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
 use tracing::error;
 
+use crate::erased::AnyState;
 use crate::inbox::{Callback, Completion, InboxSender, Input};
 use crate::protocol::encoding::{read_snapshot, write_snapshot};
 use crate::storage::log::Payload;
@@ -42,7 +43,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     const BATCH_MS: u64 = 20;
 
     /// Starts the thread. [`Spool`] files are created in `spool_dir`.
-    pub(crate) fn start(id: u64, spool_dir: Arc<Path>, inbox: InboxSender<M>) -> io::Result<Self> {
+    pub(crate) fn start(id: u64, spool_dir: Arc<Path>, inbox: InboxSender) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
         let mut worker = Worker {
             state: Some(Replicated::default()),
@@ -128,12 +129,12 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     }
 
     /// Completes a read against the copy, once the copy has caught up with the node.
-    pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>) {
+    pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Callback) {
         self.forward(engine);
         self.run(|worker| {
             let state = worker.state.as_ref().map(Replicated::machine);
             let end = state.map(|state| Completion {
-                state,
+                state: AnyState::new(state),
                 applied: worker.index,
                 answer: Vec::new(),
             });
@@ -150,7 +151,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         &mut self,
         engine: &Engine<M, Payload>,
         is_for_new_cluster: bool,
-        then: impl FnOnce(io::Result<Spool>, u32) -> Input<M> + Send + 'static,
+        then: impl FnOnce(io::Result<Spool>, u32) -> Input + Send + 'static,
     ) {
         self.forward(engine);
         let (mut spool, index) = (self.new_spool(), engine.applied());
@@ -174,7 +175,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         &mut self,
         index: u64,
         wait: impl FnOnce() -> Option<Spool> + Send + 'static,
-        then: impl FnOnce(Result<Replicated<M>, Fault>) -> Input<M> + Send + 'static,
+        then: impl FnOnce(Result<Replicated<M>, Fault>) -> Input + Send + 'static,
     ) {
         // At the same index, the copy is missing if this binary could not read the stored snapshot.
         let is_older = self.forwarded <= index;
@@ -202,11 +203,11 @@ struct Worker<M> {
     state: Option<Replicated<M>>,
     index: u64,
     checksums: Checksums,
-    inbox: InboxSender<M>,
+    inbox: InboxSender,
 }
 
 impl<M: StateMachine> Worker<M> {
-    fn send_input(&self, input: Input<M>) {
+    fn send_input(&self, input: Input) {
         let _ = self.inbox.send(input);
     }
 

@@ -50,7 +50,7 @@ pub(super) struct SqliteBackend<D> {
     id: NodeId,
     files: Files,
     store: Arc<Path>,
-    inbox: InboxSender<Sqlite<D>>,
+    inbox: InboxSender,
     /// The open database, or `None` once the node is stopping.
     open: Option<OpenDatabase<D>>,
     /// When the last periodic commit was due.
@@ -75,7 +75,7 @@ pub(super) struct SqliteBackend<D> {
     /// The last snapshot that was held back until the database reaches its index: its sender, that index, and the frame.
     held_snapshot: Option<(NodeId, u64, Vec<u8>)>,
     /// Reads that wait until the tables exist and the state is not being rebuilt.
-    pending_reads: Vec<Callback<Sqlite<D>>>,
+    pending_reads: Vec<Callback>,
 }
 
 impl<D: Database> SqliteBackend<D> {
@@ -94,7 +94,7 @@ impl<D: Database> SqliteBackend<D> {
     };
 
     fn start(
-        context: BackendContext<Sqlite<D>>,
+        context: BackendContext,
         engine: &mut SqliteEngine<D>,
     ) -> Result<Box<dyn Backend<Sqlite<D>>>, Stop> {
         check_library(rusqlite::version_number())
@@ -334,7 +334,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             .map_or(Ok(()), |it| Err(it.into_stop()))
     }
 
-    fn read(&mut self, engine: &SqliteEngine<D>, then: Callback<Sqlite<D>>) {
+    fn read(&mut self, engine: &SqliteEngine<D>, then: Callback) {
         let has_tables = engine.replicated().version() > 0 && !engine.is_rebuilding();
         match self.committed(engine).filter(|_| has_tables) {
             Some(open) => open.read_pool.read(then),

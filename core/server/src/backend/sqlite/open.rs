@@ -43,7 +43,7 @@ impl<D: Database> OpenDatabase<D> {
     pub(super) fn start(
         files: &Files,
         engine: &mut SqliteEngine<D>,
-        inbox: InboxSender<Sqlite<D>>,
+        inbox: InboxSender,
     ) -> Result<Self> {
         let (connection, path) = (files.open()?, files.database());
         metadata::begin(
@@ -103,7 +103,7 @@ impl<D: Database> OpenDatabase<D> {
     }
 
     /// Closes all connections except the engine's. Returns the reads that have not started.
-    pub(super) fn close(self) -> impl IntoIterator<Item = Callback<Sqlite<D>>> {
+    pub(super) fn close(self) -> impl IntoIterator<Item = Callback> {
         self.wal.close();
         self.read_pool.close()
     }

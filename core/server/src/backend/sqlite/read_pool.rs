@@ -1,6 +1,7 @@
 //! [`ReadPool`]: the thread pool that reads a database. Each read runs in its own transaction.
 
 use std::collections::{HashMap, VecDeque};
+use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -15,6 +16,7 @@ use super::database::Database;
 use super::functions;
 use super::state::Sqlite;
 use super::writer::Writer;
+use crate::erased::AnyState;
 use crate::inbox::{Callback, Completion};
 use crate::storage::database::{files, metadata};
 use crate::util::deadline::Deadline;
@@ -34,15 +36,16 @@ pub(super) struct ReadPool<D> {
 
 struct Shared<D> {
     path: PathBuf,
-    queue: Mutex<Queue<D>>,
+    queue: Mutex<Queue>,
     wakeup: Condvar,
     is_closed: Arc<AtomicBool>,
     /// The deadline and the connection of each thread.
     readers: Mutex<HashMap<ThreadId, (Deadline, InterruptHandle)>>,
+    database: PhantomData<fn() -> D>,
 }
 
-struct Queue<D> {
-    reads: VecDeque<Callback<Sqlite<D>>>,
+struct Queue {
+    reads: VecDeque<Callback>,
     /// The number of threads that are waiting for a read, or starting.
     idle: usize,
 }
@@ -58,6 +61,7 @@ impl<D: Database> ReadPool<D> {
             wakeup: Condvar::new(),
             is_closed: Arc::default(),
             readers: Mutex::default(),
+            database: PhantomData,
         };
         Self {
             shared: Arc::new(shared),
@@ -66,7 +70,7 @@ impl<D: Database> ReadPool<D> {
     }
 
     /// Queues a read. It sees the last transaction that is committed when a thread picks it up.
-    pub(super) fn read(&mut self, then: Callback<Sqlite<D>>) {
+    pub(super) fn read(&mut self, then: Callback) {
         let mut queue = lock(&self.shared.queue);
         queue.reads.push_back(then);
         if queue.reads.len() > queue.idle && self.threads.len() < MAX_THREADS {
@@ -91,7 +95,7 @@ impl<D: Database> ReadPool<D> {
     }
 
     /// Closes the pool, and returns the reads that have not started.
-    pub(super) fn close(self) -> VecDeque<Callback<Sqlite<D>>> {
+    pub(super) fn close(self) -> VecDeque<Callback> {
         std::mem::take(&mut lock(&self.shared.queue).reads)
     }
 }
@@ -122,7 +126,7 @@ impl<D: Database> Shared<D> {
                 .inspect_err(|error| warn!(%error, "cannot read the database"));
             let end = begun.ok().zip(state.as_ref());
             let end = end.map(|(applied, state)| Completion {
-                state,
+                state: AnyState::new(state),
                 applied,
                 answer: Vec::new(),
             });
@@ -135,8 +139,8 @@ impl<D: Database> Shared<D> {
         }
     }
 
-    fn next(&self) -> Option<Callback<Sqlite<D>>> {
-        let waits = |it: &mut Queue<D>| it.reads.is_empty() && !self.is_closed.load(Relaxed);
+    fn next(&self) -> Option<Callback> {
+        let waits = |it: &mut Queue| it.reads.is_empty() && !self.is_closed.load(Relaxed);
         let queue = self.wakeup.wait_while(lock(&self.queue), waits);
         let mut queue = queue.unwrap_or_else(PoisonError::into_inner);
         queue.idle -= 1;

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 use super::Connections;
-use crate::inbox::{Inside, visit};
+use crate::inbox::{VisitContext, visit};
 use crate::net::handshake::PeerInfo;
 use crate::net::handshake::survey::{LogState, StoreState};
 use crate::net::surveyor::identify_all;
@@ -187,7 +187,7 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     async fn raft_view(&self) -> Option<RaftView> {
-        let view = |Inside { engine, .. }: Inside<'_, M>| {
+        let view = |VisitContext { engine, .. }: VisitContext<'_>| {
             let (replica, node) = (engine.replica(), engine.replica().node());
             let (last, applied) = (node.log().last_position(), LogIndex::new(engine.applied()));
             let silent = replica.problems().filter_map(|it| match it {

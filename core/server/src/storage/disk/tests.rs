@@ -71,8 +71,8 @@ async fn a_snapshot_is_loaded_although_a_batch_is_always_waiting() {
     };
     let links = Links::new(tokio::runtime::Handle::current(), options, Arc::new(Blank));
     let is_loaded = RefCell::new(Vec::new());
-    Worker::new(Box::new(Blank), links, Arc::default()).run::<()>(&inbox, |report| {
-        assert!(matches!(report, Ok(Done::Stored(_))));
+    Worker::new(Box::new(Blank), links, Arc::default()).run(&inbox, |report| {
+        assert!(matches!(report, Ok(Durable::Batch(_))));
         is_loaded.borrow_mut().push(loaded.try_recv().is_ok());
     });
     // One step follows each batch: the first cleans the store, and the others read 1 MiB each.
