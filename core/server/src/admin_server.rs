@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use raftbare_service::StateMachine;
 use serde::Serialize;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -23,8 +22,9 @@ use crate::admin::socket;
 use crate::net::handshake::PeerInfo;
 use crate::net::stream::Stream;
 use crate::rpc::connection::Connections;
+use crate::service::handle::NodeHandle;
 use crate::util::tasks::{Task, task};
-use crate::{Error, Finding, Service, Stop, StopKind};
+use crate::{Error, Finding, Stop, StopKind};
 pub(crate) use config::AdminConfig;
 
 /// How long a node waits for the leader to which it has forwarded a request.
@@ -34,22 +34,22 @@ const FORMAT_WAIT: Duration = Duration::from_secs(3);
 /// How long a stopping node waits until the open requests have their replies.
 const DRAIN: Duration = Duration::from_millis(500);
 
-pub(crate) struct AdminServer<M: StateMachine + Send> {
-    service: Service<M>,
+pub(crate) struct AdminServer {
+    handle: NodeHandle,
     config: AdminConfig,
     /// Why the node is about to stop. Each open request has a receiver.
     stopping: watch::Sender<Option<Stop>>,
 }
 
-impl<M: StateMachine + Send> AdminServer<M> {
+impl AdminServer {
     /// Starts the admin server of a node that holds the lock of its store.
     pub(crate) fn start(
         config: &AdminConfig,
-        service: &Service<M>,
-        connections: &Connections<M>,
+        handle: &NodeHandle,
+        connections: &Connections,
     ) -> Arc<Self> {
         let this = Arc::new(Self {
-            service: service.borrowed(),
+            handle: handle.borrowed(),
             config: config.clone(),
             stopping: watch::Sender::new(None),
         });
@@ -74,7 +74,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
 
     /// Serves a connection to the node's port. Members are always admitted: they relay the requests of their own sockets.
     fn serve_port(self: Arc<Self>, mut stream: Stream, caller: Option<&PeerInfo>) -> Task {
-        let identity = &self.service.peers.identity;
+        let identity = &self.handle.peers.identity;
         let id = identity.id();
         let refusal = match caller {
             None if self.config.is_remote => None,
@@ -110,7 +110,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
     async fn answer(&self, stream: &mut Stream) -> io::Result<()> {
         let info = NodeInfo {
             id: self.id(),
-            service: M::SERVICE_NAME.to_owned(),
+            service: self.handle.machine.service_name.to_owned(),
         };
         let request = protocol::accept(stream, info).await?;
         if !matches!(
@@ -119,30 +119,30 @@ impl<M: StateMachine + Send> AdminServer<M> {
         ) {
             info!(?request, "received an admin request");
             let ends_blockage = match request {
-                Request::Skip { index, .. } => self.service.can_interrupt(index),
+                Request::Skip { index, .. } => self.handle.can_interrupt(index),
                 _ => matches!(request, Request::Interrupt { .. }),
             };
-            if !ends_blockage && let Some(problem) = self.service.status().blockage() {
+            if !ends_blockage && let Some(problem) = self.handle.status().blockage() {
                 return protocol::refuse(stream, Finding::of(problem).to_string()).await;
             }
         }
         let mut stopping = self.stopping.subscribe();
-        let service = &self.service;
+        let handle = &self.handle;
         match request {
             Request::Cluster => {
-                let reports = async { Ok(reports::of_cluster(service).await) };
+                let reports = async { Ok(reports::of_cluster(handle).await) };
                 reply(stream, reports, &mut stopping).await
             }
             Request::Node => {
-                let report = async { Ok(reports::of_node(service).await) };
+                let report = async { Ok(reports::of_node(handle).await) };
                 reply(stream, report, &mut stopping).await
             }
             Request::Observe => {
-                let all = async { Ok(reports::observe(service, &self.config).await) };
+                let all = async { Ok(reports::observe(handle, &self.config).await) };
                 reply(stream, all, &mut stopping).await
             }
             Request::View => {
-                let view = async { Ok(reports::view(service, &self.config).await) };
+                let view = async { Ok(reports::view(handle, &self.config).await) };
                 reply(stream, view, &mut stopping).await
             }
             Request::Transfer { to, is_forwarded } => {
@@ -163,15 +163,11 @@ impl<M: StateMachine + Send> AdminServer<M> {
                 is_confirmed,
             } => reply(stream, self.skip(index, is_confirmed), &mut stopping).await,
             Request::Interrupt { index } => {
-                protocol::send(stream, &Reply::Ok(service.interrupt(index))).await
+                protocol::send(stream, &Reply::Ok(handle.interrupt(index))).await
             }
             Request::FinalizeUpgrade => {
-                let version = async {
-                    service
-                        .finalize_upgrade()
-                        .await
-                        .map_err(|it| it.to_string())
-                };
+                let version =
+                    async { handle.finalize_upgrade().await.map_err(|it| it.to_string()) };
                 reply(stream, version, &mut stopping).await
             }
             Request::Resync { id, from } => {
@@ -181,7 +177,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
                 // A stopping node need not wait for a backup.
                 drop(stopping);
                 match self.check_format().await {
-                    Ok(()) => backup::send(service, stream).await,
+                    Ok(()) => backup::send(handle, stream).await,
                     Err(reason) => protocol::refuse(stream, reason).await,
                 }
             }
@@ -189,15 +185,15 @@ impl<M: StateMachine + Send> AdminServer<M> {
     }
 
     async fn transfer(&self, to: u64, is_forwarded: bool) -> Reply<()> {
-        let status = self.service.status();
+        let status = self.handle.status();
         let leader = status.leader.filter(|it| *it != self.id() && !is_forwarded);
         let Some(leader) = leader else {
-            let transferred = self.service.transfer_leadership(to).await;
+            let transferred = self.handle.transfer_leadership(to).await;
             return transferred.map_err(|it| it.to_string());
         };
         let cannot =
             |reason| format!("cannot pass the request to the leader, node {leader}: {reason}");
-        let session = reports::connect(&self.service.peers, leader).await;
+        let session = reports::connect(&self.handle.peers, leader).await;
         let mut session: Session = session.map_err(|it| cannot(it.reason()))?;
         let is_forwarded = true;
         session
@@ -207,13 +203,13 @@ impl<M: StateMachine + Send> AdminServer<M> {
 
     async fn remove(&self, id: u64) -> Reply<()> {
         self.check_format().await?;
-        let removed = self.service.remove_node(id).await;
+        let removed = self.handle.remove_node(id).await;
         removed.map_err(|it| it.to_string())
     }
 
     async fn resync(&self, id: u64, from: Option<u64>) -> Reply<Option<String>> {
         self.check_format().await?;
-        let file = self.service.request_resync(id, from).await;
+        let file = self.handle.resync(id, from).await;
         Ok(file
             .map_err(|it| it.to_string())?
             .map(|it| it.display().to_string()))
@@ -221,9 +217,9 @@ impl<M: StateMachine + Send> AdminServer<M> {
 
     async fn skip(&self, index: u64, is_confirmed: bool) -> Reply<String> {
         let skipped = async {
-            let command = self.service.describe_skip(index).await?;
+            let command = self.handle.describe_skip(index).await?;
             if is_confirmed {
-                self.service.skip_command(index).await?;
+                self.handle.skip_command(index).await?;
             }
             Ok(command)
         };
@@ -232,7 +228,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
 
     /// Fails if a [custom](crate::custom) node still has its older format, which a membership entry would end.
     async fn check_format(&self) -> Reply<()> {
-        let identity = &self.service.peers.identity;
+        let identity = &self.handle.peers.identity;
         let is_old =
             || identity.dialect.is_some() && identity.with_membership(|it| it.cluster().is_none());
         let begun = Instant::now();
@@ -250,7 +246,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
     }
 
     fn id(&self) -> u64 {
-        self.service.peers.identity.id()
+        self.handle.peers.identity.id()
     }
 }
 

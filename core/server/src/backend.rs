@@ -78,10 +78,19 @@ pub(crate) trait Backend<M> {
     fn close(&mut self, _engine: &mut Engine<M, Payload>) {}
 }
 
-/// A type of backend: its constructor, and what the server needs to know before it runs, or on other threads.
+/// A type of backend, for the state machine `M`.
 pub(crate) struct BackendType<M> {
     /// Starts the backend, before the first turn.
     pub(crate) start: StartBackend<M>,
+    pub(crate) properties: BackendProperties,
+    /// The schema of a database, for the admin subcommands.
+    #[cfg(all(feature = "ctl", feature = "sqlite"))]
+    pub(crate) schema: Option<crate::storage::database::schema::Schema>,
+}
+
+/// What the server needs to know about a backend before that backend runs, or on other threads.
+#[derive(Debug)]
+pub(crate) struct BackendProperties {
     /// Adjusts the engine's options to the cost of a snapshot.
     pub(crate) configure: fn(&mut Options),
     /// Returns the answer to a command, or the reason why the command has failed.
@@ -90,9 +99,6 @@ pub(crate) struct BackendType<M> {
     pub(crate) has_database: bool,
     /// Whether any read can be slow. Reads then leave the node's thread and share their backpressure with queries.
     pub(crate) has_slow_reads: bool,
-    /// The schema of a database, for the admin subcommands.
-    #[cfg(all(feature = "ctl", feature = "sqlite"))]
-    pub(crate) schema: Option<crate::storage::database::schema::Schema>,
 }
 
 type StartBackend<M> =

@@ -14,12 +14,12 @@ use raftbare_service::{Queries, StateMachine};
 use tokio::sync::watch;
 
 use crate::admin::recover::Recovery;
-use crate::backend;
 use crate::cluster::bootstrap;
+use crate::machine_type::MachineType;
 use crate::net::tls::Tls;
 use crate::node::start::start;
 use crate::node::witness_policy::ConnectivityCheck;
-use crate::protocol::format::{Find, find, find_nothing};
+use crate::protocol::format::find;
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;
 use crate::storage::blank::is_blank;
@@ -59,7 +59,8 @@ pub struct Builder<M> {
     record: Option<PathBuf>,
     #[cfg(feature = "web")]
     web: Option<Web>,
-    find: Find<M>,
+    machine: MachineType,
+    marker: std::marker::PhantomData<fn(M) -> M>,
     read_share: u32,
     /// The node's status. It exists before the node does, so that a start that waits can say why.
     status: watch::Sender<Status>,
@@ -108,7 +109,8 @@ impl<M: StateMachine + Send> Builder<M> {
             record: None,
             #[cfg(feature = "web")]
             web: None,
-            find: find_nothing,
+            machine: MachineType::of::<M>(),
+            marker: std::marker::PhantomData,
             read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
             monitor: Monitor::new(status.subscribe()),
             status,
@@ -273,7 +275,7 @@ impl<M: StateMachine + Send> Builder<M> {
     where
         M: Queries,
     {
-        self.find = find::<M>;
+        self.machine.find = find::<M>;
         self
     }
 
@@ -398,15 +400,15 @@ impl<M: StateMachine + Send> Builder<M> {
             self.http_server = Some(Arc::new(HttpServer::start(address, self.monitor()).await?));
         }
         if self.peers.is_some() {
-            return Box::pin(self.start_with_peers()).await;
+            return Box::pin(self.start_with_peers()).await.map(Service::new);
         }
         let open = self.opener();
-        start(self.into_config(open)?).await
+        start(self.into_config(open)?).await.map(Service::new)
     }
 
     /// Returns the function that opens the store, and checks that it belongs to this service.
     fn opener(&self) -> Open {
-        let (id, data_dir) = (self.id, self.data_dir.clone());
+        let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
         let needs_data = !self.allows_bootstrap && self.join.is_none();
         let open = move || {
             // Check before `open`, which would create a store in the empty mount point.
@@ -415,8 +417,8 @@ impl<M: StateMachine + Send> Builder<M> {
             }
             let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
             let is_empty = is_blank(&opened.1);
-            markers::check_kind(&store, backend::of::<M>().has_database, is_empty)?;
-            markers::claim(&store, M::SERVICE_NAME).map(|()| opened)
+            markers::check_kind(&store, machine.backend.has_database, is_empty)?;
+            markers::claim(&store, machine.service_name).map(|()| opened)
         };
         deferred(open)
     }

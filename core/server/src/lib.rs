@@ -97,6 +97,9 @@ mod witness;
 // Where the state lives: in memory or in SQLite.
 mod backend;
 
+// The constants and codecs of a state machine, as a value.
+mod machine_type;
+
 // Serves incoming connections.
 mod rpc;
 

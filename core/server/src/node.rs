@@ -37,6 +37,7 @@ use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
 use crate::inbox::{Callback, Export, Input, LastStep, ReadProbe, VisitContext};
+use crate::machine_type::MachineType;
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
 use crate::node::commit_notice::CommitNotice;
@@ -78,6 +79,7 @@ struct Node<M> {
     /// Counters of completed calls, for the metrics.
     requests: RequestCounts,
     engine: Engine<M, Payload>,
+    machine: MachineType,
     /// The instant at which the engine's clock reads 0.
     started: Instant,
     inbox: Receiver<Input>,

@@ -6,6 +6,8 @@
 
 pub(crate) mod encoding;
 pub(crate) mod format;
+#[cfg(feature = "web")]
+pub(crate) mod json;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

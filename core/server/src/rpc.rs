@@ -1,6 +1,6 @@
 //! The server side of incoming connections: frames from peers, and requests from clients.
 //!
-//! May import `backend` and the modules before it in `lib.rs`.
+//! May import `machine_type` and the modules before it in `lib.rs`.
 
 pub(crate) mod connection;
 pub(crate) mod read_sharing;

@@ -15,13 +15,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::inbox::Input;
 use crate::node::INPUT_TIME;
-use crate::node::start::start;
+use crate::node::start::{self, NodeConfig};
 use crate::storage::log::{Directory, DiskDirectory, LogStore, Sizes, StoreFile};
 use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
 use crate::{Context, Error, Service, StateMachine, Stop, StopKind};
 
 mod client_versions;
+
+async fn start<M: StateMachine + Send>(config: NodeConfig) -> Result<Service<M>, Stop> {
+    start::start(config).await.map(Service::new)
+}
 
 /// All numbers that were written.
 #[derive(Default, Serialize, Deserialize)]
@@ -176,7 +180,7 @@ async fn a_panic_on_the_node_thread_stops_the_node() {
     let builder = Service::<Numbers>::builder(1, directory.path());
     let service = builder.start().await.unwrap();
     let visit = Input::Visit(Box::new(|_| panic!("on purpose")));
-    assert!(service.inbox.send(visit).is_ok());
+    assert!(service.handle.inbox.send(visit).is_ok());
     let stop = service.stopped().await;
     assert_eq!((stop.kind(), stop.exit_code()), (StopKind::Panic, 1));
 }
@@ -241,7 +245,7 @@ async fn a_turn_follows_a_slow_input_although_more_inputs_wait() {
             thread::sleep(INPUT_TIME);
             sender.send(inside.busy).unwrap();
         }));
-        assert!(service.inbox.send(visit).is_ok());
+        assert!(service.handle.inbox.send(visit).is_ok());
     }
     drop(open);
     // The busy time grows only when a turn has ended.

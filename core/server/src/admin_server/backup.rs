@@ -4,30 +4,27 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare_service::StateMachine;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
+use crate::Error;
 use crate::admin::protocol::{self, BackupHeader, Reply};
 use crate::cluster::{bootstrap, problems};
 use crate::inbox::Exported;
 use crate::net::frames::write_frame;
 use crate::net::stream::Stream;
+use crate::service::handle::NodeHandle;
 use crate::storage::backup;
 use crate::storage::spool::Spool;
 use crate::util::tasks::job;
-use crate::{Error, Service};
 
 /// The timeout for each frame. It bounds how long a stuck receiver keeps the copy of the state.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 const NO_QUORUM: &str =
     "a backup needs a quorum, and none has answered in time: `status` has the remedy";
 
-pub(super) async fn send<M: StateMachine + Send>(
-    service: &Service<M>,
-    to: &mut Stream,
-) -> io::Result<()> {
-    let exported = match service.export_backup().await {
+pub(super) async fn send(handle: &NodeHandle, to: &mut Stream) -> io::Result<()> {
+    let exported = match handle.export_backup().await {
         Ok(exported) => exported,
         Err(error) => {
             let reason = match error.get_ref().and_then(|it| it.downcast_ref()) {
@@ -37,17 +34,17 @@ pub(super) async fn send<M: StateMachine + Send>(
             return protocol::refuse(to, reason).await;
         }
     };
-    let may_lack_volume = bootstrap::may_lack_volume(&service.status());
+    let may_lack_volume = bootstrap::may_lack_volume(&handle.status());
     let header = |len| {
         Reply::Ok(BackupHeader {
             len,
             may_lack_volume,
-            has_diverged: problems::has_diverged(&service.status()),
+            has_diverged: problems::has_diverged(&handle.status()),
         })
     };
     match exported {
         Exported::Snapshot(end, state) => {
-            let (head, tail) = backup::framing(end, &state, M::SERVICE_NAME);
+            let (head, tail) = backup::framing(end, &state, handle.machine.service_name);
             let len = state.len() + (head.len() + tail.len()) as u64;
             protocol::send(to, &header(Some(len))).await?;
             send_part(to, &head).await?;

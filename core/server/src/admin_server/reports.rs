@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare_service::StateMachine;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -15,9 +14,10 @@ use crate::cluster::troubles::LISTED_ELSEWHERE;
 use crate::cluster::{problems, reachability};
 use crate::doctor::{Answer, Observation, View};
 use crate::net::peers::Peers;
+use crate::service::handle::NodeHandle;
 use crate::util::lock::lock;
 use crate::util::tasks::task;
-use crate::{Finding, Member, Service};
+use crate::{Finding, Member};
 
 /// A node that needs longer for a linearizable read counts as not serving. An election takes less.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -26,25 +26,22 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
 pub(super) const KNOWS_NO_MEMBERS: &str =
     "it does not have the cluster's state yet. Its own log and status show the progress";
 
-pub(super) async fn of_node<M: StateMachine + Send>(service: &Service<M>) -> NodeReport {
-    let state = match timeout(READ_TIMEOUT, service.read(|_| ())).await {
+pub(super) async fn of_node(handle: &NodeHandle) -> NodeReport {
+    let state = match timeout(READ_TIMEOUT, handle.read_barrier()).await {
         // An excluded node refuses its clients.
-        Ok(Ok(())) if problems::exclusion(&service.status()).is_none() => State::Ok,
+        Ok(Ok(())) if problems::exclusion(&handle.status()).is_none() => State::Ok,
         _ => State::NotServing,
     };
     NodeReport {
         state,
         error: None,
-        status: serde_json::to_value(service.status()).ok(),
+        status: serde_json::to_value(handle.status()).ok(),
     }
 }
 
-pub(super) async fn view<M: StateMachine + Send>(
-    service: &Service<M>,
-    config: &AdminConfig,
-) -> View {
-    let serves = of_node(service).await.state == State::Ok;
-    let (status, identity) = (service.status(), &service.peers.identity);
+pub(super) async fn view(handle: &NodeHandle, config: &AdminConfig) -> View {
+    let serves = of_node(handle).await.state == State::Ok;
+    let (status, identity) = (handle.status(), &handle.peers.identity);
     let (own, socket) = (identity.info(), std::path::absolute(&config.socket));
     View {
         store: own.store,
@@ -56,16 +53,13 @@ pub(super) async fn view<M: StateMachine + Send>(
 }
 
 /// Asks the members, the configured servers, and the last server of another cluster that has claimed this node.
-pub(super) async fn observe<M: StateMachine + Send>(
-    service: &Service<M>,
-    config: &AdminConfig,
-) -> Vec<Observation> {
-    let (peers, info) = (&service.peers, service.peers.identity.info());
+pub(super) async fn observe(handle: &NodeHandle, config: &AdminConfig) -> Vec<Observation> {
+    let (peers, info) = (&handle.peers, handle.peers.identity.info());
     let own = Observation {
         address: info.address.clone(),
-        answer: Answer::Server(view(service, config).await),
+        answer: Answer::Server(view(handle, config).await),
     };
-    let is_claimed = service
+    let is_claimed = handle
         .status()
         .problems
         .iter()
@@ -73,7 +67,7 @@ pub(super) async fn observe<M: StateMachine + Send>(
     let claimant = lock(&peers.claimant).clone().filter(|_| is_claimed);
     let addresses = config.configured.iter().cloned().chain(claimant).collect();
     let observer = Observer {
-        service: M::SERVICE_NAME,
+        service: handle.machine.service_name,
         own: Some(info),
         tls: peers.tls.clone(),
     };
@@ -81,15 +75,15 @@ pub(super) async fn observe<M: StateMachine + Send>(
 }
 
 /// Asks all members at once. A node that is not in its own membership is listed too.
-pub(super) async fn of_cluster<M: StateMachine + Send>(service: &Service<M>) -> Vec<MemberReport> {
-    let (status, own) = (service.status(), service.peers.identity.info());
+pub(super) async fn of_cluster(handle: &NodeHandle) -> Vec<MemberReport> {
+    let (status, own) = (handle.status(), handle.peers.identity.info());
     let mut others = JoinSet::new();
     for member in status.members.iter().filter(|it| it.id != own.id).cloned() {
         let witness = member.is_witness.then(|| {
             let problem = reachability::witness_problem(&status, member.id);
             problem.map_or(NodeReport::OK, |it| unreachable(Finding::of(it).fact))
         });
-        let peers = service.peers.clone();
+        let peers = handle.peers.clone();
         others.spawn(task(async move {
             let node = match witness {
                 Some(report) => report,
@@ -98,7 +92,7 @@ pub(super) async fn of_cluster<M: StateMachine + Send>(service: &Service<M>) -> 
             listed(member, node)
         }));
     }
-    let node = of_node(service).await;
+    let node = of_node(handle).await;
     let mut reports = others.join_all().await;
     reports.push(
         match status.members.into_iter().find(|it| it.id == own.id) {

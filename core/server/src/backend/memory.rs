@@ -19,7 +19,7 @@ use crate::Stop;
 use crate::backend::memory::read_copy::ReadCopy;
 use crate::backend::memory::resync::Resync;
 use crate::backend::state_transfer;
-use crate::backend::{Backend, BackendContext, BackendType, EventSender};
+use crate::backend::{Backend, BackendContext, BackendProperties, BackendType, EventSender};
 use crate::inbox::{Callback, Export, Exported, Input};
 use crate::net::peers::Peers;
 use crate::storage::backup;
@@ -54,13 +54,15 @@ enum Transfer<M> {
 impl<M: StateMachine + Send> MemoryBackend<M> {
     pub(super) const TYPE: BackendType<M> = BackendType {
         start: Self::start,
-        configure: |options| {
-            // The log since the snapshot is in memory, too.
-            options.driver.replica.keep_bytes = 8 << 20;
+        properties: BackendProperties {
+            configure: |options| {
+                // The log since the snapshot is in memory, too.
+                options.driver.replica.keep_bytes = 8 << 20;
+            },
+            command_result: Ok,
+            has_database: false,
+            has_slow_reads: false,
         },
-        command_result: Ok,
-        has_database: false,
-        has_slow_reads: false,
         #[cfg(all(feature = "ctl", feature = "sqlite"))]
         schema: None,
     };

@@ -22,6 +22,7 @@ use crate::net::peer_list::{self, Unknown};
 use crate::net::surveyor::Surveyor;
 use crate::node::start::launch;
 use crate::rpc::connection::Connections;
+use crate::service::handle::NodeHandle;
 use crate::storage::open::{STORE, stored_id};
 use crate::storage::{blank, markers};
 use crate::util::tasks::job;
@@ -77,7 +78,7 @@ impl<M: StateMachine + Send> Service<M> {
 }
 
 impl<M: StateMachine + Send> Builder<M> {
-    pub(super) async fn start_with_peers(mut self) -> Result<Service<M>, Stop> {
+    pub(super) async fn start_with_peers(mut self) -> Result<NodeHandle, Stop> {
         let surveyor = self.surveyor()?;
         let address = self
             .with_admin_socket(&surveyor, "", self.own_address(&surveyor.peers))
@@ -88,7 +89,7 @@ impl<M: StateMachine + Send> Builder<M> {
             let result = self.attempt(&address, &surveyor).await;
             self.monitor.set_wait(None);
             match result {
-                Ok(Some(service)) => return Ok(service),
+                Ok(Some(handle)) => return Ok(handle),
                 Ok(None) => locked_since = None,
                 Err(stop)
                     if stop.kind() == StopKind::Locked
@@ -106,7 +107,7 @@ impl<M: StateMachine + Send> Builder<M> {
         &mut self,
         address: &str,
         surveyor: &Surveyor,
-    ) -> Result<Option<Service<M>>, Stop> {
+    ) -> Result<Option<NodeHandle>, Stop> {
         self.id = 0;
         self.status.send_replace(Status::new());
         let data_dir = self.data_dir.clone();
@@ -115,9 +116,9 @@ impl<M: StateMachine + Send> Builder<M> {
         };
         self.id = id;
         let config = self.duplicate().into_config(self.opener())?;
-        let (service, node) = launch(config).await?;
+        let (handle, node) = launch(config).await?;
         markers::remember_address(&self.data_dir.join(STORE), address);
-        let mut status = service.status.clone();
+        let mut status = handle.status.clone();
         let is_working = async {
             status
                 .wait_for(|it| it.has_vote && it.applied > 0)
@@ -133,14 +134,14 @@ impl<M: StateMachine + Send> Builder<M> {
         };
         let failure = tokio::select! {
             is_started = is_started => match is_started {
-                Ok(true) => return Ok(Some(service)),
+                Ok(true) => return Ok(Some(handle)),
                 other => other.err(),
             },
-            stop = service.stopped() => Some(stop),
+            stop = handle.stopped() => Some(stop),
         };
         // Release the data directory and the port.
-        let _ = service.inbox.send(Input::Abort);
-        let stop = service.stopped().await;
+        let _ = handle.inbox.send(Input::Abort);
+        let stop = handle.stopped().await;
         let failure = failure.or((stop.kind() != StopKind::ShutDown).then_some(stop));
         let is_refusal = |it: &Stop| matches!(it.kind(), StopKind::Refused | StopKind::Removed);
         let data_dir = self.data_dir.clone();
@@ -167,7 +168,7 @@ impl<M: StateMachine + Send> Builder<M> {
         self.witness_endpoints(&self.initial_cluster()?)?;
         self.check_tls()?;
         Ok(Surveyor {
-            service: M::SERVICE_NAME,
+            service: self.machine.service_name,
             peers,
             tls: self.tls.clone(),
         })
@@ -252,7 +253,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// node has stopped.
     ///
     /// Each node listens before it asks, so of two such nodes that reach each other, at least one waits.
-    async fn await_one_cluster(&self, node: &Connections<M>, surveyor: &Surveyor) -> bool {
+    async fn await_one_cluster(&self, node: &Connections, surveyor: &Surveyor) -> bool {
         let mut log = WaitLog::new();
         while surveyor.peers.len() > 1 && node.status.borrow().is_only_server() {
             let Some(state) = node.store_state().await else {
@@ -272,7 +273,7 @@ impl<M: StateMachine + Send> Builder<M> {
     }
 
     /// Waits until a running node is a voter and has data. Returns `false` if its store is useless, or the node has stopped.
-    async fn become_voter(&self, node: &Connections<M>, surveyor: &Surveyor) -> Result<bool, Stop> {
+    async fn become_voter(&self, node: &Connections, surveyor: &Surveyor) -> Result<bool, Stop> {
         let (store_dir, mut log) = (self.data_dir.join(STORE), WaitLog::new());
         while let Some(state) = node.store_state().await {
             if state.log == LogState::Written && node.status.borrow().has_vote {

@@ -12,14 +12,12 @@ use super::Builder;
 use crate::Stop;
 use crate::admin::socket;
 use crate::admin_server::AdminConfig;
-use crate::backend;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::check_address;
 use crate::node::network::NetworkConfig;
 use crate::node::start::NodeConfig;
 use crate::node::witness_policy::PolicyRunner;
 use crate::protocol::MAX_FRAME;
-use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::open::{Open, STORE};
 use crate::telemetry::monitor::MAX_PROBES;
 use crate::telemetry::watch_feed::Recorders;
@@ -27,7 +25,7 @@ use crate::util::queue_limit::QueueLimit;
 
 impl<M: StateMachine + Send> Builder<M> {
     /// Validates the settings. The node gets its store from `open`.
-    pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig<M>, Stop> {
+    pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig, Stop> {
         let options = self.engine_options();
         let witness_policy = self.witness_policy();
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
@@ -53,6 +51,7 @@ impl<M: StateMachine + Send> Builder<M> {
             peer_list: self.peers.unwrap_or_default(),
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
+            read_share: self.read_share,
             tls: self.tls,
             #[cfg(feature = "web")]
             web: self.web,
@@ -61,7 +60,8 @@ impl<M: StateMachine + Send> Builder<M> {
         let configured = listed.chain(&network.join).cloned().collect();
         let peers = network.peer_list.clone();
         Ok(NodeConfig {
-            readers: ReadSharing::new(self.find, self.read_share),
+            machine: self.machine,
+            run: crate::node::start::run::<M>,
             network,
             timeout: self.timeout,
             options,
@@ -109,7 +109,7 @@ impl<M: StateMachine + Send> Builder<M> {
         options.driver.election_ms = 400;
         // The size of the log usually triggers a snapshot before this count does.
         options.driver.replica.snapshot_after = 1_000_000;
-        (backend::of::<M>().configure)(&mut options);
+        (self.machine.backend.configure)(&mut options);
         // An fsync that takes up to a second does not cost the leader its leadership.
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });

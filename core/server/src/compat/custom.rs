@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::marker::PhantomData;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,8 +64,12 @@ impl Custom {
         socket.set_extension(format!("{}.sock", config.network.id));
         config.dialect = Some(self.dialect);
         config.recording.recorders.extend(self.recorder);
-        let (service, connections) = launch(config).await?;
-        Ok((service, Access(connections)))
+        let (handle, connections) = launch(config).await?;
+        let access = Access {
+            connections,
+            machine: PhantomData,
+        };
+        Ok((Service::new(handle), access))
     }
 }
 
@@ -134,7 +139,11 @@ pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
 
 /// A handle to a node, for tasks on its network's runtime. Requests return `None` once the node has stopped.
 #[derive(Debug)]
-pub struct Access<M>(Connections<M>);
+pub struct Access<M> {
+    connections: Connections,
+    /// The node's state machine. `M` is invariant, because a downcast needs the exact type.
+    machine: PhantomData<fn(M) -> M>,
+}
 
 /// Direct access to a node, for a function that runs on the node thread.
 #[derive(Debug)]
@@ -160,7 +169,7 @@ pub struct Incoming {
 impl<M: StateMachine + Send> Access<M> {
     /// Runs a task on the network's runtime, until the node stops. The task must not block, because that blocks the node.
     pub fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
-        self.0.peers.links.runtime().spawn(task(future));
+        self.connections.peers.links.runtime().spawn(task(future));
     }
 
     /// Accepts connections, and passes each to `serve` with its handshake frame.
@@ -172,8 +181,8 @@ impl<M: StateMachine + Send> Access<M> {
     where
         F: Future<Output = io::Result<()>> + Send,
     {
-        let (listener, connections) = (listener.into_std()?, self.0.clone());
-        let _network = self.0.peers.links.runtime().enter();
+        let (listener, connections) = (listener.into_std()?, self.connections.clone());
+        let _network = self.connections.peers.links.runtime().enter();
         let handshake = move |stream: TcpStream, permit| {
             let (connections, serve) = (connections.clone(), serve.clone());
             async move {
@@ -216,7 +225,7 @@ impl<M: StateMachine + Send> Access<M> {
 
     /// Completes the handshake, and serves the connection with this crate's own protocol.
     pub async fn serve(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
-        self.0
+        self.connections
             .finish_handshake_and_serve(incoming.stream, decode(hello)?, incoming.from)
             .await
     }
@@ -224,54 +233,54 @@ impl<M: StateMachine + Send> Access<M> {
     /// Lets the node learn from a handshake that is refused before [`serve`](Self::serve).
     pub fn observe(&self, hello: &[u8]) {
         if let Ok((hello, details)) = decode(hello) {
-            self.0.report_claim(&hello, details.as_ref());
+            self.connections.report_claim(&hello, details.as_ref());
         }
     }
 
     /// Forwards frames from a peer that predates the handshake, until its node ID is in the membership.
     pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
-        self.0
+        self.connections
             .forward_frames(incoming.stream, PeerInfo::legacy(from))
             .await
     }
 
     /// Logs that a connection was refused, subject to a rate limit.
     pub fn log_refusal(&self, incoming: &Incoming, reason: &str) {
-        self.0.refusals.log(incoming.from, &reason);
+        self.connections.refusals.log(incoming.from, &reason);
     }
 
     /// Returns a permit for one more client connection, or `None` at the limit.
     #[must_use]
     pub fn place(&self) -> Option<ConnectionPermit> {
-        self.0.clients.take()
+        self.connections.clients.take()
     }
 
     /// Returns the receiver of the node's status.
     #[must_use]
     pub fn status(&self) -> &watch::Receiver<Status> {
-        &self.0.status
+        &self.connections.status
     }
 
     /// Returns the store ID and the incarnation.
     #[must_use]
     pub fn identities(&self) -> (u64, u64) {
         (
-            self.0.identity.info().store,
-            self.0.identity.details().incarnation,
+            self.connections.identity.info().store,
+            self.connections.identity.details().incarnation,
         )
     }
 
     /// Returns whether the log contains a membership entry, even if that entry is not known to be committed.
     #[must_use]
     pub fn has_roster(&self) -> bool {
-        !self.0.identity.member_addresses().is_empty()
+        !self.connections.identity.member_addresses().is_empty()
     }
 
     /// Returns whether the membership lists node `id` as a witness.
     #[must_use]
     pub fn has_witness(&self, id: u64) -> bool {
         let is_witness = |it: &Member| it.witness_address().is_some();
-        self.0
+        self.connections
             .identity
             .with_membership(|it| it.get(id).is_some_and(is_witness))
     }
@@ -279,17 +288,17 @@ impl<M: StateMachine + Send> Access<M> {
     /// Returns the address at which this node dials node `id`, if one is known.
     #[must_use]
     pub fn address(&self, id: u64) -> Option<String> {
-        self.0.peers.links.address(id)
+        self.connections.peers.links.address(id)
     }
 
     /// Suggests an address for a node that has no static route.
     pub fn set_address(&self, id: u64, address: String) {
-        self.0.peers.suggest(id, address);
+        self.connections.peers.suggest(id, address);
     }
 
     /// Applies a client's command, and returns the encoded answer.
     pub async fn write(&self, write: ClientWrite) -> Option<Result<Vec<u8>, Error>> {
-        self.0
+        self.connections
             .call(Call::ClientWrite(write), |end| end.answer)
             .await
     }
@@ -299,14 +308,14 @@ impl<M: StateMachine + Send> Access<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
-        self.0
+        self.connections
             .call(Call::Read, |end| read(end.state.downcast()))
             .await
     }
 
     /// Changes the membership. The request is cancelled if `cancel` completes first.
     pub async fn change(&self, change: Change, cancel: impl Future) -> Option<Result<(), Error>> {
-        self.0.change(change, cancel).await
+        self.connections.change(change, cancel).await
     }
 
     /// Runs a function on the node thread, between two turns of the engine.
@@ -314,7 +323,7 @@ impl<M: StateMachine + Send> Access<M> {
         &self,
         visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
     ) -> Option<T> {
-        inbox::visit(&self.0.inbox, |node| {
+        inbox::visit(&self.connections.inbox, |node| {
             visit(Inside {
                 engine: node.engine.downcast(),
                 now_ms: node.now_ms,

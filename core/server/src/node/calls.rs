@@ -4,7 +4,6 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Error, RequestId};
 
 use super::Node;
-use crate::backend;
 use crate::erased::AnyState;
 use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
@@ -58,7 +57,7 @@ impl<M: StateMachine + Send> Node<M> {
 
     fn complete_call(&mut self, kind: Kind, then: Callback, answer: Result<Vec<u8>, Error>) {
         progress::step();
-        let is_slow_read = matches!(kind, Kind::Read) && backend::of::<M>().has_slow_reads;
+        let is_slow_read = matches!(kind, Kind::Read) && self.machine.backend.has_slow_reads;
         if (is_slow_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.backend.read(&self.engine, then);
         }

@@ -13,7 +13,6 @@ use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
 use super::Node;
-use crate::backend;
 use crate::inbox::{Export, ResyncReply};
 use crate::storage::disk::Task;
 use crate::storage::markers;
@@ -129,7 +128,7 @@ impl<M: StateMachine + Send> Node<M> {
                 info!(%donor, old_state = ?resync.file, "a resync has replaced the state");
                 self.maintenance
                     .check()
-                    .on_resynced(&mut self.engine, backend::of::<M>().has_database);
+                    .on_resynced(&mut self.engine, self.machine.backend.has_database);
             }
             Poll::Ready(Err(reason)) => {
                 self.maintenance.check().cancel_resync(&mut self.engine);

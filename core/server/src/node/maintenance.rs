@@ -2,12 +2,11 @@
 
 use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{
-    ConsistencyCheck, Engine, Maintenance, PoisonRecovery, Stall, describe, read_command,
-};
+use raftbare_service::engine::{ConsistencyCheck, Engine, Maintenance, PoisonRecovery, Stall};
 use tracing::error;
 
 use crate::cluster::troubles::MAY_BE_ACKNOWLEDGED;
+use crate::machine_type::describe_command;
 use crate::storage::log::Payload;
 use crate::util::tasks::discard;
 
@@ -56,8 +55,7 @@ impl LoggedMaintenance {
             && let Some((Stall { index, .. }, (session, bytes))) =
                 self.logged_stall.zip(engine.stalled_command())
         {
-            let command =
-                read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it));
+            let command = describe_command::<M>(bytes);
             error!(index, session, %command, "cannot apply a command");
         }
     }

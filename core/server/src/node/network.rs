@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::thread::{self, JoinHandle};
 
-use raftbare_service::StateMachine;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tracing::info;
@@ -14,6 +13,7 @@ use crate::cluster::discovery::Discovery;
 use crate::cluster::problems;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::inbox::{InboxSender, Input};
+use crate::machine_type::MachineType;
 use crate::net::accept::accept;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::links::{LinkOptions, Links};
@@ -51,6 +51,8 @@ pub(crate) struct NetworkConfig {
     /// The address to bind, if it does not follow from the advertised address.
     pub(crate) listen: Option<String>,
     pub(crate) max_frame: usize,
+    /// See [`Builder::read_share`](crate::Builder::read_share).
+    pub(crate) read_share: u32,
     pub(crate) tls: Option<Tls>,
     #[cfg(feature = "web")]
     pub(crate) web: Option<crate::rpc::web::Web>,
@@ -80,13 +82,13 @@ impl Drop for Network {
 
 impl Network {
     /// Starts the thread, and waits until its listeners are bound. Incoming frames go to the inbox.
-    pub(crate) fn start<M: StateMachine + Send>(
+    pub(crate) fn start(
         config: NetworkConfig,
+        machine: MachineType,
         identity: Arc<Identity>,
         inbox: InboxSender,
         monitor: Monitor,
-        readers: ReadSharing<M>,
-    ) -> Result<(Self, Connections<M>), Stop> {
+    ) -> Result<(Self, Connections), Stop> {
         let cannot = |error| Stop::cannot_start("the network", error);
         let runtime = Arc::new(SharedRuntime::new().map_err(cannot)?);
         let (max_frame, tls) = (config.max_frame, config.tls.clone());
@@ -109,7 +111,16 @@ impl Network {
         nodes.for_each(|(id, address)| peers.suggest(id, address));
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
-        let connections = Connections::new(peers.clone(), inbox, monitor, max_frame, tls, readers);
+        let readers = ReadSharing::new(config.read_share);
+        let connections = Connections::new(
+            machine,
+            peers.clone(),
+            inbox,
+            monitor,
+            max_frame,
+            tls,
+            readers,
+        );
         let (shared, driven) = (connections.clone(), runtime.clone());
         let run = move || match driven.block_on(spawn_tasks(&config, &connections)) {
             Ok(_tasks) => {
@@ -140,9 +151,9 @@ impl Network {
 }
 
 /// Opens the listeners, and spawns the tasks that accept connections and run peer discovery.
-async fn spawn_tasks<M: StateMachine + Send>(
+async fn spawn_tasks(
     config: &NetworkConfig,
-    connections: &Connections<M>,
+    connections: &Connections,
 ) -> Result<JoinSet<()>, Stop> {
     let mut tasks = JoinSet::new();
     for listener in open(config).await? {

@@ -28,6 +28,7 @@ use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::{Receiver, channel};
 use crate::inbox::{InboxSender, Input};
+use crate::machine_type::MachineType;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
 use crate::node::Node;
 use crate::node::divergence::Divergence;
@@ -38,7 +39,7 @@ use crate::node::store_watch::StoreWatch;
 use crate::node::witness_policy::PolicyRunner;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
-use crate::rpc::read_sharing::ReadSharing;
+use crate::service::handle::NodeHandle;
 use crate::storage::disk::Disk;
 use crate::storage::log::Cause;
 use crate::storage::log::{Payload, Store};
@@ -53,11 +54,13 @@ use crate::telemetry::watchdog::Watchdog;
 use crate::util::panics::text_of;
 use crate::util::progress::LongWork;
 use crate::util::tasks::{SQL_STACK_BYTES, job};
-use crate::{Action, Monitor, Service, Status, Stop, StopKind};
+use crate::{Action, Monitor, Status, Stop, StopKind};
 
 /// The validated configuration of a node.
-pub(crate) struct NodeConfig<M> {
-    pub(crate) readers: ReadSharing<M>,
+pub(crate) struct NodeConfig {
+    pub(crate) machine: MachineType,
+    /// Runs the same state machine that `machine` describes.
+    pub(crate) run: RunNode,
     pub(crate) network: NetworkConfig,
     /// How long a call waits for its result, and a join for a member that works on it.
     pub(crate) timeout: Duration,
@@ -82,49 +85,23 @@ pub(crate) struct NodeConfig<M> {
     pub(crate) admin: AdminConfig,
 }
 
+/// The body of a node's thread: [`run`], for the node's state machine.
+pub(crate) type RunNode = fn(NodeConfig, oneshot::Sender<Started>);
+
+/// The result of a start.
+type Started = Result<(NodeHandle, Connections), Stop>;
+
 /// Starts a node on its own threads, and returns once it is running.
-pub(crate) async fn launch<M: StateMachine + Send>(
-    config: NodeConfig<M>,
-) -> Result<(Service<M>, Connections<M>), Stop> {
-    let (started, service) = oneshot::channel();
+pub(crate) async fn launch(config: NodeConfig) -> Started {
+    let (sender, started) = oneshot::channel();
     let mut thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
-    if backend::of::<M>().has_database {
+    if config.machine.backend.has_database {
         thread = thread.stack_size(SQL_STACK_BYTES);
     }
-    let run = move || {
-        let (inbox, inputs) = channel();
-        let (status, monitor) = (config.status.clone(), config.monitor.clone());
-        let (stop, stop_receiver) = watch::channel(None);
-        let (timeout, admin) = (config.timeout, config.admin.clone());
-        let (id, has_peer_list) = (config.network.id, !config.network.peer_list.is_empty());
-        let advise = |stop| match has_peer_list {
-            true => waiting::advise(id, stop),
-            false => stop,
-        };
-        let channels = Channels {
-            inbox: inbox.clone(),
-            inputs,
-            status,
-            monitor: monitor.clone(),
-        };
-        let (mut node, connections) = match create_node(config, channels) {
-            Ok(created) => created,
-            Err(error) => return drop(started.send(Err(error))),
-        };
-        let (peers, quorum) = (connections.peers.clone(), connections.quorum.clone());
-        let service = Service::new(inbox, timeout, monitor, stop_receiver, peers, quorum);
-        node.sync_witness_links();
-        node.publish(false);
-        let admin = AdminServer::start(&admin, &service, &connections);
-        // If the caller has gone, this drops the service, which stops the node.
-        drop(started.send(Ok((service, connections))));
-        stop.send_replace(Some(run_until_stopped(node, &admin, advise)));
-    };
     thread
-        .spawn(job(run))
+        .spawn(job(move || (config.run)(config, sender)))
         .map_err(|error| Stop::cannot_start("a thread", error))?;
-    let started = service.await;
-    started.unwrap_or_else(|_| {
+    started.await.unwrap_or_else(|_| {
         Err(Stop::failed(
             StopKind::Panic,
             "the node has panicked during startup: this is a bug",
@@ -133,32 +110,59 @@ pub(crate) async fn launch<M: StateMachine + Send>(
 }
 
 /// Starts a node, and waits until it has bootstrapped alone or joined its cluster, if it must do either.
-pub(crate) async fn start<M: StateMachine + Send>(
-    config: NodeConfig<M>,
-) -> Result<Service<M>, Stop> {
+pub(crate) async fn start(config: NodeConfig) -> Result<NodeHandle, Stop> {
     let (member, patience) = (config.network.join.clone(), config.timeout);
     let store_dir = config.store_dir.clone();
-    let (service, Connections { peers, .. }) = launch(config).await?;
+    let (handle, Connections { peers, .. }) = launch(config).await?;
     if peers.identity.waits_to_bootstrap_alone() {
-        let mut status = service.status.clone();
+        let mut status = handle.status.clone();
         if status.wait_for(|it| it.has_vote).await.is_err() {
-            return Err(service.stopped().await);
+            return Err(handle.stopped().await);
         }
     }
     // A node can have the whole log and still be a learner, if its previous process died while it was joining.
-    let Some(member) = member.filter(|_| !service.status().has_vote) else {
-        return Ok(service);
+    let Some(member) = member.filter(|_| !handle.status().has_vote) else {
+        return Ok(handle);
     };
     let joined = tokio::select! {
-        joined = join(&peers, &service.status, &store_dir, &member, patience) => joined,
-        stop = service.stopped() => Err(stop),
+        joined = join(&peers, &handle.status, &store_dir, &member, patience) => joined,
+        stop = handle.stopped() => Err(stop),
     };
     if joined.is_err() {
         // Release the data directory and the port, because the caller may retry at once.
-        let _ = service.inbox.send(Input::Abort);
-        service.stopped().await;
+        let _ = handle.inbox.send(Input::Abort);
+        handle.stopped().await;
     }
-    joined.map(|()| service)
+    joined.map(|()| handle)
+}
+
+/// Creates a node, reports the result to `started`, and runs the node on this thread until it stops.
+pub(crate) fn run<M: StateMachine + Send>(config: NodeConfig, started: oneshot::Sender<Started>) {
+    let (inbox, inputs) = channel();
+    let (stop, stop_receiver) = watch::channel(None);
+    let (timeout, admin) = (config.timeout, config.admin.clone());
+    let (id, has_peer_list) = (config.network.id, !config.network.peer_list.is_empty());
+    let advise = |stop| match has_peer_list {
+        true => waiting::advise(id, stop),
+        false => stop,
+    };
+    let channels = Channels {
+        inbox,
+        inputs,
+        status: config.status.clone(),
+        monitor: config.monitor.clone(),
+    };
+    let (mut node, connections) = match create_node::<M>(config, channels) {
+        Ok(created) => created,
+        Err(error) => return drop(started.send(Err(error))),
+    };
+    let handle = NodeHandle::new(&connections, timeout, stop_receiver);
+    node.sync_witness_links();
+    node.publish(false);
+    let admin = AdminServer::start(&admin, &handle, &connections);
+    // If the caller has gone, this drops the handle, which stops the node.
+    drop(started.send(Ok((handle, connections))));
+    stop.send_replace(Some(run_until_stopped(node, &admin, advise)));
 }
 
 /// The channels between a node and the rest of the process.
@@ -182,15 +186,15 @@ struct Restarted<M> {
 /// The handles to a node's other threads.
 struct Threads<M> {
     network: Network,
-    connections: Connections<M>,
+    connections: Connections,
     backend: Box<dyn Backend<M>>,
     disk: Disk,
 }
 
 fn create_node<M: StateMachine + Send>(
-    config: NodeConfig<M>,
+    config: NodeConfig,
     channels: Channels,
-) -> Result<(Node<M>, Connections<M>), Stop> {
+) -> Result<(Node<M>, Connections), Stop> {
     let (mut network, mut recording) = (config.network, config.recording);
     let (id, store_dir, is_custom) = (network.id, config.store_dir, config.dialect.is_some());
     let mut restarted = open_store(id, config.open, config.options, &store_dir)?;
@@ -243,7 +247,7 @@ fn create_node<M: StateMachine + Send>(
     } = start_threads(
         network,
         identity,
-        config.readers,
+        config.machine,
         store,
         &store_dir,
         &mut engine,
@@ -262,6 +266,7 @@ fn create_node<M: StateMachine + Send>(
     maintenance.check().set_quarantine(config.has_quarantine);
     let node = Node {
         engine,
+        machine: config.machine,
         started: Instant::now(),
         inbox: channels.inputs,
         disk,
@@ -443,7 +448,7 @@ fn bootstrap_if_isolated<M: StateMachine>(
 fn start_threads<M: StateMachine + Send>(
     config: NetworkConfig,
     identity: Identity,
-    readers: ReadSharing<M>,
+    machine: MachineType,
     store: Box<dyn Store>,
     store_dir: &Path,
     engine: &mut Engine<M, Payload>,
@@ -452,10 +457,10 @@ fn start_threads<M: StateMachine + Send>(
     let id = config.id;
     let (network, connections) = Network::start(
         config,
+        machine,
         Arc::new(identity),
         inbox.clone(),
         monitor.clone(),
-        readers,
     )?;
     // A custom store can be a single file.
     let parent = store_dir.parent().filter(|_| !store_dir.is_dir());
@@ -482,7 +487,7 @@ fn start_threads<M: StateMachine + Send>(
 /// the node's settings.
 fn run_until_stopped<M: StateMachine + Send>(
     mut node: Node<M>,
-    admin: &AdminServer<M>,
+    admin: &AdminServer,
     advise: impl FnOnce(Stop) -> Stop,
 ) -> Stop {
     let stop = catch_unwind(AssertUnwindSafe(|| node.run())).unwrap_or_else(|panic| {

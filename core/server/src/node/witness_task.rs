@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
-use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, MemberState};
 use raftbare_service::witness::{Card, Engine, Frame, Seat};
 use tokio::sync::mpsc::Receiver;
@@ -30,7 +29,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns the function that spawns witness tasks on the network's runtime.
-pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> SpawnTask {
+pub(crate) fn spawner(node: Connections) -> SpawnTask {
     Arc::new(move |id, endpoint, outgoing| {
         let link = WitnessTask {
             node: node.clone(),
@@ -48,8 +47,8 @@ pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> SpawnTask
     })
 }
 
-struct WitnessTask<M> {
-    node: Connections<M>,
+struct WitnessTask {
+    node: Connections,
     id: u64,
     endpoint: WitnessEndpoint,
     /// Raft messages from the node to the witness.
@@ -66,7 +65,7 @@ struct WitnessTask<M> {
     logged: BTreeSet<String>,
 }
 
-impl<M: StateMachine + Send> WitnessTask<M> {
+impl WitnessTask {
     async fn run(mut self) {
         loop {
             let Err(error) = self.run_link().await;

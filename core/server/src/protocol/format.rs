@@ -4,10 +4,11 @@ use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use raftbare_service::Queries;
 use raftbare_service::engine::read_query;
+use raftbare_service::{Queries, StateMachine};
 use serde::Serialize;
 
+use crate::erased::AnyState;
 use crate::protocol::MAX_CONTENT;
 use crate::protocol::encoding::{self, Sink};
 use crate::util::deadline;
@@ -21,7 +22,10 @@ pub(crate) enum Format {
 }
 
 /// Decodes and evaluates a query, and returns the encoded result or an error message.
-pub(crate) type Find<M> = fn(&M, Format, &[u8]) -> Result<Vec<u8>, String>;
+pub(crate) type Find = fn(AnyState<'_>, Format, &[u8]) -> Result<Vec<u8>, String>;
+
+/// Encodes the whole state, or returns an error message.
+pub(crate) type EncodeState = fn(AnyState<'_>, Format) -> Result<Vec<u8>, String>;
 
 impl Format {
     /// Longer values are encoded twice: first to measure them, then into a buffer of the exact size.
@@ -71,8 +75,21 @@ impl Format {
     }
 }
 
+/// The [`EncodeState`] of `M`.
+pub(crate) fn encode_state<M: StateMachine>(
+    state: AnyState<'_>,
+    format: Format,
+) -> Result<Vec<u8>, String> {
+    let remedy = "implement `Queries`, and ask for a part of it with `query`";
+    format.encode(state.downcast::<M>(), "the state", remedy)
+}
+
 /// The [`Find`] of a node that serves queries.
-pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Result<Vec<u8>, String> {
+pub(crate) fn find<M: Queries>(
+    state: AnyState<'_>,
+    format: Format,
+    query: &[u8],
+) -> Result<Vec<u8>, String> {
     let query = match format {
         Format::Postcard => read_query::<M>(query).map_err(|_| String::new()),
         #[cfg(feature = "web")]
@@ -83,7 +100,11 @@ pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Resul
     })?;
     // After two seconds, a client would retry at another node.
     let (time, remedy) = (Duration::from_millis(1_500), "run it through `Service`");
-    let find = || deadline::within(time, remedy, || state.find_or_explain(query));
+    let find = || {
+        deadline::within(time, remedy, || {
+            state.downcast::<M>().find_or_explain(query)
+        })
+    };
     let found = catch_unwind(AssertUnwindSafe(find));
     let found = found.map_err(|panic| {
         format!(
@@ -95,6 +116,6 @@ pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Resul
 }
 
 /// The [`Find`] of a node that serves no queries.
-pub(crate) fn find_nothing<M>(_: &M, _: Format, _: &[u8]) -> Result<Vec<u8>, String> {
+pub(crate) fn find_nothing(_: AnyState<'_>, _: Format, _: &[u8]) -> Result<Vec<u8>, String> {
     Err("the node answers no queries: add `.queries()` to its builder".to_owned())
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use raftbare::NodeId;
-use raftbare_service::StateMachine;
 use raftbare_service::engine::Member;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
@@ -20,6 +19,7 @@ use crate::backend::state_transfer;
 use crate::cluster::quorum_probe::Quorum;
 use crate::inbox::batcher::Batcher;
 use crate::inbox::{Call, Callback, InboxSender, Input, export};
+use crate::machine_type::MachineType;
 use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::{read_frame, read_value, write_frame, write_long, write_value};
 use crate::net::handshake::refusal_log::RefusalLog;
@@ -57,14 +57,15 @@ impl fmt::Debug for ServeAdmin {
 }
 
 /// The state that all incoming connections share. Clones are cheap, and refer to the same node.
-#[derive(Debug)]
-pub(crate) struct Connections<M> {
+#[derive(Debug, Clone)]
+pub(crate) struct Connections {
+    pub(crate) machine: MachineType,
     pub(crate) identity: Arc<Identity>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: InboxSender,
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) quorum: Quorum,
-    pub(super) monitor: Monitor,
+    pub(crate) monitor: Monitor,
     /// Backpressure for frames from peers.
     frame_limit: QueueLimit,
     /// Batches the calls of clients on their way to the inbox.
@@ -73,7 +74,7 @@ pub(crate) struct Connections<M> {
     pub(crate) request_limit: QueueLimit,
     /// Backpressure for queries.
     pub(crate) query_limit: QueueLimit,
-    pub(crate) readers: Arc<ReadSharing<M>>,
+    pub(crate) readers: Arc<ReadSharing>,
     pub(crate) max_frame: usize,
     pub(crate) tls: Option<Tls>,
     pub(crate) refusals: RefusalLog,
@@ -83,40 +84,19 @@ pub(crate) struct Connections<M> {
     admin: Arc<OnceLock<ServeAdmin>>,
 }
 
-impl<M> Clone for Connections<M> {
-    fn clone(&self) -> Self {
-        Self {
-            identity: self.identity.clone(),
-            peers: self.peers.clone(),
-            inbox: self.inbox.clone(),
-            status: self.status.clone(),
-            quorum: self.quorum.clone(),
-            monitor: self.monitor.clone(),
-            frame_limit: self.frame_limit.clone(),
-            calls: self.calls.clone(),
-            request_limit: self.request_limit.clone(),
-            query_limit: self.query_limit.clone(),
-            readers: self.readers.clone(),
-            max_frame: self.max_frame,
-            tls: self.tls.clone(),
-            refusals: self.refusals.clone(),
-            clients: self.clients.clone(),
-            admin: self.admin.clone(),
-        }
-    }
-}
-
-impl<M: StateMachine + Send> Connections<M> {
+impl Connections {
     pub(crate) fn new(
+        machine: MachineType,
         peers: Arc<Peers>,
         inbox: InboxSender,
         monitor: Monitor,
         max_frame: usize,
         tls: Option<Tls>,
-        readers: ReadSharing<M>,
+        readers: ReadSharing,
     ) -> Self {
         let calls = inbox.clone();
         Self {
+            machine,
             identity: peers.identity.clone(),
             peers,
             // If the node has stopped, this drops the senders of the answers.
@@ -184,7 +164,7 @@ impl<M: StateMachine + Send> Connections<M> {
             own.nodes = self.members().nodes;
         }
         let has_keepalives = details.as_ref().is_some_and(|it| it.version.is_some());
-        own.version = has_keepalives.then_some(M::VERSION);
+        own.version = has_keepalives.then_some(self.machine.version);
         let listed = match details.and_then(|it| it.survey) {
             Some(Survey::Request { peers }) => Some(peers),
             _ => None,

@@ -3,15 +3,12 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-
 use crate::protocol::Response;
-use crate::protocol::format::{Find, Format};
+use crate::protocol::format::Format;
 use crate::util::lock::lock;
 
 #[derive(Debug)]
-pub(crate) struct ReadSharing<M> {
-    pub(crate) find: Find<M>,
+pub(crate) struct ReadSharing {
     /// The budget for queries. It is separate, so that reads of a large state cannot use it up.
     pub(crate) queries: Budget,
     /// The budget for reads of the whole state.
@@ -27,13 +24,12 @@ struct Encoded {
     bytes: Result<Arc<Vec<u8>>, String>,
 }
 
-impl<M: Serialize> ReadSharing<M> {
+impl ReadSharing {
     /// How long a failure to encode the state, such as an excessive size, stays cached.
     const FAILURE_TTL: Duration = Duration::from_secs(2);
 
-    pub(crate) fn new(find: Find<M>, percent: u32) -> Self {
+    pub(crate) fn new(percent: u32) -> Self {
         Self {
-            find,
             queries: Budget::new(percent, 2_000.0),
             // This threshold is lower, because unthrottled reads of a large state would keep the write rate from reaching a
             // higher one.
@@ -51,16 +47,17 @@ impl<M: Serialize> ReadSharing<M> {
         encoded.as_ref().filter(is_usable).map(Encoded::response)
     }
 
-    /// Encodes the state at this index, and caches the response for other clients.
-    pub(crate) fn encode(&self, format: Format, state: &M, index: u64) -> Response {
+    /// Encodes the state at this index with `encode`, and caches the response for other clients.
+    pub(crate) fn encode(
+        &self,
+        format: Format,
+        index: u64,
+        encode: impl FnOnce() -> Result<Vec<u8>, String>,
+    ) -> Response {
         let slot = &self.encoded[format as usize];
         let (old, begun) = (lock(slot).take(), Instant::now());
         drop(old);
-        let bytes = format.encode(
-            state,
-            "the state",
-            "implement `Queries`, and ask for a part of it with `query`",
-        );
+        let bytes = encode();
         self.states.spend(begun.elapsed());
         let encoded = Encoded {
             index,
@@ -148,7 +145,6 @@ impl Budget {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::format::find_nothing;
 
     /// Returns the percentage of 100 simulated seconds that a greedy reader gets.
     fn share(percent: u32, writes_per_second: u64) -> u128 {
@@ -176,8 +172,8 @@ mod tests {
 
     #[test]
     fn clients_share_a_state_that_is_new_enough() {
-        let readers = ReadSharing::<u8>::new(find_nothing, 1);
-        let first = readers.encode(Format::Postcard, &1, 7);
+        let readers = ReadSharing::new(1);
+        let first = readers.encode(Format::Postcard, 7, || Ok(vec![1]));
         let second = readers.cached(Format::Postcard, 7).unwrap();
         assert!(std::ptr::eq(first.content(), second.content()));
         assert!(readers.cached(Format::Postcard, 8).is_none());

@@ -4,7 +4,6 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftbare_service::StateMachine;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::problems::exclusion;
@@ -26,7 +25,7 @@ const PER_REQUEST: Duration = Duration::from_micros(200);
 /// The estimated cost of sending one byte of a response.
 const PER_BYTE: Duration = Duration::from_nanos(3);
 
-impl<M: StateMachine + Send> Connections<M> {
+impl Connections {
     /// Serves a linearizable read of the whole state. The state is left out if the client already has its index, `known`.
     pub(crate) async fn read_state(&self, known: u64, format: Format) -> Response {
         if let Some(cached_failure) = self.cached_failure(format).await {
@@ -90,9 +89,12 @@ impl<M: StateMachine + Send> Connections<M> {
             self.readers.clone(),
             index.max(self.status.borrow().applied),
         );
+        let encode_state = self.machine.encode_state;
         let encode = move |end: Completion<'_>| {
             let cached = readers.cached(format, index);
-            cached.unwrap_or_else(|| readers.encode(format, end.state.downcast(), end.applied))
+            cached.unwrap_or_else(|| {
+                readers.encode(format, end.applied, || encode_state(end.state, format))
+            })
         };
         let response = match self.readers.cached(format, index) {
             Some(response) => response,
@@ -139,15 +141,14 @@ impl<M: StateMachine + Send> Connections<M> {
         max_delay: Duration,
     ) -> Response {
         self.throttle(&self.readers.queries, max_delay).await;
-        let (readers, query) = (self.readers.clone(), query.clone());
-        let find = move |end: Completion<'_>| {
+        let (readers, query, find) = (self.readers.clone(), query.clone(), self.machine.find);
+        let respond = move |end: Completion<'_>| {
             let begun = Instant::now();
-            let response = (readers.find)(end.state.downcast(), format, &query)
-                .map_or_else(Response::Invalid, found);
+            let response = find(end.state, format, &query).map_or_else(Response::Invalid, found);
             readers.queries.spend(begun.elapsed() + PER_REQUEST);
             response
         };
-        self.respond(Call::Query { is_fresh }, find).await
+        self.respond(Call::Query { is_fresh }, respond).await
     }
 
     /// Waits until the applied index exceeds `known`. Returns `None` if this node has stopped or is excluded from its

@@ -1,18 +1,16 @@
 //! Dispatches client requests, and submits them to the node.
 
-use raftbare_service::StateMachine;
 use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
 use crate::Finding;
-use crate::backend;
 use crate::cluster::problems::{exclusion, is_poison};
 use crate::inbox::{Call, Completion, LastStep, visit};
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response, When};
 use crate::rpc::connection::Connections;
 
-impl<M: StateMachine + Send> Connections<M> {
+impl Connections {
     pub(crate) async fn handle_request(&self, request: Request, format: Format) -> Response {
         // A node that waits at a poison command still has the state before that command.
         let is_stale_read = matches!(
@@ -40,12 +38,13 @@ impl<M: StateMachine + Send> Connections<M> {
                     open_from: first_unacked,
                     command,
                 };
-                let answer = |end: Completion<'_>| (backend::of::<M>().command_result)(end.answer);
-                let response =
-                    move |end: Completion<'_>| answer(end).map_or_else(Response::Invalid, written);
+                let command_result = self.machine.backend.command_result;
+                let response = move |end: Completion<'_>| {
+                    command_result(end.answer).map_or_else(Response::Invalid, written)
+                };
                 self.respond(Call::ClientWrite(write), response).await
             }
-            Request::Read { .. } | Request::Watch { .. } if backend::of::<M>().has_database => {
+            Request::Read { .. } | Request::Watch { .. } if self.machine.backend.has_database => {
                 Response::Invalid(
                     "the state is a database, and is not sent as a whole: use a query".into(),
                 )

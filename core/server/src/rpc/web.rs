@@ -3,9 +3,6 @@
 use std::io;
 
 use futures_util::{SinkExt as _, StreamExt as _};
-use raftbare_service::StateMachine;
-use raftbare_service::engine::{encode_command, read_answer};
-use serde::Deserialize;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinSet, spawn_blocking, yield_now};
 use tokio::time::timeout;
@@ -16,8 +13,8 @@ use tracing::info;
 
 use crate::net::accept::ConnectionPermit;
 use crate::net::stream::CONNECT_TIMEOUT;
+use crate::protocol::Response;
 use crate::protocol::format::Format;
-use crate::protocol::{Request, Response, When};
 use crate::rpc::connection::{Connections, IDLE};
 use crate::util::tasks::{job, task};
 use crate::{Stop, StopKind};
@@ -40,42 +37,6 @@ pub(crate) struct Web {
     pub(crate) origins: Origins,
 }
 
-/// A request, and the ID that its response echoes. The field names are part of the wire format.
-#[derive(Debug, Deserialize)]
-struct Envelope<A> {
-    id: u64,
-    ask: A,
-    /// Whether a long response may be split into [`parts`].
-    #[serde(default)]
-    parts: bool,
-}
-
-/// The JSON form of a [`Request`].
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-enum JsonRequest<C> {
-    Write {
-        session: u64,
-        number: u64,
-        open_from: u64,
-        command: C,
-    },
-    Read {
-        known: u64,
-    },
-    Watch {
-        known: u64,
-    },
-    Query {
-        when: When,
-        query: serde_json::Value,
-    },
-    End {
-        session: u64,
-        open_from: u64,
-    },
-}
-
 pub(crate) async fn listen(web: &Web) -> Result<TcpListener, Stop> {
     let at = &web.listen;
     let listener = TcpListener::bind(at).await;
@@ -89,7 +50,7 @@ pub(crate) async fn listen(web: &Web) -> Result<TcpListener, Stop> {
     Ok(listener)
 }
 
-impl<M: StateMachine + Send> Connections<M> {
+impl Connections {
     /// Serves a browser client until its connection closes.
     pub(crate) async fn serve_web(
         self,
@@ -148,7 +109,7 @@ impl<M: StateMachine + Send> Connections<M> {
 
     /// Handles a request, and returns the messages of its response.
     async fn handle_json(&self, text: &str) -> Vec<String> {
-        let (id, in_parts, response) = match read::<M>(text) {
+        let (id, in_parts, response) = match (self.machine.read_json_request)(text) {
             Ok(it) => (
                 it.id,
                 it.parts,
@@ -157,8 +118,9 @@ impl<M: StateMachine + Send> Connections<M> {
             Err((id, reason)) => (id, false, Response::Invalid(reason)),
         };
         let is_long = response.content().len() > PART;
+        let to_json = self.machine.write_json_response;
         let write = move || {
-            let (kind, value) = to_json::<M>(response);
+            let (kind, value) = to_json(response);
             let answer = format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#);
             match in_parts {
                 true => parts(&answer),
@@ -187,81 +149,4 @@ fn parts(mut rest: &str) -> Vec<String> {
     let mark = if parts.is_empty() { "" } else { "=" };
     parts.push(format!("{mark}{rest}"));
     parts
-}
-
-/// Returns the tag of a response, and its value as JSON.
-fn to_json<M: StateMachine>(response: Response) -> (&'static str, String) {
-    let text = |value: &str| serde_json::Value::from(value).to_string();
-    match response {
-        Response::Written(answer) => match read_answer::<M>(&answer) {
-            Ok(answer) => match serde_json::to_string(&answer) {
-                Ok(answer) => ("written", answer),
-                Err(error) => {
-                    let reason = format!(
-                        "the command was applied, but its answer cannot be encoded as JSON: {error}"
-                    );
-                    ("invalid", text(&reason))
-                }
-            },
-            Err(_) => ("failed", "null".to_owned()),
-        },
-        Response::NotModified => ("known", "null".to_owned()),
-        Response::State { index, bytes } => {
-            let state = String::from_utf8_lossy(&bytes);
-            ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
-        }
-        Response::Found { digest, bytes } => {
-            let found = String::from_utf8_lossy(&bytes);
-            ("found", format!(r#"{{"digest":{digest},"value":{found}}}"#))
-        }
-        Response::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
-        Response::Invalid(reason) => ("invalid", text(&reason)),
-        Response::Failed => ("failed", "null".to_owned()),
-        // Older pages ignore the value, and try another node.
-        Response::UnknownSession => ("failed", text("unknownSession")),
-        Response::Excluded(reason) => ("failed", format!(r#"{{"excluded":{}}}"#, text(&reason))),
-    }
-}
-
-/// Parses a request, and encodes its command as in the log. An error comes with the request ID.
-fn read<M: StateMachine>(text: &str) -> Result<Envelope<Request>, (u64, String)> {
-    let read = serde_json::from_str::<Envelope<JsonRequest<M::Command>>>(text);
-    let Envelope { id, ask, parts } = read.map_err(|error| {
-        // The client must learn which request was invalid.
-        let envelope = serde_json::from_str::<EnvelopeId>(text);
-        let id = envelope.map_or(0, |it| it.id);
-        (
-            id,
-            format!("this cluster does not know such a command: {error}"),
-        )
-    })?;
-    let ask = match ask {
-        JsonRequest::Read { known } => Request::Read { known },
-        JsonRequest::Watch { known } => Request::Watch { known },
-        JsonRequest::Query { when, query } => Request::Query {
-            when,
-            query: query.to_string().into_bytes().into(),
-        },
-        JsonRequest::End { session, open_from } => Request::End {
-            session,
-            first_unacked: open_from,
-        },
-        JsonRequest::Write {
-            session,
-            number,
-            open_from,
-            command,
-        } => Request::Write {
-            session,
-            seq: number,
-            first_unacked: open_from,
-            command: encode_command::<M>(&command).map_err(|it| (id, it.to_string()))?,
-        },
-    };
-    Ok(Envelope { id, ask, parts })
-}
-
-#[derive(Debug, Deserialize)]
-struct EnvelopeId {
-    id: u64,
 }

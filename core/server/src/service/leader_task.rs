@@ -50,7 +50,7 @@ impl<M: StateMachine + Send> Service<M> {
         }
         let mut lease = Lease {
             length: lease,
-            leadership: self.quorum.leadership.subscribe(),
+            leadership: self.handle.quorum.leadership.subscribe(),
         };
         let run = async {
             loop {

@@ -1,29 +1,18 @@
-//! Administrative calls: membership, leadership transfer, backups, metrics, and skipping poison commands.
+//! Administrative calls: membership, leadership transfer, backups, metrics, poison commands, resyncs and upgrades.
 
 use std::io;
 use std::path::PathBuf;
 
-use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, Refused, describe, read_command};
-use tokio::task::spawn_blocking;
-use tokio::time::timeout;
-use tracing::warn;
 
 use super::Service;
-use crate::cluster::reachability::{check_removal, check_transfer};
-use crate::cluster::{bootstrap, problems};
-use crate::inbox::{Call, Exported, VisitContext, export, visit};
-use crate::storage::log::LogStore;
-use crate::storage::open::STORE;
-use crate::util::tasks::{job, task};
-use crate::{Error, Member, Problem, Role, Status, StopKind};
+use crate::Error;
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether or not it is running. You can call this on any node.
     ///
     /// Returns when the removed node can be switched off. If it is running, it stops with
-    /// [`StopKind::Removed`]. Its node ID can never be used again.
+    /// [`StopKind::Removed`](crate::StopKind::Removed). Its node ID can never be used again.
     ///
     /// **Remove dead nodes first.** The removal needs a majority of the remaining voters. If too few of them answer, this
     /// call fails with [`Error::Invalid`] and changes nothing. If one fails during the removal, the cluster is unavailable
@@ -32,29 +21,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// It also fails if all remaining servers have [diverged](Self::resync) from the state of this node.
     #[doc(alias("remove_member", "change_membership"))]
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
-        let status = self.status();
-        member(&status, id)?;
-        check_state_remains(&status, id)?;
-        let peers = self.peers.clone();
-        self.on_network(async move { check_removal(&peers, &status, id).await })
-            .await?;
-        match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
-            // This node has removed itself.
-            Err(Error::Stopped(stop))
-                if stop.kind() == StopKind::Removed && id == self.status().id =>
-            {
-                Ok(())
-            }
-            Err(Error::Invalid(text)) if text == Refused::Impossible.to_string() => {
-                let reasons = self.status().fault_tolerance.reasons;
-                let reasons = String::from_iter(reasons.iter().map(|it| format!(" ({it})")));
-                Err(Error::Invalid(format!(
-                    "without node {id}, the cluster would have no working majority or no server{reasons}: repair or remove \
-                     the failed members first"
-                )))
-            }
-            result => result,
-        }
+        self.handle.remove_node(id).await
     }
 
     /// Writes a backup of the state to a file. It contains every write acknowledged so far, on any node.
@@ -85,36 +52,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// ```
     #[doc(alias = "snapshot_save")]
     pub async fn backup(&self, file: impl Into<PathBuf>) -> io::Result<()> {
-        let file = file.into();
-        if LogStore::is_reserved(&file, STORE) {
-            let text = format!(
-                "cannot write a backup to {}, which belongs to the store of a node: choose another directory",
-                file.display()
-            );
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
-        }
-        let exported = self.export_backup().await?;
-        if bootstrap::may_lack_volume(&self.status()) && file.exists() {
-            return Err(io::Error::other(format!(
-                "another cluster lists this node, so its volume may be missing, and it does not replace the backup {}: \
-                 choose a new file name, or solve the problem in its status",
-                file.display()
-            )));
-        }
-        let write = move || exported.back_up(&file, M::SERVICE_NAME);
-        spawn_blocking(job(write)).await?
-    }
-
-    /// Returns a copy of the state with every write that was acknowledged so far.
-    pub(crate) async fn export_backup(&self) -> io::Result<Exported> {
-        self.read(|_| ()).await.map_err(io::Error::other)?;
-        if problems::has_diverged(&self.status()) {
-            warn!("{}", problems::DIVERGED_BACKUP);
-        }
-        match export(&self.inbox, true).await {
-            Some(exported) => exported,
-            None => Err(io::Error::other(Error::Stopped(self.stopped().await))),
-        }
+        self.handle.backup(file.into()).await
     }
 
     /// Returns metrics of this node in the text format of Prometheus.
@@ -138,40 +76,13 @@ impl<M: StateMachine + Send> Service<M> {
     /// ```
     #[doc(alias = "prometheus")]
     pub async fn metrics(&self) -> String {
-        self.monitor.metrics().await
+        self.handle.monitor.metrics().await
     }
 
     /// Transfers the leadership to the voter `to`, and waits until that voter leads. Call this on the leader.
     #[doc(alias("move_leader", "transfer_leader"))]
     pub async fn transfer_leadership(&self, to: u64) -> Result<(), Error> {
-        let status = self.status();
-        if status.role == Role::Leader && status.leader != Some(to) {
-            let target = member(&status, to)?;
-            if target.is_witness || !target.is_voter {
-                let what = if target.is_witness {
-                    "a witness, which has no data"
-                } else {
-                    "still a learner"
-                };
-                return Err(Error::Invalid(format!(
-                    "node {to} is {what}, so it cannot lead: choose another voter"
-                )));
-            }
-            let peers = self.peers.clone();
-            self.on_network(async move { check_transfer(&peers, to).await })
-                .await?;
-        }
-        let transfer = move |it: VisitContext<'_>| {
-            let (replica, to) = (it.engine.replica_mut(), NodeId::new(to));
-            match replica.node().leader_id() == Some(to) {
-                true => Ok(()),
-                false => replica
-                    .transfer_leadership(to)
-                    .map_err(|refusal| refusal.to_string()),
-            }
-        };
-        self.start_and_wait(transfer, |status| status.leader == Some(to))
-            .await
+        self.handle.transfer_leadership(to).await
     }
 
     /// Makes all nodes skip the poison command at this index, and waits until this node is past it.
@@ -179,146 +90,49 @@ impl<M: StateMachine + Send> Service<M> {
     /// Call it at a node with the problem [`CommandPanicked`](crate::Problem::CommandPanicked) or
     /// [`CommandUnreadable`](crate::Problem::CommandUnreadable). Nothing is skipped while a running member has applied the
     /// command. **If a member that is down or an earlier binary has applied it, an acknowledged write is lost.** A
-    /// corrected binary keeps the write. [`Status::skipped_commands`] lists the skip.
+    /// corrected binary keeps the write. [`Status::skipped_commands`](crate::Status::skipped_commands) lists the skip.
     ///
-    /// With SQLite, you can also pass [`Status::long_command`]. The call then interrupts that command on all servers first.
-    /// It fails, and skips nothing, if a server has completed the command or cannot be reached.
+    /// With SQLite, you can also pass [`Status::long_command`](crate::Status::long_command). The call then interrupts that
+    /// command on all servers first. It fails, and skips nothing, if a server has completed the command or cannot be reached.
     ///
     /// Fails if the command has opened a client session on which later writes of that client depend.
     #[doc(alias = "poison_command")]
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
-        if self.can_interrupt(index) {
-            return self.interrupt_and_skip(index).await;
-        }
-        self.request_skip(index).await?;
-        // After a rebuild, a node can be halted at a command that it has applied before.
-        let halts = [
-            Problem::CommandPanicked { index },
-            Problem::CommandUnreadable { index },
-        ];
-        self.wait_for(|it| {
-            it.applied >= index && !halts.iter().any(|halt| it.problems.contains(halt))
-        })
-        .await
+        self.handle.skip_command(index).await
     }
 
-    pub(super) async fn request_skip(&self, index: u64) -> Result<(), Error> {
-        let skip = move |it: VisitContext<'_>| {
-            check_skip(&it, index)?;
-            let is_requested = it.engine.request_skip(index);
-            is_requested
-                .then_some(())
-                .ok_or_else(|| not_skippable(index))
-        };
-        self.on_node(skip).await
+    /// Gives the diverged node `id` the state of the majority. You can call this on any node.
+    ///
+    /// That node keeps running, with its log and its vote. It first writes its old state to a new backup file in its data
+    /// directory. The call returns the path of that file once the new state is durable. [`Builder::timeout`](crate::Builder::timeout)
+    /// does not apply, and the resync continues if you drop the future.
+    ///
+    /// Fails with [`Error::Invalid`] unless the node has the problem `diverged`, and a server of the majority answers.
+    #[doc(alias("repair", "resynchronize"))]
+    pub async fn resync(&self, id: u64) -> Result<PathBuf, Error> {
+        self.handle
+            .resync(id, None)
+            .await
+            .map(Option::unwrap_or_default)
     }
 
-    /// Describes the command that [`skip_command`](Self::skip_command) would drop.
-    pub(crate) async fn describe_skip(&self, index: u64) -> Result<String, Error> {
-        let text = |bytes: &[u8]| {
-            read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it))
-        };
-        match self.running.current().filter(|it| it.0 == index) {
-            Some((_, bytes)) => Ok(text(&bytes)),
-            None => {
-                self.on_node(move |it| check_skip(&it, index).map(text))
-                    .await
-            }
-        }
+    /// Like [`resync`](Self::resync), with the state of the node `from`, for states that differ without a majority.
+    /// **If you choose the wrong state, the cluster loses the effects of acknowledged writes.**
+    ///
+    /// If the states of the majority are lost, pass the diverged node as both arguments. It then keeps its state, serves it,
+    /// and gives it to other members. That call returns `None`. So does the call for a node with the problem `keeps_state`, which
+    /// cannot save its old state.
+    pub async fn resync_from(&self, id: u64, from: u64) -> Result<Option<PathBuf>, Error> {
+        self.handle.resync(id, Some(from)).await
     }
 
-    /// Starts an operation on the node's thread, and waits until the status shows that it is done.
-    async fn start_and_wait(
-        &self,
-        begin: impl FnOnce(VisitContext<'_>) -> Result<(), String> + Send + 'static,
-        is_done: impl FnMut(&Status) -> bool,
-    ) -> Result<(), Error> {
-        self.on_node(begin).await?;
-        self.wait_for(is_done).await
+    /// Finalizes an upgrade that is [held](crate::Builder::hold_upgrades), and returns the finalized version. **You cannot
+    /// roll back afterwards.**
+    ///
+    /// You can call this on any node, and repeat it: if nothing is left to finalize, it only returns the version. It fails with
+    /// [`Error::Invalid`], which names the member, if a server is down, runs an older binary, has diverged, or has not applied
+    /// the log. If a failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
+    pub async fn finalize_upgrade(&self) -> Result<u32, Error> {
+        self.handle.finalize_upgrade().await
     }
-
-    pub(super) async fn wait_for(&self, is_done: impl FnMut(&Status) -> bool) -> Result<(), Error> {
-        let mut status = self.status.clone();
-        let is_done = timeout(self.timeout, async {
-            status.wait_for(is_done).await.is_ok()
-        });
-        match is_done.await.map_err(|_| Error::TimedOut)? {
-            true => Ok(()),
-            false => Err(Error::Stopped(self.stopped().await)),
-        }
-    }
-
-    pub(super) async fn on_node<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(VisitContext<'_>) -> Result<T, String> + Send + 'static,
-    ) -> Result<T, Error> {
-        match timeout(self.timeout, visit(&self.inbox, work)).await {
-            Ok(Some(result)) => result.map_err(Error::Invalid),
-            Ok(None) => Err(Error::Stopped(self.stopped().await)),
-            Err(_) => Err(Error::TimedOut),
-        }
-    }
-
-    /// Runs a check on the network's runtime, because the caller's runtime need not support sockets.
-    async fn on_network(
-        &self,
-        check: impl Future<Output = Result<(), String>> + Send + 'static,
-    ) -> Result<(), Error> {
-        match self.peers.links.runtime().spawn(task(check)).await {
-            Ok(result) => result.map_err(Error::Invalid),
-            Err(_) => Err(Error::Stopped(self.stopped().await)),
-        }
-    }
-}
-
-pub(super) fn member(status: &Status, id: u64) -> Result<&Member, Error> {
-    let member = status.members.iter().find(|it| it.id == id);
-    member.ok_or_else(|| Error::Invalid(format!("the cluster has no node {id}")))
-}
-
-/// Fails if only diverged servers would remain without node `id`. Their state would then count as right.
-fn check_state_remains(status: &Status, id: u64) -> Result<(), Error> {
-    let servers = status
-        .members
-        .iter()
-        .filter(|it| it.is_voter && !it.is_witness);
-    let (diverged, sound): (Vec<_>, Vec<_>) = servers
-        .map(|it| it.id)
-        .partition(|it| problems::is_diverged(status, *it));
-    match diverged.first().filter(|_| sound == [id]) {
-        None => Ok(()),
-        Some(odd) => Err(Error::Invalid(format!(
-            "node {id} is the last server with the state of the majority, because node {odd} has diverged: first run \
-             `raftbare-ctl resync {odd}`"
-        ))),
-    }
-}
-
-/// Returns the encoded command at this index, if this node is halted there and may skip the command.
-fn check_skip<'a>(node: &'a VisitContext<'_>, index: u64) -> Result<&'a [u8], String> {
-    let engine = &*node.engine;
-    let waits = engine.stall().is_some_and(|it| it.index == index);
-    if waits && engine.has_failed_step() {
-        return Err(format!(
-            "entry {index} runs a step of SCHEMA that has failed, and a step cannot be skipped: deploy a corrected \
-             step on all nodes. An empty step works as a correction, but the old binary does not"
-        ));
-    }
-    if waits && engine.skip_drops_later_writes() {
-        return Err(format!(
-            "command {index} is the first one of its client, so skipping it would also drop the later writes of \
-             that client: install a binary that applies or ignores this command"
-        ));
-    }
-    match engine.stalled_command().filter(|_| waits) {
-        Some((_, command)) => Ok(command),
-        None => Err(not_skippable(index)),
-    }
-}
-
-fn not_skippable(index: u64) -> String {
-    format!(
-        "this node does not wait before a command with the index {index}: take the index from its status. If `wake` \
-         panics, correct the binary"
-    )
 }

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::Service;
+use super::handle::NodeHandle;
 use crate::cluster::problems::{exclusion, is_quarantine};
 use crate::inbox::{Call, Completion};
 use crate::util::resumable::Resumable;
@@ -32,7 +33,9 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
 
     async fn find(&self, query: M::Query, is_fresh: bool) -> Result<M::Found, Error> {
         let call = Call::Query { is_fresh };
-        let found = self.call_read(call, |end| end.state.downcast::<M>().find_or_explain(query));
+        let found = self
+            .handle
+            .call_read(call, |end| end.state.downcast::<M>().find_or_explain(query));
         found.await?.map_err(Error::Invalid)
     }
 
@@ -64,9 +67,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// An index from before a [`restore`](crate::restore) means nothing in the restored cluster.
     #[doc(alias("wait_applied", "read_your_writes", "barrier"))]
     pub async fn wait_for_applied(&self, index: u64) -> Result<(), Error> {
-        let result = self.wait_for(|status| status.applied >= index).await;
+        let result = self.handle.wait_for(|status| status.applied >= index).await;
         if result == Err(Error::TimedOut) {
-            let applied = self.status.borrow().applied;
+            let applied = self.handle.status.borrow().applied;
             warn!(
                 "gave up waiting for index {index}, because this node has applied only {applied}. It lags, or the index \
                  is not from this cluster"
@@ -77,9 +80,9 @@ impl<M: StateMachine + Send> Service<M> {
 
     fn changes<T>(&self, read: Read<M, T>) -> Changes<'_, M, T> {
         Changes {
-            service: self,
+            handle: &self.handle,
             read,
-            is_quorum_lost: self.quorum.is_lost.subscribe(),
+            is_quorum_lost: self.handle.quorum.is_lost.subscribe(),
             pace: WatchPace::new(),
             call: Resumable::new(),
             index: 0,
@@ -94,7 +97,7 @@ type Read<M, T> = Arc<dyn Fn(&M) -> Result<T, String> + Send + Sync>;
 #[doc(alias("Subscription", "Watcher"))]
 #[must_use = "nothing happens until you call `next`"]
 pub struct Changes<'a, M: StateMachine + Send, T> {
-    service: &'a Service<M>,
+    handle: &'a NodeHandle,
     read: Read<M, T>,
     is_quorum_lost: watch::Receiver<bool>,
     pace: WatchPace,
@@ -120,7 +123,7 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
             let (read, is_fresh) = (self.read.clone(), self.value.is_none());
             if !is_fresh && !self.call.is_pending() {
                 self.pace.ready().await;
-                let (mut status, index) = (self.service.status.clone(), self.index);
+                let (mut status, index) = (self.handle.status.clone(), self.index);
                 // If the node has stopped or is excluded, the call below returns the error.
                 let has_news = |it: &Status| {
                     it.applied > index || exclusion(it).is_some() || it.is_left_behind()
@@ -134,14 +137,14 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                 };
                 if can_miss_changes {
                     self.value = None;
-                    return Err(self.service.timed_out());
+                    return Err(self.handle.timed_out());
                 }
             }
             let call = self.call.run(|| {
-                let mut service = self.service.borrowed();
-                service.query_limit = self.service.query_limit.clone();
+                let mut handle = self.handle.borrowed();
+                handle.query_limit = self.handle.query_limit.clone();
                 let read = move |end: Completion<'_>| (end.applied, read(end.state.downcast()));
-                async move { service.call_read(Call::Query { is_fresh }, read).await }
+                async move { handle.call_read(Call::Query { is_fresh }, read).await }
             });
             let (index, value) = call.await?;
             let value = value.map_err(Error::Invalid)?;

@@ -53,7 +53,7 @@ async fn a_query_moves_on_from_a_node_that_predates_queries() {
 async fn only_a_client_that_sends_its_version_gets_keepalives() {
     let (_directory, node, address) = running().await;
     // Once the node has registered its address, the log is idle.
-    let identity = &node.peers.identity;
+    let identity = &node.handle.peers.identity;
     until("the node is registered", || {
         !identity.member_addresses().is_empty()
     })

@@ -26,7 +26,7 @@ use super::schema::Schema;
 use super::scrub::Divergence;
 use super::shrink::Shrinker;
 use super::state::Sqlite;
-use crate::backend::{Backend, BackendContext, BackendType};
+use crate::backend::{Backend, BackendContext, BackendProperties, BackendType};
 use crate::cluster::troubles::{NO_DONOR, SENT_DAMAGED};
 use crate::inbox::{Callback, Export, Exported, InboxSender, Input};
 use crate::storage::database::SnapshotSender;
@@ -81,14 +81,16 @@ pub(super) struct SqliteBackend<D> {
 impl<D: Database> SqliteBackend<D> {
     pub(super) const TYPE: BackendType<Sqlite<D>> = BackendType {
         start: Self::start,
-        configure: |options| {
-            // A snapshot of a database costs only an fsync.
-            options.driver.snapshot_bytes = Some(4 << 20);
-            options.driver.replica.keep_bytes = 4 << 20;
+        properties: BackendProperties {
+            configure: |options| {
+                // A snapshot of a database costs only an fsync.
+                options.driver.snapshot_bytes = Some(4 << 20);
+                options.driver.replica.keep_bytes = 4 << 20;
+            },
+            command_result: failed_command::open,
+            has_database: true,
+            has_slow_reads: true,
         },
-        command_result: failed_command::open,
-        has_database: true,
-        has_slow_reads: true,
         #[cfg(feature = "ctl")]
         schema: Some(Schema::of::<D>()),
     };

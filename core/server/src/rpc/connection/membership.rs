@@ -4,7 +4,6 @@ use std::io;
 use std::pin::pin;
 
 use raftbare::NodeId;
-use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, Error, Member};
 use tokio::io::{AsyncReadExt as _, BufReader};
 use tracing::info;
@@ -19,7 +18,7 @@ use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
 use crate::util::tasks::task;
 
-impl<M: StateMachine + Send> Connections<M> {
+impl Connections {
     /// Handles a join request: adds the node to the cluster, and sends it the result. A node that sends its peer list,
     /// `listed`, replaces the member that had its address.
     pub(super) async fn add(

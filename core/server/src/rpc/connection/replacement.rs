@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use raftbare::replica::Problem;
 use raftbare::{LogIndex, NodeId, Term};
-use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, MemberState, Membership};
 use tokio::time::sleep;
 use tracing::info;
@@ -49,7 +48,7 @@ impl Server {
     }
 }
 
-impl<M: StateMachine + Send> Connections<M> {
+impl Connections {
     /// Returns this node's response to a survey, or `None` if the node has stopped.
     pub(crate) async fn store_state(&self) -> Option<StoreState> {
         let view = self.raft_view().await?;
@@ -81,7 +80,7 @@ impl<M: StateMachine + Send> Connections<M> {
         let mut addresses = BTreeSet::from_iter(peers);
         addresses.extend(servers.iter().flat_map(|it| it.addresses.clone()));
         addresses.insert(new.address.clone());
-        let found = identify_all(addresses, M::SERVICE_NAME, self.tls.as_ref()).await;
+        let found = identify_all(addresses, self.machine.service_name, self.tls.as_ref()).await;
         if found
             .get(&new.address)
             .is_none_or(|it| it.store != new.store)

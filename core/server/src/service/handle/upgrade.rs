@@ -1,25 +1,19 @@
-//! [`Service::finalize_upgrade`]: ends the hold of an upgrade.
+//! Ends the hold of an upgrade.
 
 use std::time::{Duration, Instant};
 
-use raftbare_service::StateMachine;
 use tokio::time::sleep;
 
-use super::Service;
+use super::NodeHandle;
 use crate::inbox::VisitContext;
 use crate::{Action, Error, Finding};
 
 const POLL: Duration = Duration::from_millis(20);
 
-impl<M: StateMachine + Send> Service<M> {
-    /// Finalizes an upgrade that is [held](crate::Builder::hold_upgrades), and returns the finalized version. **You cannot
-    /// roll back afterwards.**
-    ///
-    /// You can call this on any node, and repeat it: if nothing is left to finalize, it only returns the version. It fails with
-    /// [`Error::Invalid`], which names the member, if a server is down, runs an older binary, has diverged, or has not applied
-    /// the log. If a failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
-    pub async fn finalize_upgrade(&self) -> Result<u32, Error> {
-        self.read(|_| ()).await?;
+impl NodeHandle {
+    /// See [`Service::finalize_upgrade`](crate::Service::finalize_upgrade).
+    pub(crate) async fn finalize_upgrade(&self) -> Result<u32, Error> {
+        self.read_barrier().await?;
         let end = Instant::now().checked_add(self.timeout);
         let cannot = |reason: &str| format!("cannot finalize the upgrade, because {reason}");
         let status = self.status();
@@ -50,6 +44,6 @@ impl<M: StateMachine + Send> Service<M> {
             }
             sleep(POLL).await;
         }
-        Ok(M::VERSION)
+        Ok(self.machine.version)
     }
 }

@@ -7,10 +7,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare_service::StateMachine;
 use tokio::task::JoinSet;
 
-use super::Service;
+use super::NodeHandle;
 use crate::admin::protocol::{self, Reply, Request, Session};
 use crate::cluster::reachability::check_server;
 use crate::net::peers::Peers;
@@ -19,7 +18,7 @@ use crate::{Error, Problem, Status};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(4);
 
-impl<M: StateMachine + Send> Service<M> {
+impl NodeHandle {
     /// Returns whether this node is applying that command, or has interrupted it.
     pub(crate) fn can_interrupt(&self, index: u64) -> bool {
         self.running.current().is_some_and(|it| it.0 == index)

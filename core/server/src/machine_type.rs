@@ -1,0 +1,50 @@
+//! [`MachineType`]: what code without a type parameter needs to know about the state machine.
+//!
+//! May import `backend` and the modules before it in `lib.rs`.
+
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{describe, read_command};
+
+use crate::backend::{self, BackendProperties};
+use crate::protocol::format::{self, EncodeState, Find};
+#[cfg(feature = "web")]
+use crate::protocol::json;
+
+/// The constants and codecs of one state machine. Its functions accept only an [erased](crate::erased) state of that type.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MachineType {
+    pub(crate) service_name: &'static str,
+    pub(crate) version: u32,
+    pub(crate) backend: &'static BackendProperties,
+    /// Describes an encoded command to an operator.
+    pub(crate) describe_command: fn(&[u8]) -> String,
+    pub(crate) encode_state: EncodeState,
+    /// Refuses all queries, unless [`Builder::queries`](crate::Builder::queries) has replaced it.
+    pub(crate) find: Find,
+    #[cfg(feature = "web")]
+    pub(crate) read_json_request: json::ReadRequest,
+    #[cfg(feature = "web")]
+    pub(crate) write_json_response: json::WriteResponse,
+}
+
+impl MachineType {
+    pub(crate) fn of<M: StateMachine + Send>() -> Self {
+        Self {
+            service_name: M::SERVICE_NAME,
+            version: M::VERSION,
+            backend: &backend::of::<M>().properties,
+            describe_command: describe_command::<M>,
+            encode_state: format::encode_state::<M>,
+            find: format::find_nothing,
+            #[cfg(feature = "web")]
+            read_json_request: json::read_request::<M>,
+            #[cfg(feature = "web")]
+            write_json_response: json::write_response::<M>,
+        }
+    }
+}
+
+/// Describes an encoded command, or its bytes if this binary cannot decode them.
+pub(crate) fn describe_command<M: StateMachine>(bytes: &[u8]) -> String {
+    read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it))
+}
