@@ -3,73 +3,36 @@
 //! May import `node` and the modules before it in `lib.rs`.
 
 use std::fmt;
-use std::num::NonZero;
+use std::marker::PhantomData;
 use std::path::PathBuf;
-#[cfg(feature = "http")]
-use std::sync::Arc;
-use std::thread::available_parallelism;
 use std::time::Duration;
 
 use raftbare_service::{Queries, StateMachine};
-use tokio::sync::watch;
 
-use crate::admin::recover::Recovery;
-use crate::cluster::bootstrap;
 use crate::machine_type::MachineType;
+#[cfg(feature = "tls")]
 use crate::net::tls::Tls;
-use crate::node::start::start;
-use crate::node::witness_policy::ConnectivityCheck;
+use crate::node::start::{NodeConfig, run};
 use crate::protocol::format::find;
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;
-use crate::storage::blank::is_blank;
-use crate::storage::log::LogStore;
-use crate::storage::markers;
-use crate::storage::open::{Open, STORE, deferred, open, stored_id};
-#[cfg(feature = "http")]
-use crate::telemetry::http::HttpServer;
-use crate::{Monitor, Service, Status, Stop};
+use crate::storage::open::Open;
+use crate::{Monitor, Service, Stop};
 
 mod peers;
 mod plan;
+mod settings;
 mod witness;
+
+use settings::Settings;
 
 /// The configuration of a node. [`Service::builder`] creates it.
 #[doc(alias = "Config")]
 #[must_use = "nothing happens until you call `start`"]
 pub struct Builder<M> {
-    id: u64,
-    data_dir: PathBuf,
-    first_nodes: Vec<(u64, String)>,
-    /// The argument of [`Service::with_peers`]. With it, `id` is 0 until the node has a store.
-    peers: Option<Vec<String>>,
-    allows_bootstrap: bool,
-    has_quarantine: bool,
-    witnesses: Vec<(u64, String)>,
-    throttles_writes: bool,
-    holds_upgrades: bool,
-    connectivity_check: Option<ConnectivityCheck>,
-    address: Option<String>,
-    join: Option<String>,
-    listen: Option<String>,
-    timeout: Duration,
-    max_command: usize,
-    tls: Option<Tls>,
-    is_admin_remote: bool,
-    record: Option<PathBuf>,
-    #[cfg(feature = "web")]
-    web: Option<Web>,
-    machine: MachineType,
-    marker: std::marker::PhantomData<fn(M) -> M>,
-    read_share: u32,
-    /// The node's status. It exists before the node does, so that a start that waits can say why.
-    status: watch::Sender<Status>,
-    monitor: Monitor,
-    #[cfg(feature = "http")]
-    http: Option<String>,
-    /// The server at `http`. It outlives the attempts of a start, and ends with the node.
-    #[cfg(feature = "http")]
-    http_server: Option<Arc<HttpServer>>,
+    settings: Settings,
+    /// The state machine of `settings`. `M` is invariant, because a downcast needs the exact type.
+    machine: PhantomData<fn(M) -> M>,
 }
 
 impl<M: StateMachine + Send> Service<M> {
@@ -84,65 +47,9 @@ impl<M: StateMachine + Send> Service<M> {
 
 impl<M: StateMachine + Send> Builder<M> {
     fn new(id: u64, data_dir: PathBuf) -> Self {
-        let status = watch::Sender::new(Status {
-            id,
-            ..Status::new()
-        });
         Self {
-            id,
-            data_dir,
-            first_nodes: Vec::new(),
-            peers: None,
-            allows_bootstrap: true,
-            has_quarantine: false,
-            witnesses: Vec::new(),
-            throttles_writes: true,
-            holds_upgrades: false,
-            connectivity_check: None,
-            address: None,
-            join: None,
-            listen: None,
-            timeout: Duration::from_secs(10),
-            max_command: 1 << 20,
-            tls: None,
-            is_admin_remote: false,
-            record: None,
-            #[cfg(feature = "web")]
-            web: None,
-            machine: MachineType::of::<M>(),
-            marker: std::marker::PhantomData,
-            read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
-            monitor: Monitor::new(status.subscribe()),
-            status,
-            #[cfg(feature = "http")]
-            http: None,
-            #[cfg(feature = "http")]
-            http_server: None,
-        }
-    }
-
-    /// Copies the settings, for a start that can need several attempts.
-    fn duplicate(&self) -> Self {
-        Self {
-            data_dir: self.data_dir.clone(),
-            first_nodes: self.first_nodes.clone(),
-            peers: self.peers.clone(),
-            witnesses: self.witnesses.clone(),
-            connectivity_check: self.connectivity_check.clone(),
-            address: self.address.clone(),
-            join: self.join.clone(),
-            listen: self.listen.clone(),
-            tls: self.tls.clone(),
-            record: self.record.clone(),
-            #[cfg(feature = "web")]
-            web: self.web.clone(),
-            status: self.status.clone(),
-            monitor: self.monitor.clone(),
-            #[cfg(feature = "http")]
-            http: self.http.clone(),
-            #[cfg(feature = "http")]
-            http_server: self.http_server.clone(),
-            ..*self
+            settings: Settings::new(id, data_dir, MachineType::of::<M>(), run::<M>),
+            machine: PhantomData,
         }
     }
 
@@ -156,7 +63,7 @@ impl<M: StateMachine + Send> Builder<M> {
         nodes: impl IntoIterator<Item = (u64, A)>,
     ) -> Self {
         let nodes = nodes.into_iter().map(|(id, address)| (id, address.into()));
-        self.first_nodes = nodes.collect();
+        self.settings.first_nodes = nodes.collect();
         self
     }
 
@@ -167,7 +74,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// [`recover`](crate::recover) still work. A node with a [peer list](Service::with_peers) waits instead of failing, and
     /// joins its cluster by itself.
     pub fn allow_bootstrap(mut self, is_allowed: bool) -> Self {
-        self.allows_bootstrap = is_allowed;
+        self.settings.allows_bootstrap = is_allowed;
         self
     }
 
@@ -179,7 +86,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// A long hold of a state in memory needs [`downgrade`](StateMachine::downgrade).
     #[doc(alias("rollback", "preserve_downgrade"))]
     pub fn hold_upgrades(mut self, holds: bool) -> Self {
-        self.holds_upgrades = holds;
+        self.settings.holds_upgrades = holds;
         self
     }
 
@@ -191,7 +98,7 @@ impl<M: StateMachine + Send> Builder<M> {
     ///
     /// Leave this off if your state has a `HashMap` or a `HashSet`, whose checksums match or differ by chance.
     pub fn quarantine(mut self, is_enabled: bool) -> Self {
-        self.has_quarantine = is_enabled;
+        self.settings.has_quarantine = is_enabled;
         self
     }
 
@@ -203,7 +110,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// this node is.
     #[doc(alias = "advertise_address")]
     pub fn address(mut self, address: impl Into<String>) -> Self {
-        self.address = Some(address.into());
+        self.settings.address = Some(address.into());
         self
     }
 
@@ -234,7 +141,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// ```
     #[doc(alias("add_member", "add_learner", "learner"))]
     pub fn join(mut self, member: impl Into<String>) -> Self {
-        self.join = Some(member.into());
+        self.settings.join = Some(member.into());
         self
     }
 
@@ -249,14 +156,14 @@ impl<M: StateMachine + Send> Builder<M> {
     /// | any other name or IP address | its port on all interfaces |
     #[doc(alias = "bind")]
     pub fn listen(mut self, address: impl Into<String>) -> Self {
-        self.listen = Some(address.into());
+        self.settings.listen = Some(address.into());
         self
     }
 
     /// Sets how long a request waits for its response. Default: 10 seconds.
     #[doc(alias = "request_timeout")]
     pub fn timeout(mut self, timeout: Duration) -> Self {
-        self.timeout = timeout;
+        self.settings.timeout = timeout;
         self
     }
 
@@ -266,7 +173,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// until all nodes have the new limit, and do not lower it.)
     #[doc(alias = "max_request_bytes")]
     pub fn max_command(mut self, bytes: usize) -> Self {
-        self.max_command = bytes;
+        self.settings.max_command = bytes;
         self
     }
 
@@ -275,7 +182,7 @@ impl<M: StateMachine + Send> Builder<M> {
     where
         M: Queries,
     {
-        self.machine.find = find::<M>;
+        self.settings.machine.find = find::<M>;
         self
     }
 
@@ -285,7 +192,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Beyond that share, reads are delayed by up to a second, and watches by more. 100 turns the throttling off.
     #[doc(alias("throttle", "rate_limit"))]
     pub fn read_share(mut self, percent: u32) -> Self {
-        self.read_share = percent;
+        self.settings.read_share = percent;
         self
     }
 
@@ -294,7 +201,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Give each node its own file. A recording contains no commands. It continues after a restart, and ends at the largest
     /// size that the visualizer can open. Until then, recording slows the node down.
     pub fn record(mut self, file: impl Into<PathBuf>) -> Self {
-        self.record = Some(file.into());
+        self.settings.record = Some(file.into());
         self
     }
 
@@ -328,7 +235,7 @@ impl<M: StateMachine + Send> Builder<M> {
     #[doc(alias = "mtls")]
     #[cfg(feature = "tls")]
     pub fn tls(mut self, tls: Tls) -> Self {
-        self.tls = Some(tls);
+        self.settings.tls = Some(tls);
         self
     }
 
@@ -338,7 +245,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// tool connects through the socket `admin.sock` in the data directory, as the user of the node or as root.
     #[cfg(feature = "tls")]
     pub fn remote_admin(mut self, is_enabled: bool) -> Self {
-        self.is_admin_remote = is_enabled;
+        self.settings.is_admin_remote = is_enabled;
         self
     }
 
@@ -357,7 +264,7 @@ impl<M: StateMachine + Send> Builder<M> {
         listen: impl Into<String>,
         origins: impl IntoIterator<Item = A>,
     ) -> Self {
-        self.web = Some(Web {
+        self.settings.web = Some(Web {
             listen: listen.into(),
             origins: origins.into_iter().map(Into::into).collect(),
         });
@@ -371,14 +278,14 @@ impl<M: StateMachine + Send> Builder<M> {
     #[doc(alias("livez", "readyz", "prometheus"))]
     #[cfg(feature = "http")]
     pub fn http(mut self, listen: impl Into<String>) -> Self {
-        self.http = Some(listen.into());
+        self.settings.http = Some(listen.into());
         self
     }
 
     /// Returns the probes, metrics and status of this node. They already answer while [`start`](Self::start) waits.
     #[must_use]
     pub fn monitor(&self) -> Monitor {
-        self.monitor.clone()
+        self.settings.monitor.clone()
     }
 
     /// Starts the node. It resumes from the store in its data directory, or creates a new store.
@@ -390,37 +297,13 @@ impl<M: StateMachine + Send> Builder<M> {
     /// [`allow_bootstrap`](Self::allow_bootstrap) is the guarantee.
     ///
     /// A node with a [peer list](Service::with_peers) and no data first waits until it is a voter, without a timeout.
-    #[cfg_attr(
-        not(feature = "http"),
-        allow(unused_mut, reason = "only `http` needs it")
-    )]
-    pub async fn start(mut self) -> Result<Service<M>, Stop> {
-        #[cfg(feature = "http")]
-        if let Some(address) = self.http.take() {
-            self.http_server = Some(Arc::new(HttpServer::start(address, self.monitor()).await?));
-        }
-        if self.peers.is_some() {
-            return Box::pin(self.start_with_peers()).await.map(Service::new);
-        }
-        let open = self.opener();
-        start(self.into_config(open)?).await.map(Service::new)
+    pub async fn start(self) -> Result<Service<M>, Stop> {
+        self.settings.start().await.map(Service::new)
     }
 
-    /// Returns the function that opens the store, and checks that it belongs to this service.
-    fn opener(&self) -> Open {
-        let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
-        let needs_data = !self.allows_bootstrap && self.join.is_none();
-        let open = move || {
-            // Check before `open`, which would create a store in the empty mount point.
-            if needs_data && matches!(LogStore::exists(&data_dir.join(STORE)), Ok(false)) {
-                return Err(bootstrap::forbidden(id, &data_dir));
-            }
-            let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
-            let is_empty = is_blank(&opened.1);
-            markers::check_kind(&store, machine.backend.has_database, is_empty)?;
-            markers::claim(&store, machine.service_name).map(|()| opened)
-        };
-        deferred(open)
+    /// Validates the settings. The node gets its store from `open`.
+    pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig, Stop> {
+        self.settings.into_config(open)
     }
 
     /// As [`recover`](crate::recover), for a cluster with a witness. Call it instead of [`start`](Self::start).
@@ -430,26 +313,16 @@ impl<M: StateMachine + Send> Builder<M> {
     /// guarantees need version 0.1.5 on the servers, and the second also needs it on the witness. Afterwards, you can add
     /// the witness again with a new node ID.
     #[doc(alias("force_new_cluster", "quorum_loss"))]
-    pub async fn recover(mut self, others: &[u64]) -> Result<(), Stop> {
-        if self.peers.is_some() {
-            self.id = stored_id(&self.data_dir)?.unwrap_or(0);
-        }
-        let witness_endpoints = self.witness_endpoints(&self.initial_cluster()?)?;
-        let recovery = Recovery::prepare(self.id, &self.data_dir, others)?;
-        recovery.check_membership(self.tls.as_ref()).await?;
-        let remedy = "call `recover_without_witness`";
-        recovery
-            .dismiss_witnesses(&witness_endpoints, self.tls.as_ref(), remedy)
-            .await?;
-        recovery.finish()
+    pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
+        self.settings.recover(others).await
     }
 }
 
 impl<M> fmt::Debug for Builder<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Builder")
-            .field("id", &self.id)
-            .field("folder", &self.data_dir)
+            .field("id", &self.settings.id)
+            .field("folder", &self.settings.data_dir)
             .finish_non_exhaustive()
     }
 }

@@ -9,6 +9,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::Builder;
+use super::settings::Settings;
 use crate::admin;
 use crate::cluster::join::request_join;
 use crate::cluster::peer_list::empty_node::{Assignment, EmptyNode};
@@ -17,7 +18,7 @@ use crate::cluster::peer_list::waiting::{Wait, WaitLog, advise};
 use crate::cluster::troubles::{JOINING, NO_ADDRESS};
 use crate::inbox::Input;
 use crate::net::handshake::survey::LogState;
-use crate::net::listen::{Settings, listen};
+use crate::net::listen::{self, listen};
 use crate::net::peer_list::{self, Unknown};
 use crate::net::surveyor::Surveyor;
 use crate::node::start::launch;
@@ -72,12 +73,12 @@ impl<M: StateMachine + Send> Service<M> {
         peers: impl IntoIterator<Item = impl Into<String>>,
     ) -> Builder<M> {
         let mut builder = Builder::new(0, data_dir.into());
-        builder.peers = Some(peers.into_iter().map(Into::into).collect());
+        builder.settings.peers = Some(peers.into_iter().map(Into::into).collect());
         builder
     }
 }
 
-impl<M: StateMachine + Send> Builder<M> {
+impl Settings {
     pub(super) async fn start_with_peers(mut self) -> Result<NodeHandle, Stop> {
         let surveyor = self.surveyor()?;
         let address = self
@@ -115,7 +116,7 @@ impl<M: StateMachine + Send> Builder<M> {
             return self.create_store(address, surveyor).await.map(|()| None);
         };
         self.id = id;
-        let config = self.duplicate().into_config(self.opener())?;
+        let config = self.clone().into_config(self.opener())?;
         let (handle, node) = launch(config).await?;
         markers::remember_address(&self.data_dir.join(STORE), address);
         let mut status = handle.status.clone();
@@ -204,7 +205,7 @@ impl<M: StateMachine + Send> Builder<M> {
     async fn create_store(&self, address: &str, surveyor: &Surveyor) -> Result<(), Stop> {
         let data_dir = self.data_dir.clone();
         blank::check_vacant(&data_dir)?;
-        let settings = Settings {
+        let settings = listen::Settings {
             id: "`address`",
             listen: "`listen`",
             has_tls: self.tls.is_some(),
@@ -335,7 +336,7 @@ mod tests {
         let (dir, port) = (tempfile::tempdir().unwrap(), ports::port());
         let peers = [format!("127.0.0.1:{port}"), ports::address()];
         let builder = Service::<Nothing>::with_peers(dir.path(), &peers).address(&peers[0]);
-        let status = builder.status.subscribe();
+        let status = builder.settings.status.subscribe();
         let says_why = || {
             let problems = &status.borrow().problems;
             matches!(problems[..], [it] if it.to_string().contains("waits for all listed peers"))

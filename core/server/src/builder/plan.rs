@@ -1,14 +1,13 @@
-//! Validates a [`Builder`], and turns it into a [`NodeConfig`].
+//! Validates the [`Settings`], and turns them into a [`NodeConfig`].
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use raftbare::StableLeadership;
-use raftbare_service::StateMachine;
 use raftbare_service::engine::{Options, WitnessPolicy};
 
-use super::Builder;
+use super::settings::Settings;
 use crate::Stop;
 use crate::admin::socket;
 use crate::admin_server::AdminConfig;
@@ -23,9 +22,9 @@ use crate::telemetry::monitor::MAX_PROBES;
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::queue_limit::QueueLimit;
 
-impl<M: StateMachine + Send> Builder<M> {
+impl Settings {
     /// Validates the settings. The node gets its store from `open`.
-    pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig, Stop> {
+    pub(super) fn into_config(self, open: Open) -> Result<NodeConfig, Stop> {
         let options = self.engine_options();
         let witness_policy = self.witness_policy();
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
@@ -61,7 +60,7 @@ impl<M: StateMachine + Send> Builder<M> {
         let peers = network.peer_list.clone();
         Ok(NodeConfig {
             machine: self.machine,
-            run: crate::node::start::run::<M>,
+            run: self.run,
             network,
             timeout: self.timeout,
             options,

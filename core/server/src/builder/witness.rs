@@ -17,7 +17,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// **While one server is down, new writes are on one disk.** The other server cannot take over until it has them.
     #[doc(alias("arbiter", "tiebreaker"))]
     pub fn witness(mut self, id: u64, endpoint: impl Into<String>) -> Self {
-        self.witnesses.push((id, endpoint.into()));
+        self.settings.witnesses.push((id, endpoint.into()));
         self
     }
 
@@ -28,7 +28,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// the witness stands in for a server that is 0.3 to 0.6 s behind, and **a slower server may never catch up**.
     #[doc(alias("flow_control", "backpressure"))]
     pub fn throttle_writes(mut self, throttles: bool) -> Self {
-        self.throttles_writes = throttles;
+        self.settings.throttles_writes = throttles;
         self
     }
 
@@ -42,7 +42,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// The check runs on a thread of its own, and may block. If it panics or takes over a second, it has failed.
     #[doc(alias("ping", "gateway", "carrier"))]
     pub fn connectivity_check(mut self, check: impl Fn() -> bool + Send + Sync + 'static) -> Self {
-        self.connectivity_check = Some(Arc::new(check));
+        self.settings.connectivity_check = Some(Arc::new(check));
         self
     }
 }

@@ -26,7 +26,7 @@ use crate::rpc::connection::Connections;
 use crate::storage::disk::StoreTimes;
 use crate::storage::log::{Payload, Store};
 use crate::telemetry::recorder::Recorder;
-use crate::util::tasks::task;
+use crate::util::tasks::{Task, task};
 use crate::{Builder, Service, Status, Stop, StopKind};
 
 pub use crate::cluster::troubles::{STORAGE_SLOW, SURPLUS};
@@ -225,9 +225,7 @@ impl<M: StateMachine + Send> Access<M> {
 
     /// Completes the handshake, and serves the connection with this crate's own protocol.
     pub async fn serve(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
-        self.connections
-            .finish_handshake_and_serve(incoming.stream, decode(hello)?, incoming.from)
-            .await
+        serve(self.connections.clone(), incoming, decode(hello)?).await
     }
 
     /// Lets the node learn from a handshake that is refused before [`serve`](Self::serve).
@@ -333,4 +331,18 @@ impl<M: StateMachine + Send> Access<M> {
         })
         .await
     }
+}
+
+/// The future is boxed, so that the caller's crate does not compile the protocols again.
+fn serve(
+    connections: Connections,
+    incoming: Incoming,
+    hello: (Hello, Option<Details>),
+) -> Task<io::Result<()>> {
+    let Incoming { stream, from } = incoming;
+    task(async move {
+        connections
+            .finish_handshake_and_serve(stream, hello, from)
+            .await
+    })
 }

@@ -2,6 +2,9 @@
 //!
 //! Spawning is monomorphized into 5 to 40 kB of code for each future or closure type, and each state machine would add
 //! twenty such types. Boxing saves that binary size and compile time.
+//!
+//! Besides, an `async fn` is compiled in each crate that polls it, even if it is not generic. A plain function that returns
+//! a [`Task`] keeps that code out of the application's crate.
 
 use std::pin::Pin;
 use std::thread;

@@ -1,0 +1,159 @@
+//! [`Settings`]: the content of a [`Builder`](super::Builder), which starts or recovers a node of any state machine.
+
+use std::num::NonZero;
+use std::path::PathBuf;
+#[cfg(feature = "http")]
+use std::sync::Arc;
+use std::thread::available_parallelism;
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use crate::admin::recover::Recovery;
+use crate::cluster::bootstrap;
+use crate::machine_type::MachineType;
+use crate::net::tls::Tls;
+use crate::node::start::{RunNode, start};
+use crate::node::witness_policy::ConnectivityCheck;
+#[cfg(feature = "web")]
+use crate::rpc::web::Web;
+use crate::service::handle::NodeHandle;
+use crate::storage::blank::is_blank;
+use crate::storage::log::LogStore;
+use crate::storage::markers;
+use crate::storage::open::{Open, STORE, deferred, open, stored_id};
+#[cfg(feature = "http")]
+use crate::telemetry::http::HttpServer;
+use crate::util::tasks::{Task, task};
+use crate::{Monitor, Status, Stop};
+
+/// The settings of a node, before their validation. Clones share the status and the HTTP server, because a start can need
+/// several attempts.
+#[derive(Clone)]
+pub(super) struct Settings {
+    pub(super) machine: MachineType,
+    /// Runs the same state machine that `machine` describes.
+    pub(super) run: RunNode,
+    pub(super) id: u64,
+    pub(super) data_dir: PathBuf,
+    pub(super) first_nodes: Vec<(u64, String)>,
+    /// The argument of [`with_peers`](crate::Service::with_peers). With it, `id` is 0 until the node has a store.
+    pub(super) peers: Option<Vec<String>>,
+    pub(super) allows_bootstrap: bool,
+    pub(super) has_quarantine: bool,
+    pub(super) witnesses: Vec<(u64, String)>,
+    pub(super) throttles_writes: bool,
+    pub(super) holds_upgrades: bool,
+    pub(super) connectivity_check: Option<ConnectivityCheck>,
+    pub(super) address: Option<String>,
+    pub(super) join: Option<String>,
+    pub(super) listen: Option<String>,
+    pub(super) timeout: Duration,
+    pub(super) max_command: usize,
+    pub(super) tls: Option<Tls>,
+    pub(super) is_admin_remote: bool,
+    pub(super) record: Option<PathBuf>,
+    #[cfg(feature = "web")]
+    pub(super) web: Option<Web>,
+    pub(super) read_share: u32,
+    /// The node's status. It exists before the node does, so that a start that waits can say why.
+    pub(super) status: watch::Sender<Status>,
+    pub(super) monitor: Monitor,
+    #[cfg(feature = "http")]
+    pub(super) http: Option<String>,
+    /// The server at `http`. It outlives the attempts of a start, and ends with the node.
+    #[cfg(feature = "http")]
+    pub(super) http_server: Option<Arc<HttpServer>>,
+}
+
+impl Settings {
+    pub(super) fn new(id: u64, data_dir: PathBuf, machine: MachineType, run: RunNode) -> Self {
+        let status = watch::Sender::new(Status {
+            id,
+            ..Status::new()
+        });
+        Self {
+            machine,
+            run,
+            id,
+            data_dir,
+            first_nodes: Vec::new(),
+            peers: None,
+            allows_bootstrap: true,
+            has_quarantine: false,
+            witnesses: Vec::new(),
+            throttles_writes: true,
+            holds_upgrades: false,
+            connectivity_check: None,
+            address: None,
+            join: None,
+            listen: None,
+            timeout: Duration::from_secs(10),
+            max_command: 1 << 20,
+            tls: None,
+            is_admin_remote: false,
+            record: None,
+            #[cfg(feature = "web")]
+            web: None,
+            read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
+            monitor: Monitor::new(status.subscribe()),
+            status,
+            #[cfg(feature = "http")]
+            http: None,
+            #[cfg(feature = "http")]
+            http_server: None,
+        }
+    }
+
+    /// See [`Builder::start`](super::Builder::start). The future is boxed, so that it is compiled in this crate.
+    #[cfg_attr(
+        not(feature = "http"),
+        allow(unused_mut, reason = "only `http` needs it")
+    )]
+    pub(super) fn start(mut self) -> Task<Result<NodeHandle, Stop>> {
+        task(async move {
+            #[cfg(feature = "http")]
+            if let Some(address) = self.http.take() {
+                let server = HttpServer::start(address, self.monitor.clone()).await?;
+                self.http_server = Some(Arc::new(server));
+            }
+            if self.peers.is_some() {
+                return Box::pin(self.start_with_peers()).await;
+            }
+            let open = self.opener();
+            start(self.into_config(open)?).await
+        })
+    }
+
+    /// Returns the function that opens the store, and checks that it belongs to this service.
+    pub(super) fn opener(&self) -> Open {
+        let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
+        let needs_data = !self.allows_bootstrap && self.join.is_none();
+        let open = move || {
+            // Check before `open`, which would create a store in the empty mount point.
+            if needs_data && matches!(LogStore::exists(&data_dir.join(STORE)), Ok(false)) {
+                return Err(bootstrap::forbidden(id, &data_dir));
+            }
+            let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
+            let is_empty = is_blank(&opened.1);
+            markers::check_kind(&store, machine.backend.has_database, is_empty)?;
+            markers::claim(&store, machine.service_name).map(|()| opened)
+        };
+        deferred(open)
+    }
+
+    /// See [`Builder::recover`](super::Builder::recover).
+    pub(super) async fn recover(mut self, others: &[u64]) -> Result<(), Stop> {
+        if self.peers.is_some() {
+            self.id = stored_id(&self.data_dir)?.unwrap_or(0);
+        }
+        let witness_endpoints = self.witness_endpoints(&self.initial_cluster()?)?;
+        let recovery = Recovery::prepare(self.id, &self.data_dir, others)?;
+        recovery.check_membership(self.tls.as_ref()).await?;
+        let remedy = "call `recover_without_witness`";
+        recovery
+            .dismiss_witnesses(&witness_endpoints, self.tls.as_ref(), remedy)
+            .await?;
+        recovery.finish()
+    }
+}
