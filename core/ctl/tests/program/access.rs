@@ -7,11 +7,13 @@ use raftbare_kit::Cluster;
 use raftbare_server::remedy::Action;
 use raftbare_server::{Service, StopKind, Tls, Witness};
 
-use crate::{Sum, TURN, eventually, expect, paste};
+use crate::{Sum, eventually, expect, has_passed_in_own_process, paste};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_witness_relays_commands_to_a_server() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::new(2);
     let (address, dir) = (cluster.address(3).to_owned(), cluster.path("witness"));
     let _witness = Witness::builder(&address, &dir).start().await.unwrap();
@@ -39,7 +41,9 @@ async fn a_witness_relays_commands_to_a_server() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::new(1);
     let dir = cluster.path(1);
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
@@ -77,7 +81,9 @@ async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stale_socket_is_reported_and_replaced() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sum>::new(1);
     let dir = cluster.path("d");
     expect(&dir, "status", 1, "does not exist");

@@ -10,11 +10,15 @@ use raftbare_server::sqlite::Sqlite;
 use raftbare_server::{Problem, StopKind, restore};
 use serde_json::Value;
 
-use crate::{IS_ENDLESS, POISON, Rows, Sum, TURN, UNEVEN, eventually, expect, paste};
+use crate::{
+    IS_ENDLESS, POISON, Rows, Sum, UNEVEN, eventually, expect, has_passed_in_own_process, paste,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_shows_and_changes_its_cluster() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(3).await;
     let dirs = [0, 1, 2, 3].map(|id| cluster.path(id));
     eventually(&dirs[2], "status", 0, "healthy");
@@ -58,7 +62,9 @@ async fn a_follower_shows_and_changes_its_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_copies_the_database_is_shown_as_joining() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sqlite<Rows>>::running(1).await;
     let [one, four] = [1, 4].map(|id| cluster.path(id));
     cluster[1].write(()).await.unwrap();
@@ -88,7 +94,9 @@ async fn a_node_that_copies_the_database_is_shown_as_joining() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_diverged_node_is_resynchronized() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(3).await;
     let [one, two] = [1, 2].map(|id| cluster.path(id));
     cluster[1].write(UNEVEN).await.unwrap();
@@ -124,7 +132,9 @@ async fn a_diverged_node_is_resynchronized() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn status_shows_a_node_that_hangs() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sum>::running(3).await;
     let dirs = [1, 2].map(|id| cluster.path(id));
     eventually(&dirs[0], "status", 0, "healthy");
@@ -143,7 +153,9 @@ async fn status_shows_a_node_that_hangs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_poison_command_is_shown_before_it_is_skipped() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(3).await;
     let dir = cluster.path(1);
     assert_eq!(cluster[1].write(5).await, Ok(5));
@@ -169,7 +181,9 @@ async fn a_poison_command_is_shown_before_it_is_skipped() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_endless_command_is_named_and_interrupted() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sqlite<Rows>>::running(1).await;
     let dir = cluster.path(1);
     IS_ENDLESS.store(true, Relaxed);

@@ -7,11 +7,13 @@ use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::sqlite::{Database as _, Sqlite};
 use raftbare_server::{Service, StopKind};
 
-use crate::{Rows, Sum, TURN, eventually, expect};
+use crate::{Rows, Sum, eventually, expect, has_passed_in_own_process};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_is_verified_and_restored() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sum>::running(1).await;
     let (dir, new) = (cluster.path(1), cluster.path("new"));
     assert_eq!(cluster[1].write(5).await, Ok(5));
@@ -43,7 +45,9 @@ async fn a_backup_is_verified_and_restored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_database_is_backed_up_and_restored() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sqlite<Rows>>::running(1).await;
     let (dir, new) = (cluster.path(1), cluster.path("new"));
     for count in 1..=3 {
@@ -62,7 +66,9 @@ async fn a_database_is_backed_up_and_restored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_saves_the_state_of_a_deleted_store() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sum>::running(1).await;
     let (dir, new) = (cluster.path(1), cluster.path("new"));
     assert_eq!(cluster[1].write(5).await, Ok(5));
@@ -77,7 +83,9 @@ async fn a_backup_saves_the_state_of_a_deleted_store() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_is_imported_and_vacuumed() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let cluster = Cluster::<Sqlite<Rows>>::new(1);
     let (dir, other) = (cluster.path(1), cluster.path("other"));
     let file = Connection::open(cluster.path("app.db")).unwrap();
@@ -118,7 +126,9 @@ async fn a_file_is_imported_and_vacuumed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recover_needs_stopped_members_and_the_flag() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(3).await;
     let dir = cluster.path(1);
     assert_eq!(cluster[1].write(5).await, Ok(5));
@@ -139,7 +149,9 @@ async fn recover_needs_stopped_members_and_the_flag() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_node_is_not_recovered() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(3).await;
     eventually(&cluster.path(3), "status", 0, "healthy");
     cluster[3].write(1).await.unwrap();

@@ -5,11 +5,13 @@ use std::fs;
 use raftbare_kit::Cluster;
 use serde_json::Value;
 
-use crate::{Sum, TURN, ctl, eventually, expect, paste};
+use crate::{Sum, ctl, eventually, expect, has_passed_in_own_process, paste};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_commands_of_the_doctor_work_as_pasted() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(3).await;
     let dir = cluster.path("it's $one");
     std::os::unix::fs::symlink(cluster.path(1), &dir).unwrap();
@@ -34,7 +36,9 @@ async fn the_commands_of_the_doctor_work_as_pasted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_doctor_finds_a_restore_on_every_node() {
-    let _turn = TURN.lock().await;
+    if has_passed_in_own_process() {
+        return;
+    }
     let mut cluster = Cluster::<Sum>::running(2).await;
     eventually(&cluster.path(1), "backup b", 0, "Wrote");
     cluster.kill_all().await;

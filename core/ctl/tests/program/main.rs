@@ -11,13 +11,26 @@ use std::process::Command;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
+use raftbare_kit::process::{child_settings, this_test};
 use raftbare_kit::wait;
 use raftbare_server::sqlite::Database;
 use raftbare_server::sqlite::rusqlite::{Connection, Result as SqlResult};
 use raftbare_server::{Context, StateMachine};
 
-/// The tests take turns: until its `exec`, a child process holds the locks and ports of another test's nodes.
-static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+/// Runs the calling test in a child process, and returns true once it has passed there. In that child, returns false.
+///
+/// Tests cannot share a process: until its `exec`, the tool holds the locks and ports of another test's nodes.
+fn has_passed_in_own_process() -> bool {
+    if child_settings::<()>().is_some() {
+        return false;
+    }
+    // The harness names each test's thread after the test.
+    let name = std::thread::current().name().unwrap().to_owned();
+    let output = this_test(&name, &()).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(text.contains("test result: ok. 1 passed"), "{text}");
+    true
+}
 
 #[derive(Default, serde::Serialize, serde::Deserialize)]
 struct Sum(u64);
