@@ -163,6 +163,8 @@ async fn a_skip_of_a_command_that_was_applied_before_waits_for_its_effect() {
     let cluster = raftbare_kit::Cluster::<Brittle>::running(1).await;
     cluster[1].write(false).await.unwrap();
     cluster[1].write(true).await.unwrap();
+    // A watch waits for the read copy, which must not panic at this command.
+    assert_eq!(cluster[1].watch(|it| it.0).next().await, Ok(&2));
     IS_WORN.store(true, SeqCst);
     let applied = cluster[1].status().applied;
     let replays = || stalled_at(&cluster[1]).is_some_and(|it| it <= applied);
