@@ -369,8 +369,9 @@ mod tests {
     }
 
     #[test]
-    fn the_kept_list_names_its_compiler() {
+    fn the_baseline_allows_its_own_rows_and_no_more() {
         let kept = fs::read_to_string(root().join(BASELINE)).unwrap();
-        assert!(kept.starts_with("compiler 1."), "{kept}");
+        assert!(!kept.lines().any(|row| grows(row, &kept)), "{kept}");
+        assert!(grows("9999  alloc/src/alloc.rs", &kept));
     }
 }
