@@ -10,7 +10,7 @@ export interface ClientSocket {
 export type SocketClass = new (url: string) => ClientSocket;
 
 /**
- * A request, as `core/server/src/rpc/web.rs` reads it. In `write`, `number` is the sequence number, and
+ * A request, as `core/server/src/protocol/json.rs` reads it. In `write`, `number` is the sequence number, and
  * `openFrom` is the first unacknowledged sequence number.
  */
 export type ClientRequest =
