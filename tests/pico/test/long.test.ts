@@ -1,4 +1,4 @@
-// The applications that only `cargo xtask test --long` builds.
+// The applications that only `cargo xtask test --long` runs.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../src/cluster.js";
