@@ -1,6 +1,7 @@
 // An open tab of a release, beside a tab of today's package. `cargo xtask released-npm` runs this among the tests of that
 // release. The released tab has the released TypeScript, which is all that talks to other tabs, and today's WebAssembly.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,12 +14,18 @@ const todaysModule = {
   setup: (bundler) =>
     bundler.onResolve({ filter: /^\.\.\/wasm\// }, ({ path }) => ({ path: join(installed, "dist/service", path) })),
 };
+const api = join(process.env.RAFTBARE_JS, "src/service/api.ts");
+const SINCE_0_1_5 = { skip: !readFileSync(api, "utf8").includes("Rejection") && "this release lacks the feature" };
 const contents = `
-  import * as released from ${JSON.stringify(join(process.env.RAFTBARE_JS, "src/service/api.ts"))};
+  import * as released from ${JSON.stringify(api)};
   import * as today from "raftbare/service";
-  const machine = { initial: [], apply: (items, text) => [...items, text] };
+  function apply(items, text) {
+    if (text === "tea" && items.includes(text)) throw new raftbare.Rejection("tea is listed");
+    return [...items, text];
+  }
   globalThis.start = async ({ age }) => {
-    globalThis.list = await { released, today }[age].Service.start({ name: "list", machine });
+    globalThis.raftbare = { released, today }[age];
+    globalThis.list = await raftbare.Service.start({ name: "list", machine: { initial: [], apply } });
   };
   globalThis.outcome = (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message }));`;
 const { outputFiles } = await build({
@@ -88,6 +95,16 @@ for (const [first, second] of [
       await guest.evaluate(() => dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true })));
       await isReady(guest);
       assert.deepEqual(await write(guest, "eggs"), ["milk", "eggs"]);
+    });
+
+    test("the guest gets a rejection, and its deletion stops the host", SINCE_0_1_5, async (t) => {
+      const [host, guest] = await open(t, first, second);
+      await write(host, "tea");
+      const { detail, message } = await write(guest, "tea");
+      assert.deepEqual([detail, message], ["rejected", "tea is listed"]);
+      await guest.evaluate(() => raftbare.Service.delete("list"));
+      await until(() => host.evaluate(() => list.status.condition === "stopped"));
+      assert.equal((await write(host, "milk")).detail, "deleted");
     });
 
     for (const [name, interrupt] of [
