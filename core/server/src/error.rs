@@ -28,7 +28,8 @@ pub enum Error {
     Invalid(String),
     /// Backpressure: too many requests are queued at this node. The command was not sent.
     Busy,
-    /// No response arrived in time. The cluster may have lost its quorum.
+    /// No response arrived in time. The cluster may have lost its quorum, or a [`Client`](crate::Client) may be unable to
+    /// connect.
     TimedOut,
     /// This node has stopped. The [`Stop`] is also the error's [`source`](std::error::Error::source).
     Stopped(Stop),
@@ -80,7 +81,9 @@ impl fmt::Display for Error {
             Self::Busy => engine::Error::Busy.fmt(f),
             Self::TimedOut => f.write_str(
                 "no answer in time: perhaps no majority of the nodes is up. If this was a write, it can still be applied later, \
-                 at most once. The log and `status().problems` of the nodes say what they wait for",
+                 at most once. The log and `status().problems` of the nodes say what they wait for. If they are healthy, a \
+                 `Client` may be unable to connect, as when its process or a node is out of open files (`ulimit -n`): its \
+                 `tracing` log has the reason",
             ),
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
