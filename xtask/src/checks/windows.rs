@@ -11,6 +11,8 @@ use anyhow::Result;
 use clap::Args;
 use std::{fs, path::Path, process::Command};
 
+const MINGW: &str = "x86_64-pc-windows-gnu";
+
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// Build the tests of `raftbare-server` with MinGW, and run them under Wine
@@ -22,16 +24,24 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     if options.wine { wine() } else { check() }
 }
 
-/// Checks the whole workspace, with its tests.
+/// Checks the servers and xtask for Microsoft's toolchain. SQLite and TLS need a C compiler for Windows, so the whole
+/// workspace, with its tests, is checked for MinGW.
 pub(crate) fn check() -> Result<()> {
-    let mut check = Toolchain::for_target(WINDOWS)?.cargo("check");
-    check.args(["--locked", "--workspace", "--all-targets", "--target-dir"]);
-    run(without_c_compiler(check.arg(target_dir())))
+    let packages = [
+        "raftbare-server",
+        "raftbare-kv",
+        "raftbare-witness",
+        "xtask",
+    ];
+    run(check_for(WINDOWS)?.args(packages.iter().flat_map(|name| ["-p", name])))?;
+    Tool::MinGw.require()?;
+    run(check_for(MINGW)?.args(["--workspace", "--all-targets"]))
 }
 
-/// Lets the build scripts of SQLite and ring succeed without a C compiler for the target. `cargo check` links nothing.
-pub(crate) fn without_c_compiler(check: &mut Command) -> &mut Command {
-    check.env("TARGET_CC", "true").env("TARGET_AR", "true")
+fn check_for(target: &str) -> Result<Command> {
+    let mut check = Toolchain::for_target(target)?.cargo("check");
+    check.args(["--locked", "--target-dir"]).arg(target_dir());
+    Ok(check)
 }
 
 fn wine() -> Result<()> {
@@ -39,7 +49,7 @@ fn wine() -> Result<()> {
     Tool::Wine.require()?;
     let directory = target_dir().join("windows");
     add_random_numbers(&directory)?;
-    run(Toolchain::for_target("x86_64-pc-windows-gnu")?
+    run(Toolchain::for_target(MINGW)?
         .cargo("test")
         .args([
             "--locked",

@@ -22,7 +22,7 @@ pub(super) const HOST: &[Step] = &[
     step("pump", "a month of the pump application, without jumps in time", || host::test_only(host::PUMP), &[]).long_only(),
     step("rusqlite", "the server compiles with the lowest rusqlite", rusqlite::check_lowest, &[]).long_only(),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
-    step("windows", "the workspace compiles for Windows", windows::check, &[Cross, Unix]).long_only(),
+    step("windows", "the workspace compiles for Windows", windows::check, &[Cross, MinGw, Unix]).long_only(),
     step("macos", "the workspace compiles for macOS", compilers::check_macos, &[Conda, Unix]).long_only(),
     step("oldest-rust", "each crate compiles with the Rust version that it declares", compilers::check_oldest, &[Conda, Unix]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),

@@ -1,7 +1,6 @@
 //! Type-checks the crates with other Rust versions from conda-forge: the oldest that they declare, and one for macOS.
 
 use crate::{
-    checks::windows::without_c_compiler,
     firmware,
     setup::{conda, toolchain::host},
     util::process::{cargo, program, run, run_and_capture, target_dir},
@@ -46,7 +45,8 @@ pub(crate) fn check_oldest() -> Result<()> {
 pub(crate) fn check_macos() -> Result<()> {
     let mut check = Rust::install(RUST_FOR_MACOS, &format!("rust-std-{MACOS}"))?.check();
     check.args(["--workspace", "--all-targets", "--target", MACOS]);
-    run(without_c_compiler(&mut check))
+    // Nothing is linked, so the build scripts of SQLite and ring need no real C compiler.
+    run(check.env("TARGET_CC", "true").env("TARGET_AR", "true"))
 }
 
 /// An installed version of Rust.

@@ -1,5 +1,6 @@
 //! What each node says about the next failure, and shutdowns that cannot hand over.
 
+#[cfg(unix)]
 use std::fs;
 
 use raftbare_kit::proxy::{Link, Proxy};

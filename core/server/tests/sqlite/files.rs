@@ -2,11 +2,13 @@
 
 use std::fs;
 
+#[cfg(unix)]
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Context, Error, Service, StateMachine, StopKind};
 use raftbare_service::engine::Hooks;
 use serde::{Deserialize, Serialize};
+#[cfg(unix)]
 use tokio::time::timeout;
 
 use crate::cluster::{Node, assert_stop, compact, database, names, refusal, running, start};
