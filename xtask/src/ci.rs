@@ -31,9 +31,9 @@ pub(crate) struct Options {
     /// List the steps, without running them
     #[arg(long)]
     list: bool,
-    /// Run only this step, and show its output
-    #[arg(long, value_name = "STEP", value_parser = names(), hide_possible_values = true)]
-    only: Option<String>,
+    /// Run only these steps, one after the other, and show their output
+    #[arg(long, value_name = "STEP,STEP", value_delimiter = ',', value_parser = names(), hide_possible_values = true)]
+    only: Vec<String>,
     /// Leave out these steps
     #[arg(long, value_name = "STEP,STEP", value_delimiter = ',', value_parser = names(), hide_possible_values = true)]
     skip: Vec<String>,
@@ -99,7 +99,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let start = Instant::now();
     impossible.iter().for_each(|it| console::note(it));
     let untested = prepare::prepare(&chosen, options.strict)?;
-    if options.only.is_some() {
+    if !options.only.is_empty() {
         let run = |step| process::run(&mut runner::command(step, options.long)?);
         return chosen.into_iter().try_for_each(run);
     }
@@ -123,9 +123,9 @@ impl Options {
     fn chosen(&self) -> Vec<&'static Step> {
         steps::all()
             .skip_while(|step| self.from.as_ref().is_some_and(|name| !step.is_called(name)))
-            .filter(|step| match &self.only {
-                Some(name) => step.is_called(name),
-                None => self.long || !step.is_long_only,
+            .filter(|step| match self.only.is_empty() {
+                true => self.long || !step.is_long_only,
+                false => self.only.iter().any(|name| step.is_called(name)),
             })
             .filter(|step| !self.skip.iter().any(|name| step.is_called(name)))
             .collect()
@@ -138,7 +138,7 @@ impl Options {
             let name = step.name;
             match step.other_platform(os) {
                 None => possible.push(step),
-                Some(platform) if self.strict || self.only.is_some() => {
+                Some(platform) if self.strict || !self.only.is_empty() => {
                     bail!("the step `{name}` needs {platform}")
                 }
                 Some(platform) => {
@@ -208,6 +208,7 @@ mod tests {
         assert!(!chosen("").contains(&"bench-lint"));
         assert_eq!(chosen("--only bench-lint"), ["bench-lint"]);
         assert_eq!(chosen("--only host"), ["rust"]);
+        assert_eq!(chosen("--only links,fmt"), ["fmt", "links"]);
         assert_eq!(chosen("--only engines").len(), 4);
         assert_eq!(
             chosen("--long --from released-boards"),

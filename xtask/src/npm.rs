@@ -194,6 +194,7 @@ pub(crate) fn install_packages(directory: &Path) -> Result<()> {
     if fs::read_to_string(&done).ok().as_deref() == Some(wanted.as_str()) {
         return Ok(());
     }
+    require_node()?;
     run(npm()
         .current_dir(directory)
         .args(["ci", "--no-audit", "--no-fund"]))?;

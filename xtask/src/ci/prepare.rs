@@ -48,14 +48,14 @@ pub(crate) fn prepare(steps: &[&Step], is_strict: bool) -> Result<Vec<String>> {
     }
     if !missing.is_empty() {
         let (remedies, tools): (Vec<_>, Vec<_>) = missing.into_iter().unzip();
-        bail!("{}\n{}", remedies.join("\n"), without(steps, &tools));
+        bail!("{}{}", remedies.join("\n"), without(steps, &tools));
     }
     if !packages.is_empty() {
         let (names, tools): (Vec<_>, Vec<_>) = packages.into_iter().unzip();
         install(&names).with_context(|| {
             let without = without(steps, &tools);
             format!(
-                "cannot install {}. Is there a network?\n{without}",
+                "cannot install {}. Is there a network?{without}",
                 names.join(" ")
             )
         })?;
@@ -68,14 +68,14 @@ pub(crate) fn prepare(steps: &[&Step], is_strict: bool) -> Result<Vec<String>> {
     Ok(untested)
 }
 
-/// The command that runs the steps without some tools.
+/// Says how to run those of the steps that do not need these tools, if there are any.
 fn without(steps: &[&Step], tools: &[Tool]) -> String {
     let lacks = |step: &&&Step| step.tools.iter().any(|tool| tools.contains(tool));
     let names: Vec<_> = steps.iter().filter(lacks).map(|step| step.name).collect();
-    format!(
-        "All other steps can run: cargo xtask test --skip {}",
-        names.join(",")
-    )
+    if names.len() == steps.len() {
+        return String::new();
+    }
+    format!("\nTo run the other steps, add --skip {}", names.join(","))
 }
 
 /// Fails if the disk has no room for a run.
@@ -111,6 +111,7 @@ mod tests {
     fn steps_without_a_tool_are_named() {
         let steps = ["page", "docs"].map(|name| crate::ci::called(name).next().unwrap());
         assert!(without(&steps, &[Tool::Node]).ends_with(" --skip page"));
+        assert_eq!(without(&steps[..1], &[Tool::Node]), "");
     }
 
     #[test]
