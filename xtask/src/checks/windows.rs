@@ -9,7 +9,11 @@ use crate::{
 };
 use anyhow::Result;
 use clap::Args;
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 const MINGW: &str = "x86_64-pc-windows-gnu";
 
@@ -40,14 +44,19 @@ pub(crate) fn check() -> Result<()> {
 
 fn check_for(target: &str) -> Result<Command> {
     let mut check = Toolchain::for_target(target)?.cargo("check");
-    check.args(["--locked", "--target-dir"]).arg(target_dir());
+    check.args(["--locked", "--target-dir"]).arg(directory());
     Ok(check)
+}
+
+/// Building the standard library needs `RUSTC_BOOTSTRAP`, at which cargo would rebuild the host's macros in a shared directory.
+fn directory() -> PathBuf {
+    target_dir().join("windows")
 }
 
 fn wine() -> Result<()> {
     Tool::MinGw.require()?;
     Tool::Wine.require()?;
-    let directory = target_dir().join("windows");
+    let directory = directory();
     add_random_numbers(&directory)?;
     run(Toolchain::for_target(MINGW)?
         .cargo("test")
