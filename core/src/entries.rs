@@ -292,6 +292,13 @@ impl LogEntries {
         self.last_position.index
     }
 
+    /// Returns whether the entry at this index, which must be there, is a command.
+    #[inline]
+    pub(crate) fn is_command_at(&self, index: LogIndex) -> bool {
+        terms_and_configs::exactly_at(self.terms_and_configs.terms(), index).is_none()
+            && terms_and_configs::exactly_at(self.terms_and_configs.configs(), index).is_none()
+    }
+
     /// Appends `count` commands at once. Returns `false`, and appends nothing, if there are not enough indexes left.
     pub(crate) fn push_commands(&mut self, count: u64) -> bool {
         let last = self.last_index().get().checked_add(count);

@@ -159,6 +159,9 @@ use crate::{LogPosition, Node, NodeId};
 
 // The documentation lists the methods in the order of these lines. It is the way of a command: a client or another node
 // brings it, it is stored, sent, and applied when it is committed.
+//
+// On bare metal, the large entry points are never inlined. An event loop calls each of them once, so the compiler would
+// merge all their temporaries into one stack frame of about 7 kB. On other targets, inlining saves instructions.
 mod start;
 
 mod inputs;
@@ -254,16 +257,17 @@ impl<P: Payload> Replica<P> {
 
     /// Lets the payloads follow a change of the log. A snapshot can replace millions of them, and heartbeats must not
     /// wait for that. So each call frees only some.
-    fn follow_log(&mut self, payload_of: impl FnMut(LogPosition) -> Option<P>) {
+    fn follow_log(&mut self, mut payload_of: impl FnMut(LogPosition) -> Option<P>) {
         let start = self.node.log_start().index;
         self.payloads
-            .follow(self.node.log(), start, 128, payload_of);
+            .follow(self.node.log(), start, 128, &mut payload_of);
     }
 
     /// As [`follow_log`](Self::follow_log), for a proposal or a read. Thousands of these can come between two
     /// heartbeats, so they free no more than two payloads for each new entry.
-    fn follow_request(&mut self, payload_of: impl FnMut(LogPosition) -> Option<P>) {
+    fn follow_request(&mut self, mut payload_of: impl FnMut(LogPosition) -> Option<P>) {
         let start = self.node.log_start().index;
-        self.payloads.follow(self.node.log(), start, 0, payload_of);
+        self.payloads
+            .follow(self.node.log(), start, 0, &mut payload_of);
     }
 }

@@ -43,6 +43,16 @@ impl<'a> Walk<'a> {
         }
         Some((self.position, EntryRef::Command))
     }
+
+    /// The position of the next command. Unlike `next`, it clones no configuration.
+    #[inline]
+    pub(crate) fn next_command(&mut self) -> Option<LogPosition> {
+        loop {
+            if let (position, EntryRef::Command) = self.next_ref()? {
+                return Some(position);
+            }
+        }
+    }
 }
 
 impl Iterator for Walk<'_> {

@@ -114,6 +114,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// §7: takes the next part of a snapshot, if this node needs it.
+    #[cfg_attr(target_os = "none", inline(never))]
     pub(crate) fn receive_chunk(&mut self, chunk: &Chunk<'_>) {
         // The place for another snapshot in the store is taken: this chunk counts as lost.
         let is_busy = self.own_snapshot != OwnSnapshot::None

@@ -65,6 +65,7 @@ pub(crate) fn chunk_in(bytes: &[u8], limits: &Limits) -> Option<(NodeId, Snapsho
 }
 
 impl<'a> Received<'a> {
+    #[cfg_attr(target_os = "none", inline(never))]
     pub(crate) fn decode(bytes: &'a [u8], limits: &Limits) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes, limits)?;
         match reader.tag()? {

@@ -28,6 +28,7 @@ impl<P: Payload> Replica<P> {
     /// assert_eq!(replica.node().voted_for(), Some(NodeId::new(2)));
     /// # Ok::<(), raftbare::codec::DecodeError>(())
     /// ```
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn receive(&mut self, envelope: &[u8]) -> Result<(), DecodeError> {
         let received = Received::decode(envelope, &self.output.options.envelope_limits())?;
         if let Received::Message(message, _) = &received {
@@ -94,6 +95,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Gives a message to the node, and keeps the payloads of the entries that it takes into its log.
+    #[cfg_attr(target_os = "none", inline(never))]
     pub(crate) fn receive_message(&mut self, mut message: Message, payloads: Payloads<'_>) {
         let mut given = core::mem::take(&mut self.spare_given);
         if let Message::AppendEntriesCall { entries, .. } = &mut message {
@@ -158,6 +160,7 @@ impl<P: Payload> Replica<P> {
 
     /// Call this when the timer fires that [`Output::SetTimer`](super::Output::SetTimer) has started; see
     /// [`Node::handle_election_timeout`](crate::Node::handle_election_timeout).
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn handle_timeout(&mut self) {
         let has_sent = self.is_asynchronous() || self.stalled_timeouts() == 0;
         if self.store != Store::Idle {

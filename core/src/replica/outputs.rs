@@ -82,6 +82,7 @@ pub struct Outputs<'a, P> {
 impl<'a, P: Payload> Iterator for Outputs<'a, P> {
     type Item = Output<'a, P>;
 
+    #[cfg_attr(target_os = "none", inline(never))]
     fn next(&mut self) -> Option<Output<'a, P>> {
         let node = self.node?;
         if core::mem::take(&mut self.output.outbox.set_timer) {

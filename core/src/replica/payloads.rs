@@ -2,7 +2,7 @@
 
 use alloc::collections::VecDeque;
 
-use crate::{Log, LogEntries, LogEntry, LogIndex, LogPosition, Term};
+use crate::{Log, LogEntries, LogIndex, LogPosition, Term};
 
 /// The type of the commands of a [`Replica`](super::Replica), which are stored and sent as bytes.
 ///
@@ -71,12 +71,14 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     /// Makes the slots match `log` and the kept entries after `start`: drops the slots of entries that are gone, then
     /// asks `payload_of` for the payload of each new entry, in the order of the log. Of the slots before `start`, it
     /// frees two for each new entry, and `extra` more.
+    ///
+    /// `payload_of` is not generic, so that firmware contains this function only once.
     pub(crate) fn follow(
         &mut self,
         log: &Log,
         start: LogIndex,
         extra: usize,
-        mut payload_of: impl FnMut(LogPosition) -> Option<P>,
+        payload_of: &mut dyn FnMut(LogPosition) -> Option<P>,
     ) {
         let entries = log.entries();
         self.start = start;
@@ -94,7 +96,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             let Some(position) = entries.position_at(index) else {
                 break;
             };
-            let is_command = entries.get_entry(index) == Some(LogEntry::Command);
+            let is_command = entries.is_command_at(index);
             let payload = is_command.then(|| payload_of(position)).flatten();
             self.push(position.term, payload);
         }
@@ -164,9 +166,9 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         last.is_some()
     }
 }
+
 /// The positions of the commands among `entries`.
 pub(crate) fn commands(entries: &LogEntries) -> impl Iterator<Item = LogPosition> {
-    let all = entries.iter_with_positions();
-    all.filter(|(_, entry)| *entry == LogEntry::Command)
-        .map(|(position, _)| position)
+    let mut walk = entries.walk();
+    core::iter::from_fn(move || walk.next_command())
 }

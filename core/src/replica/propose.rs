@@ -31,6 +31,7 @@ impl<P: Payload> Replica<P> {
     /// assert_eq!(refused.reason, Refusal::NotLeader(None));
     /// assert_eq!(refused.payload, b"too early");
     /// ```
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn propose(&mut self, payload: P) -> Result<Ticket, Refused<P>> {
         let refusal = self.refusal(payload.as_ref().len());
         if let Some(reason) = refusal {

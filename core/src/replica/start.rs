@@ -40,6 +40,7 @@ impl<P: Payload> Replica<P> {
     /// Outputs: all commands after [`Stored::applied`] again, as soon as they are known to be committed. If the state
     /// is older than the snapshot, [`Output::LoadSnapshot`](super::Output::LoadSnapshot) comes before them.
     /// [`Stored`] has an example.
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn restart(
         id: NodeId,
         options: ReplicaOptions,

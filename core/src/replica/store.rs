@@ -27,6 +27,7 @@ impl<P: Payload> Replica<P> {
     /// assert_eq!(replica.persisted(batch).count(), 1);
     /// ```
     #[must_use]
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn next_batch(&mut self) -> Option<Batch<P>> {
         if self.store != Store::Idle {
             return None;
@@ -80,6 +81,7 @@ impl<P: Payload> Replica<P> {
     /// outcome is unknown, call [`storage_failed`](Self::storage_failed) instead.
     ///
     /// If the batch belongs to another replica, there are no outputs.
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn persisted(&mut self, mut batch: Batch<P>) -> Outputs<'_, P> {
         let is_proof = !matches!(self.store, Store::Idle | Store::Failed)
             && batch.number == self.batches
@@ -176,7 +178,9 @@ impl<P: Payload> Replica<P> {
         };
         outbox.chunk_reply = self.chunk_reply.take();
         let mut payloads = core::mem::take(&mut self.spare_payloads);
-        payloads.extend(append.iter().flat_map(|it| self.payloads.of(it)).cloned());
+        if let Some(append) = &append {
+            payloads.extend(self.payloads.of(append).cloned());
+        }
         Batch {
             owner,
             number: 0,

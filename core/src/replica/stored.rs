@@ -99,7 +99,7 @@ impl<P: Payload> Stored<P> {
             return Err(StoredError::NotOneEntry(one.last_position()));
         };
         let base = self.base();
-        let is_command = entry == LogEntry::Command;
+        let is_command = matches!(entry, LogEntry::Command);
         let payload = reader.rest();
         if !is_command && !payload.is_empty() {
             return Err(StoredError::Payload(position));
