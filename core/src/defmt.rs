@@ -316,9 +316,10 @@ impl Format for Problem {
         match self {
             Self::StoreStalled => write!(f, "the store does not finish a batch"),
             Self::NoLeader => write!(f, "no leader is known"),
+            Self::BeingRemoved => write!(f, "this node is being removed"),
             Self::MemberLostData(id) => write!(f, "node {} has lost data", id),
             Self::MemberSilent(id) => write!(f, "node {} does not answer", id),
-            Self::MemberTakesNothing(id) => write!(f, "node {} takes no log entries", id),
+            Self::MemberTakesNothing(id) => write!(f, "node {} rejects log entries", id),
             Self::MemberRejectsSnapshot(id) => write!(f, "node {} rejects the snapshot", id),
             Self::SnapshotDamaged => write!(f, "the leader's snapshot has a wrong checksum"),
             Self::LostData => write!(f, "this node has lost data and is excluded"),

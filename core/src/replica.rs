@@ -35,8 +35,13 @@
 //! replica.create_cluster(&[NodeId::new(1)]);
 //! let ticket = replica.propose(b"hello".to_vec())?;
 //!
-//! let (mut table, mut state) = (BTreeMap::new(), Vec::new());
+//! let (mut table, mut snapshots, mut state) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
 //! while let Some(batch) = replica.next_batch() {
+//!     if let Some(chunk) = batch.chunk() {
+//!         let file: &mut Vec<u8> = snapshots.entry(chunk.snapshot().position()).or_default();
+//!         file.truncate(chunk.offset().try_into()?);
+//!         file.extend_from_slice(chunk.bytes());
+//!     }
 //!     for change in batch.changes() {
 //!         match change {
 //!             Change::Remove(keys) => table.retain(|key, _| !keys.contains(key)),
@@ -53,13 +58,13 @@
 //!             Output::SetTimer(_role) => { /* restart the timer */ }
 //!             Output::Send(_to, _envelope) => { /* encode, send */ }
 //!             Output::SendChunk(_to, _chunk) => { /* read from the stored snapshot, encode, send */ }
-//!             Output::LoadSnapshot(_snapshot) => { /* state := the stored snapshot */ }
+//!             Output::LoadSnapshot(snapshot) => state = snapshots[&snapshot.position()].clone(),
 //!             Output::Apply { payload, ticket: who, .. } => {
 //!                 state.extend_from_slice(payload);
 //!                 assert_eq!(who, Some(ticket)); // answer the client
 //!             }
-//!             Output::ConfigCommitted { .. } | Output::Rejected(_) | Output::Unknown(_) => {}
-//!             Output::ReadReady(_) | Output::ReadLost(_) => {}
+//!             Output::ConfigCommitted { .. } | Output::Rejected(_) | Output::Unknown(_) => { /* answer the client */ }
+//!             Output::ReadReady(_) | Output::ReadLost(_) => { /* answer the client */ }
 //!         }
 //!     }
 //! }
@@ -67,7 +72,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The example `counter` is a complete replicated counter with sockets and a store, in less than 100 lines.
+//! `docs/tutorials/runtime.md` in the repository builds a complete runtime, with sockets, a store and snapshots.
 //!
 //! # Mistakes that do not compile
 //!
@@ -124,20 +129,22 @@
 //!
 //! - Return a batch only when it is durable: after the fsync, not after the write. After an error, or in doubt, call
 //!   [`Replica::storage_failed`].
-//! - Restart the timer whenever you get [`Output::SetTimer`]. Its duration depends on the role.
+//! - Store [`Batch::chunk`] too. It is not among the [`Batch::changes`].
+//! - Match each [`Output`] by name. A wildcard arm that swallows [`Output::LoadSnapshot`] leaves the node with a wrong state.
+//! - Restart the timer whenever you get [`Output::SetTimer`]. Its duration depends on the role. Check the timer after you have
+//!   executed the outputs, even if more envelopes wait.
 //! - When you apply a command, use only the state and the command: no clock, no random numbers, no iteration order of a
 //!   hash table.
 //! - If you store the state, store its applied index with it in one step. If you do not, leave [`Stored::applied`] at
 //!   0.
 //! - Make the bytes of a snapshot durable before you call [`Replica::finish_snapshot`], and keep them readable until a
 //!   newer snapshot is finished or received.
-//! - Never reuse the identifier of a node whose store is lost: add a new node in its place.
+//! - Never reuse the node ID of a node whose store is lost: add a new node in its place.
 //! - Let only one process open a store at a time.
 //! - Accept only complete envelopes, and only from members. The link must ensure this, with a checksum, or with TLS on
 //!   untrusted networks.
 //!
-//! The project's simulator tests replicas with slow disks, crashes between any two changes, and lost or repeated
-//! envelopes. It can test your store and transport in the same way.
+//! To test your store, pass its functions to `check_store` of the crate `raftbare-sim`.
 //!
 //! # Where the code is
 //!
@@ -152,6 +159,7 @@
 //! | adding and removing members | `members.rs` | `progress.rs` |
 //! | voters without the data | `witnesses.rs` | [`witness`](crate::witness) |
 //! | getters and problems | `queries.rs` | `problem.rs` |
+//! | for the runtimes of this project | `runtime_support.rs` | |
 
 use alloc::vec::Vec;
 
@@ -176,9 +184,11 @@ mod compaction;
 
 mod members;
 
+mod queries;
+
 mod witnesses;
 
-mod queries;
+mod runtime_support;
 
 // The values that these methods work on. They do not know `Replica`.
 mod batch;
@@ -198,11 +208,11 @@ mod tickets;
 pub use batch::{Batch, Change, Record, Value};
 pub use chunks::{ChunkToSend, ChunkToStore};
 pub use envelope::Envelope;
-pub use members::QuorumCheck;
 pub use options::ReplicaOptions;
 pub use outputs::{Output, Outputs};
 pub use payloads::Payload;
 pub use problem::{Problem, Trouble};
+pub use runtime_support::QuorumCheck;
 pub use snapshot::{NewSnapshot, Snapshot};
 pub use stored::{STATE_KEY, Stored, StoredError};
 pub use tickets::{ReadTicket, Refusal, Refused, Ticket};
@@ -220,8 +230,8 @@ use snapshot::OwnSnapshot;
 ///
 /// See the [module](self) for an example.
 ///
-/// A replica knows other nodes by their numbers only. Your program must refuse nodes of other clusters, nodes whose
-/// number is taken, and members that return with an empty store. Give each new node a number that was never used, and
+/// A replica knows other nodes by their node IDs only. Your program must refuse nodes of other clusters, nodes whose
+/// ID is taken, and members that return with an empty store. Give each new node an ID that was never used, and
 /// add it with [`add_member`](Self::add_member).
 #[derive(Debug, Clone)]
 pub struct Replica<P> {

@@ -1,9 +1,10 @@
 //! Members come and go while clients write, in clusters with running timers.
 
-use raftbare::replica::{Refusal, Replica, Ticket};
+use raftbare::ClusterConfig;
+use raftbare::replica::{Refusal, Replica, ReplicaOptions, Ticket};
 use raftbare_tests::values::{config, id};
 
-use crate::timed::{End, History, Timed};
+use crate::timed::{End, History, Site, Timed};
 
 fn now_ms(timed: &Timed) -> u64 {
     timed.now_us / 1_000
@@ -170,5 +171,85 @@ fn the_next_leader_takes_over_at_once() {
             .collect();
         pauses.sort_unstable();
         assert!(pauses[10] < 100, "{pauses:?} ms");
+    }
+}
+
+/// Restarts these nodes with `never_leads`, and waits until the leader has heard from them.
+fn forbid_to_lead(timed: &mut Timed, nodes: &[u64]) {
+    let mut options = ReplicaOptions::default();
+    options.node.never_leads = true;
+    for &node in nodes {
+        timed.switch_off(node);
+        timed.switch_on(node, &options);
+    }
+    timed.pass(200);
+}
+
+/// Asks for the removal of node 1 once a second, as a client would, until a leader has committed it. Returns the final
+/// configuration, or `None` after 20 attempts.
+fn remove_first_leader(timed: &mut Timed) -> Option<ClusterConfig> {
+    (0..20).find_map(|_| {
+        let leader = timed.newest_leader().expect("there is a leader");
+        let ticket = timed.replica(leader).remove_member(id(1));
+        timed.pass(1_000);
+        match history(timed).ends.get(&(leader, ticket.ok()?))? {
+            End::Config(config) => Some(config.clone()),
+            _ => None,
+        }
+    })
+}
+
+fn with_voters(count: usize) -> Timed {
+    let mut timed = Timed::with_sites(&ReplicaOptions::default(), &vec![Site::NEAR; count]);
+    timed.history = Some(History::default());
+    timed
+}
+
+#[test]
+fn the_leader_is_removed_if_any_other_voter_can_lead() {
+    for count in 3..=5 {
+        let others: Vec<u64> = (2..=count).collect();
+        for &successor in &others {
+            let mut timed = with_voters(others.len() + 1);
+            let mut followers = others.clone();
+            followers.retain(|&node| node != successor);
+            forbid_to_lead(&mut timed, &followers);
+            assert_eq!(remove_first_leader(&mut timed), Some(config(&others)));
+            assert_eq!(timed.leader(), successor);
+        }
+    }
+}
+
+#[test]
+fn the_leader_is_removed_beside_an_only_voter_that_never_leads() {
+    let mut timed = with_voters(2);
+    forbid_to_lead(&mut timed, &[2]);
+    assert_eq!(remove_first_leader(&mut timed), Some(config(&[2])));
+    assert_eq!(timed.leader(), 2);
+}
+
+#[test]
+fn the_leader_stays_if_nobody_could_lead_without_it() {
+    let mut timed = with_voters(3);
+    forbid_to_lead(&mut timed, &[2, 3]);
+    assert_eq!(remove_first_leader(&mut timed), None);
+    assert_eq!(timed.config(1), config(&[1, 2, 3]));
+    assert_eq!(timed.leader(), 1);
+}
+
+#[test]
+fn the_leader_does_not_hand_over_to_a_voter_that_has_missed_heartbeats() {
+    for silent in 2..=5 {
+        // Before and after the leader reports the voter as silent.
+        for silent_ms in [170, 1_020] {
+            let mut timed = with_voters(5);
+            timed.paused.insert(silent);
+            timed.pass(silent_ms);
+            let refused = timed.replica(1).remove_member(id(1));
+            assert_ne!(refused, Err(Refusal::Transferring(id(silent))));
+            timed.pass(100);
+            assert_ne!(timed.leader(), 1);
+            assert_eq!(remove_first_leader(&mut timed), Some(config(&[2, 3, 4, 5])));
+        }
     }
 }

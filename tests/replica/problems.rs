@@ -1,7 +1,8 @@
 //! The problems that a replica reports to its operator, and tickets that nobody waits for.
 
+use raftbare::LogIndex;
 use raftbare::replica::{Problem, Refusal, Replica, ReplicaOptions, Ticket};
-use raftbare_tests::values::{id, with_non_voters};
+use raftbare_tests::values::{id, joint, with_non_voters};
 
 use crate::cluster::{Cluster, options};
 use crate::store::Store;
@@ -51,6 +52,53 @@ fn a_node_without_a_leader_says_so() {
     cluster.silent.insert(2);
     cluster.replica(2).handle_timeout();
     assert_eq!(problems(&mut cluster, 2), [Problem::NoLeader]);
+}
+
+#[test]
+fn a_removed_voter_reports_its_removal_also_after_a_restart() {
+    let mut cluster = Cluster::<Vec<u8>>::founded(3, &ReplicaOptions::default());
+    cluster.replica(1).remove_member(id(3)).expect("it leads");
+    cluster.settle();
+    cluster.beat(3);
+    assert_eq!(problems(&mut cluster, 3), [Problem::BeingRemoved]);
+    cluster.crash(3);
+    assert_eq!(problems(&mut cluster, 3), [Problem::BeingRemoved]);
+    assert_eq!(problems(&mut cluster, 1), []);
+}
+
+#[test]
+fn a_leader_that_has_removed_itself_reports_its_removal() {
+    let mut cluster = Cluster::<Vec<u8>>::founded(3, &ReplicaOptions::default());
+    cluster.propose_config(1, joint(&[1, 2, 3], &[2, 3]));
+    cluster.settle();
+    assert_eq!(problems(&mut cluster, 1), [Problem::BeingRemoved]);
+}
+
+#[test]
+fn nodes_that_stay_report_a_lost_leader_during_a_removal() {
+    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+    cluster.add(4);
+    cluster.propose_config(1, with_non_voters(&[1, 2, 3], &[4]));
+    cluster.settle();
+    let removal = cluster.replica(1).node().config().clone();
+    cluster.propose_config(1, removal.to_joint_consensus(&[], &[id(3)]));
+    cluster.run(1);
+    cluster.deliver();
+    for node in [2, 3, 4] {
+        assert!(cluster.replica(node).node().config().is_joint_consensus());
+        cluster.replica(node).handle_timeout();
+    }
+    assert_eq!(problems(&mut cluster, 2), [Problem::NoLeader]);
+    assert_eq!(problems(&mut cluster, 3), [Problem::BeingRemoved]);
+    assert_eq!(problems(&mut cluster, 4), [Problem::NoLeader]);
+}
+
+#[test]
+fn a_new_node_whose_log_does_not_list_it_yet_reports_no_removal() {
+    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+    let log_of_the_others = cluster.member(2).store.stored(LogIndex::ZERO);
+    let new = Replica::<Vec<u8>>::restart(id(4), options(), log_of_the_others);
+    assert!(new.expect("it fits").problems().eq([Problem::NoLeader]));
 }
 
 #[test]
@@ -190,7 +238,7 @@ fn each_problem_says_what_to_do() {
         ),
         (
             Problem::MemberTakesNothing(id(3)),
-            "node 3 takes no log entries: check that its limits",
+            "node 3 rejects log entries: check that its limits",
         ),
         (
             Problem::MemberRejectsSnapshot(id(3)),
@@ -198,6 +246,7 @@ fn each_problem_says_what_to_do() {
         ),
         (Problem::SnapshotDamaged, "checksum: let another node lead"),
         (Problem::LostData, "is excluded: remove it"),
+        (Problem::BeingRemoved, "keep it running until"),
         (Problem::Unreachable { node: id(3) }, "to node 3: check"),
         (Problem::RefusedBy { node: id(3) }, "node 3 refuses"),
         (Problem::NotFounded, "start the missing nodes"),

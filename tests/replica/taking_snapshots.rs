@@ -1,8 +1,11 @@
 //! There are never two snapshots on their way; what is sent ends some time.
 
+use std::sync::Arc;
+
 use crate::checks::join;
 use crate::cluster::{Cluster, options};
 use crate::snapshots::{behind, behind_with, play_until};
+use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_tests::values::id;
 
 fn with_some(texts: &[&str]) -> Cluster {
@@ -176,6 +179,88 @@ fn it_is_time_for_one_after_so_many_applied_entries() {
     assert_eq!(wants, [false, false, true, true]); // the configuration and the entry of the term count
     assert!(cluster.snapshot(1));
     assert!(!cluster.replica(1).wants_snapshot());
+}
+
+/// Commits a command of this length, and returns whether a snapshot is due at node 1.
+fn is_due_after(cluster: &mut Cluster, len: usize) -> bool {
+    cluster.propose(1, &vec![7; len]);
+    cluster.settle();
+    cluster.replica(1).wants_snapshot()
+}
+
+#[test]
+fn by_default_long_commands_make_one_due_before_they_fill_the_memory() {
+    let mut options = ReplicaOptions::default();
+    options.max_call_bytes = 1 << 20;
+    let mut replica = Replica::<Arc<[u8]>>::start(id(1), options);
+    replica.create_cluster(&[id(1)]);
+    let command = Arc::<[u8]>::from(vec![7; 1 << 20]);
+    let due_after = (1..=100).find(|_| {
+        replica.propose(command.clone()).expect("it leads");
+        while let Some(batch) = replica.next_batch() {
+            replica.persisted(batch).for_each(drop);
+        }
+        replica.wants_snapshot()
+    });
+    assert_eq!(due_after, Some(64));
+}
+
+#[test]
+fn only_bytes_that_are_applied_and_in_no_snapshot_count() {
+    let mut options = options();
+    options.snapshot_after_bytes = 100;
+    options.keep_bytes = 10_000;
+    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
+    assert!(!is_due_after(&mut cluster, 99));
+    assert!(is_due_after(&mut cluster, 1));
+
+    // The kept entries do not count, but those that are applied while the snapshot is written do.
+    let member = cluster.member(1);
+    let mut new = member.replica.begin_snapshot().expect("it is due");
+    let bytes = join(&member.state);
+    new.write(&bytes);
+    member.store.own.insert(new.position(), bytes);
+    assert!(!is_due_after(&mut cluster, 60));
+    assert!(cluster.replica(1).finish_snapshot(new));
+    assert!(!is_due_after(&mut cluster, 39));
+
+    cluster.silent.extend([2, 3]);
+    assert!(!is_due_after(&mut cluster, 500), "it is not committed");
+    cluster.silent.clear();
+    cluster.beat(1);
+    assert!(cluster.replica(1).wants_snapshot());
+
+    cluster.restart(1);
+    assert!(cluster.replica(1).wants_snapshot(), "the state is stored");
+}
+
+#[test]
+fn a_snapshot_from_the_leader_resets_the_count_of_bytes() {
+    let mut options = options();
+    options.snapshot_after_bytes = 100;
+    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
+    assert!(!is_due_after(&mut cluster, 90));
+    cluster.beat(1);
+    cluster.silent.insert(3);
+    assert!(is_due_after(&mut cluster, 90));
+    assert!(cluster.snapshot(1));
+    cluster.silent.clear();
+    cluster.beat(1);
+    assert!(!is_due_after(&mut cluster, 90));
+    cluster.beat(1);
+    assert_eq!(cluster.member(3).state.len(), 3);
+    assert!(!cluster.replica(3).wants_snapshot());
+}
+
+#[test]
+fn a_transfer_delays_a_snapshot_until_twice_the_bytes_are_applied() {
+    let mut options = options();
+    options.snapshot_after_bytes = 100;
+    let mut cluster = behind_with(&options);
+    play_until(&mut cluster, 8);
+    cluster.silent.insert(3);
+    assert!(!is_due_after(&mut cluster, 199));
+    assert!(is_due_after(&mut cluster, 1));
 }
 
 #[test]

@@ -17,6 +17,19 @@ impl Node {
         }
     }
 
+    /// §6: returns whether the log has a configuration with this node, and ends with a change that removes this node.
+    ///
+    /// A new node that is catching up is in none of its configurations yet.
+    pub(crate) fn is_being_removed(&self) -> bool {
+        let config = self.config();
+        let stays = match config.is_joint_consensus() {
+            true => config.new_voters.contains(&self.id) || config.non_voters.contains(&self.id),
+            false => config.contains(self.id),
+        };
+        let mut configs = self.log.configs_from(self.log.snapshot_position().index);
+        !stays && configs.any(|config| config.contains(self.id))
+    }
+
     /// Returns the number of the newest call that this follower has answered. `None` if it has not answered any, or if
     /// this node is not the leader.
     pub(crate) fn last_answer(&self, id: NodeId) -> Option<MessageSeqNo> {

@@ -189,6 +189,8 @@ impl<P: AsRef<[u8]>> Value<'_, P> {
 impl<P> Batch<P> {
     /// The complete batch except for a chunk, as changes to one table, in the order in which you must make them.
     ///
+    /// **Store the [`chunk`](Self::chunk) first.** Otherwise the node acknowledges a snapshot that it does not have.
+    ///
     /// To read the table again, pass it to [`Stored::load`](super::Stored::load) row by row. Make all changes
     /// in one transaction if you can. Otherwise make each one durable before the next.
     ///
@@ -201,6 +203,7 @@ impl<P> Batch<P> {
     /// let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
     /// replica.create_cluster(&[NodeId::new(1)]);
     /// let batch = replica.next_batch().expect("there is something to store");
+    /// assert!(batch.chunk().is_none(), "this store has no place for snapshots");
     /// for change in batch.changes() {
     ///     match change {
     ///         Change::Remove(keys) => table.retain(|key, _| !keys.contains(key)),

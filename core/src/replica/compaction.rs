@@ -9,15 +9,17 @@ use super::payloads::Payload;
 use super::snapshot::{NewSnapshot, OwnSnapshot, Snapshot};
 use crate::{ClusterConfig, LogPosition};
 
+/// # Snapshots
 impl<P: Payload> Replica<P> {
     /// Returns whether it is time for a snapshot: [`snapshot_after`](super::ReplicaOptions::snapshot_after)
-    /// entries were applied since the last one, or the log has the length
-    /// [`max_log`](super::ReplicaOptions::max_log), and a snapshot can begin now.
+    /// entries or [`snapshot_after_bytes`](super::ReplicaOptions::snapshot_after_bytes) were applied since the last one, or
+    /// the log has the length [`max_log`](super::ReplicaOptions::max_log), and a snapshot can begin now.
     #[must_use]
     pub fn wants_snapshot(&self) -> bool {
         let since = self.node.log().snapshot_position().index;
         let options = &self.output.options;
         let is_due = self.output.applied.distance_from(since) >= options.snapshot_after
+            || self.output.applied_bytes >= options.snapshot_after_bytes
             || self.log_len() >= options.max_log;
         is_due && self.own_snapshot == OwnSnapshot::None && self.may_begin_snapshot()
     }
@@ -75,6 +77,7 @@ impl<P: Payload> Replica<P> {
         let is_installed = self.install_and_keep(snapshot.position(), snapshot.config().clone());
         if is_installed {
             self.own_snapshot = OwnSnapshot::Finished(snapshot);
+            self.recount_applied_bytes();
         }
         is_installed
     }
@@ -107,8 +110,9 @@ impl<P: Payload> Replica<P> {
     fn waits_for_transfer(&self) -> bool {
         let options = &self.output.options;
         let len = self.log_len();
-        let is_short = len < options.snapshot_after.saturating_mul(2)
-            || self.payloads.cost() <= options.keep_bytes.saturating_mul(2);
+        let is_overdue = len >= options.snapshot_after.saturating_mul(2)
+            || self.output.applied_bytes >= options.snapshot_after_bytes.saturating_mul(2);
+        let is_short = !is_overdue || self.payloads.cost() <= options.keep_bytes.saturating_mul(2);
         let has_room = len < options.max_log.saturating_sub(options.max_uncommitted);
         is_short && has_room && self.output.sending.makes_progress()
     }
@@ -186,6 +190,7 @@ impl<P: Payload> Replica<P> {
         self.output.replace_snapshot(snapshot);
         self.output.loads_snapshot = true;
         self.output.applied = position.index;
+        self.output.applied_bytes = 0;
         let undecided = self.output.proposals.take_through(position.index);
         let unknown = undecided.into_iter().map(Answer::Unknown);
         self.output.answers.extend(unknown);
@@ -206,5 +211,13 @@ impl<P: Payload> Replica<P> {
         let is_installed = self.node.install_snapshot_and_keep(position, config, start);
         self.follow_log(|_| None);
         is_installed
+    }
+
+    /// Counts the bytes of the commands that are applied, but not in the snapshot.
+    pub(crate) fn recount_applied_bytes(&mut self) {
+        let snapshot_index = self.node.log().snapshot_position().index;
+        self.output.applied_bytes = self
+            .payloads
+            .len_between(snapshot_index, self.output.applied);
     }
 }

@@ -11,6 +11,7 @@ use super::payloads::{Payload, commands};
 use crate::codec::{DecodeError, Payloads};
 use crate::{LogEntries, LogIndex, LogPosition, Message, NodeId};
 
+/// # Envelopes and the timer
 impl<P: Payload> Replica<P> {
     /// Call this with each envelope that arrives: the bytes that [`Envelope::encode`](super::Envelope::encode)
     /// or [`ChunkToSend::encode`](super::ChunkToSend::encode) has written on another node.
@@ -77,13 +78,6 @@ impl<P: Payload> Replica<P> {
             true => self.notify(from, Notice::RECEIVING),
             false => self.note_alive(from),
         }
-    }
-
-    /// Returns whether a [partial envelope](Self::handle_partial_envelope) to or from this follower has made progress since
-    /// this leader's last timeout.
-    #[must_use]
-    pub fn is_link_busy(&self, follower: NodeId) -> bool {
-        self.contacts.is_alive(follower)
     }
 
     /// Notes that a follower is up, although its answers are delayed.
@@ -160,6 +154,8 @@ impl<P: Payload> Replica<P> {
 
     /// Call this when the timer fires that [`Output::SetTimer`](super::Output::SetTimer) has started; see
     /// [`Node::handle_election_timeout`](crate::Node::handle_election_timeout).
+    ///
+    /// Execute the pending outputs before you check the timer, because a received envelope can restart it.
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn handle_timeout(&mut self) {
         let has_sent = self.is_asynchronous() || self.stalled_timeouts() == 0;

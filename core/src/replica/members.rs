@@ -1,30 +1,26 @@
 //! Adding and removing members, step by step (§6, thesis §4.2).
 
+use core::cmp::Reverse;
+
 use super::Replica;
 use super::outputs::Answer;
 use super::payloads::Payload;
 use super::progress::{Kind, MemberChange};
 use super::tickets::{Refusal, Ticket};
 use crate::quorum::is_majority;
-use crate::{ClusterConfig, LogPosition, MessageSeqNo, NodeId};
+use crate::{ClusterConfig, NodeId};
 
-/// A moment in the term of a leader, for [`Replica::has_quorum_without`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct QuorumCheck {
-    last_position: LogPosition,
-    last_call: MessageSeqNo,
-}
-
+/// # Membership changes
 impl<P: Payload> Replica<P> {
     /// Adds a voter (§6). Writes continue meanwhile, even if the new node never answers.
     ///
-    /// Start the new node with an empty store, and with a number that no node of this cluster has ever had. It first
+    /// Start the new node with an empty store, and with a node ID that was never used in this cluster. It first
     /// gets the log without a vote, and becomes a voter once it has caught up. A [witness](Self::set_witnesses) becomes one
     /// as soon as it answers.
     ///
     /// When the final configuration is committed, you get
-    /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. Its `config` says whether
-    /// the node was added: if the node does not answer for
+    /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. **You get that output for a failed
+    /// addition too, so check that its `config` contains the node.** If the node does not answer for
     /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, the leader removes it
     /// again. If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
     /// ask the new leader for the same change, and it continues from there.
@@ -63,10 +59,18 @@ impl<P: Payload> Replica<P> {
         }))
     }
 
-    /// Removes a member, whether it is running or not (§6). Never start it again with its old store.
+    /// Removes a member, whether it is running or not (§6). Tickets and concurrent changes work as for
+    /// [`add_member`](Self::add_member).
     ///
-    /// Tickets and concurrent changes work as for [`add_member`](Self::add_member). The leader cannot remove itself: it
-    /// transfers leadership to another voter, and returns [`Refusal::Transferring`]. Ask that voter.
+    /// **Stop the node only after the leader has given you [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with
+    /// the ticket.** Until then, its vote can be needed. The node itself never learns that the change is complete: a voter
+    /// reports [`Problem::BeingRemoved`](super::Problem::BeingRemoved) from then on, and a learner, or a voter that has
+    /// missed the change, [`Problem::NoLeader`](super::Problem::NoLeader). You can add the node again with its intact store.
+    ///
+    /// To remove the leader, repeat the call at whichever node leads. The leader first transfers leadership to another voter,
+    /// and returns [`Refusal::Transferring`]. If that voter does not take over, for example because it
+    /// [never leads](crate::NodeOptions::never_leads), the next call tries another voter. Each failed attempt pauses
+    /// proposals for the length of a [transfer](crate::NodeOptions::transfer_timeouts).
     ///
     /// ```
     /// # use raftbare::replica::{Output, Refusal, Replica, ReplicaOptions};
@@ -91,35 +95,11 @@ impl<P: Payload> Replica<P> {
             return Err(Refusal::Config);
         }
         self.check_majority(&config)?;
-        if id == self.node.id() {
+        if id == self.node.id() && !self.must_remove_itself(&config) {
             return Err(self.leave(&config));
         }
         let position = self.append_config(config)?;
         Ok(self.begin_change(MemberChange::finishing(Kind::Remove, id, position)))
-    }
-
-    /// Begins a check for [`has_quorum_without`](Self::has_quorum_without). A witness without a grant stores a position for it.
-    pub fn begin_quorum_check(&mut self) -> QuorumCheck {
-        self.output.witnesses.probe = self.node.log().last_position().index;
-        QuorumCheck {
-            last_position: self.node.log().last_position(),
-            last_call: self.node.seqno(),
-        }
-    }
-
-    /// §6: returns whether a majority of the voters other than `id` has answered a call that was sent after the check
-    /// began. They must also have acknowledged the log as it was then.
-    ///
-    /// [`remove_member`](Self::remove_member) counts a voter as running until it has missed many heartbeats. If that voter
-    /// has just failed, the removal of another voter can stop the cluster. To rule that out, wait for this check first.
-    #[must_use]
-    pub fn has_quorum_without(&self, id: NodeId, check: QuorumCheck) -> bool {
-        let (node, LogPosition { term, index }) = (&self.node, check.last_position);
-        let has_log = |id| node.match_index(id) >= Some(index);
-        let works =
-            |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));
-        term == node.current_term()
-            && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
     }
 
     /// Takes the next step of the change that this leader has begun, if the time for it has come.
@@ -225,13 +205,30 @@ impl<P: Payload> Replica<P> {
         id == self.node.id() || self.contacts.has_answered(&self.node, id, timeouts)
     }
 
-    /// thesis §3.10: hands leadership over to the voter that has most of the log, because this leader must go.
-    fn leave(&mut self, config: &ClusterConfig) -> Refusal {
-        let others = config.new_voters.iter().copied();
+    /// §6: returns whether only one voter is left in this joint configuration, and has declined to take over. A node that
+    /// never leads does lead as the only voter, so the removal must come first.
+    fn must_remove_itself(&self, joint: &ClusterConfig) -> bool {
+        let has_declined = |&id| self.contacts.transfers(id) > 0;
+        joint.new_voters.len() == 1 && joint.new_voters.iter().all(has_declined)
+    }
+
+    /// thesis §3.10: transfers leadership to a voter of this joint configuration, because this leader must go.
+    ///
+    /// A leader cannot tell which voters would decline, so they take turns, beginning with the one that has most of the log.
+    fn leave(&mut self, joint: &ClusterConfig) -> Refusal {
+        let others = joint.new_voters.iter().copied();
         let present = others.filter(|&id| self.is_present(id) && !self.is_witness(id));
-        let Some(target) = present.max_by_key(|&id| self.node.match_index(id)) else {
+        let rank = |&id: &NodeId| {
+            (
+                Reverse(self.contacts.transfers(id)),
+                self.node.match_index(id),
+                Reverse(self.contacts.silent_timeouts(id)),
+            )
+        };
+        let Some(target) = present.max_by_key(rank) else {
             return Refusal::NoMajority;
         };
+        self.contacts.count_transfer(target);
         let begun = self.transfer_leadership(target);
         begun.err().unwrap_or(Refusal::Transferring(target))
     }

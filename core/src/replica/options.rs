@@ -10,6 +10,9 @@ use crate::{NodeOptions, StableLeadership};
 /// [`max_envelope_bytes`](Self::max_envelope_bytes). To change a running cluster, first restart every node with the
 /// higher limit, and propose longer commands after that. Lower a limit only when no log contains a longer command.
 ///
+/// Each command stays in memory until a snapshot replaces it. Up to [`max_uncommitted`](Self::max_uncommitted) commands can
+/// wait for their commit, so lower that number if you cannot afford so many of your longest commands.
+///
 /// ```
 /// use raftbare::replica::ReplicaOptions;
 ///
@@ -40,6 +43,13 @@ pub struct ReplicaOptions {
     /// Number of applied entries after which [`wants_snapshot`](super::Replica::wants_snapshot) returns `true`. It also
     /// does when the log is as long as [`max_log`](Self::max_log) allows. Default 10,000.
     pub snapshot_after: u64,
+    /// Number of bytes in applied commands after which [`wants_snapshot`](super::Replica::wants_snapshot) returns `true`,
+    /// however few the entries are. Commands stay in memory until a snapshot replaces them.
+    ///
+    /// While a follower receives the previous snapshot, the next one waits for up to twice this number, or twice
+    /// [`snapshot_after`](Self::snapshot_after). So raise both if your state is much larger. Default 64 MiB. `usize::MAX` turns
+    /// this limit off, as [`small`](Self::small) does.
+    pub snapshot_after_bytes: usize,
     /// Number of bytes of log entries that stay in memory after a snapshot was stored. Followers that lack only these
     /// entries are sent the entries, not the snapshot. Each entry counts with its payload and a few bytes more.
     ///
@@ -56,7 +66,8 @@ pub struct ReplicaOptions {
     /// MiB.
     pub max_snapshot_bytes_in_flight: usize,
     /// Number of heartbeats without an answer after which a leader stops sending a snapshot. It starts again when the
-    /// follower answers a heartbeat. Default 100.
+    /// follower answers a heartbeat. Also the time after which [`add_member`](super::Replica::add_member) gives up on a
+    /// silent node. Transfers of leadership have their own limit, [`NodeOptions::transfer_timeouts`]. Default 100.
     pub transfer_timeouts: u32,
     /// Options of the node. By default stable leadership is on, so a flapping node cannot force elections, and a leader
     /// that loses contact with the majority steps down. Also by default, a follower that has lost acknowledged entries
@@ -94,6 +105,7 @@ impl ReplicaOptions {
             max_log: 96,
             max_waiting: 16,
             snapshot_after: 48,
+            snapshot_after_bytes: usize::MAX,
             keep_bytes: 512,
             // Beside the snapshot's position, configuration, length and checksum.
             chunk_bytes: 160,
@@ -161,6 +173,7 @@ impl Default for ReplicaOptions {
             max_log: u64::MAX,
             max_waiting: 1_024,
             snapshot_after: 10_000,
+            snapshot_after_bytes: 64 << 20,
             keep_bytes: 16 << 20,
             chunk_bytes: 1 << 14,
             max_snapshot_bytes_in_flight: 1 << 20,

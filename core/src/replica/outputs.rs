@@ -150,6 +150,8 @@ impl<'a, P: Payload> Outputs<'a, P> {
                     });
                 }
                 (_, Some(payload)) => {
+                    let len = payload.as_ref().len();
+                    self.output.applied_bytes = self.output.applied_bytes.saturating_add(len);
                     return Some(Output::Apply {
                         position,
                         payload,
@@ -217,6 +219,8 @@ pub(crate) struct OutputState {
     pub(crate) loads_snapshot: bool,
     /// Up to where entries were handed out to be applied.
     pub(crate) applied: LogIndex,
+    /// Number of bytes in the commands after the node's snapshot, up to `applied`.
+    pub(crate) applied_bytes: usize,
     pub(crate) proposals: Proposals,
     /// The change of the members that this leader has begun.
     pub(crate) change: Option<MemberChange>,

@@ -149,6 +149,17 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         start.max(self.start)
     }
 
+    /// Returns the number of bytes in the commands after the index `prev`, up to `last`.
+    pub(crate) fn len_between(&self, prev: LogIndex, last: LogIndex) -> usize {
+        let slots_up_to =
+            |index: LogIndex| usize::try_from(index.distance_from(self.prev)).unwrap_or(usize::MAX);
+        let slots = self.slots.iter().take(slots_up_to(last));
+        let payloads = slots
+            .skip(slots_up_to(prev))
+            .filter_map(|(_, payload)| payload.as_ref());
+        payloads.fold(0, |len, payload| len.saturating_add(payload.as_ref().len()))
+    }
+
     /// The payloads of the commands among `entries`, as far as they are here.
     pub(crate) fn of<'a>(&'a self, entries: &'a LogEntries) -> impl Iterator<Item = &'a P> {
         commands(entries).filter_map(|position| self.get(position))

@@ -15,6 +15,18 @@ use crate::NodeId;
 /// let problem = Problem::MemberSilent(NodeId::new(3));
 /// assert!(problem.to_string().starts_with("node 3 does not answer: "));
 /// ```
+///
+/// # Problems of a replica
+///
+/// | About | Variants |
+/// |---|---|
+/// | this node | [`StoreStalled`](Self::StoreStalled), [`NoLeader`](Self::NoLeader), [`BeingRemoved`](Self::BeingRemoved), [`SnapshotDamaged`](Self::SnapshotDamaged), [`LostData`](Self::LostData) |
+/// | a member, at the leader | [`MemberLostData`](Self::MemberLostData), [`MemberSilent`](Self::MemberSilent), [`MemberTakesNothing`](Self::MemberTakesNothing), [`MemberRejectsSnapshot`](Self::MemberRejectsSnapshot), [`WitnessInUse`](Self::WitnessInUse) |
+///
+/// # Problems of this project's runtimes
+///
+/// A replica reports none of the variants from [`Unreachable`](Self::Unreachable) on. They concern the connections, versions and
+/// state machines of `raftbare-server`, the firmware and the npm package. A runtime of your own can ignore them, and [`Trouble`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Problem {
@@ -24,6 +36,9 @@ pub enum Problem {
     StoreStalled,
     /// This node knows of no leader. That is normal for a moment, during an election.
     NoLeader,
+    /// This node knows of no leader, and its log ends with a change that removes it. It cannot tell whether that change is
+    /// complete, or waits for its vote: see [`remove_member`](super::Replica::remove_member).
+    BeingRemoved,
     /// The member has lost log entries that it had acknowledged, so its vote cannot be trusted either. Only the leader
     /// can detect this, with [`refuses_lost_tail`](crate::NodeOptions::refuses_lost_tail).
     MemberLostData(NodeId),
@@ -40,21 +55,28 @@ pub enum Problem {
     SnapshotDamaged,
     /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
     LostData,
-    /// This node cannot connect to another node. Reported by runtimes, not by a replica.
+    /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
+    WitnessInUse {
+        /// The witness.
+        witness: NodeId,
+    },
+
+    // From here on, only the runtimes report.
+    /// This node cannot connect to another node.
     Unreachable {
         /// The other node.
         node: NodeId,
     },
-    /// Another node refuses the connections of this node. Reported by runtimes, not by a replica.
+    /// Another node refuses the connections of this node.
     RefusedBy {
         /// The other node.
         node: NodeId,
     },
-    /// This node waits until all first nodes are up for the first time. Reported by runtimes, not by a replica.
+    /// This node waits until all first nodes are up for the first time.
     NotFounded,
-    /// This node is not a member of a cluster yet. Reported by runtimes, not by a replica.
+    /// This node is not a member of a cluster yet.
     NotJoined,
-    /// The cluster cannot agree on the version of this program. Services report this problem and the following ones.
+    /// The cluster cannot agree on the version of this program.
     NotUpgraded {
         /// A member that runs an older version, or does not answer.
         node: NodeId,
@@ -95,18 +117,12 @@ pub enum Problem {
         /// The first index at which they are known to differ.
         at: u64,
     },
-    /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
-    WitnessInUse {
-        /// The witness.
-        witness: NodeId,
-    },
-    /// This node cannot be elected, because a witness knows of writes that it lacks. Reported by runtimes, as are the
-    /// following ones.
+    /// This node cannot be elected, because a witness knows of writes that it lacks.
     WitnessAhead {
         /// A server that can have the writes.
         node: NodeId,
     },
-    /// The witness that answers belongs to another cluster, or has another number.
+    /// The witness that answers belongs to another cluster, or has another node ID.
     WitnessForeign {
         /// The witness that was expected.
         witness: NodeId,
@@ -137,7 +153,9 @@ pub enum Problem {
     },
 }
 
-/// The kind of [`Problem::Troubled`]. Each is a constant, so that firmware does not contain the texts.
+/// For the runtimes of this project: the kind of a [`Problem::Troubled`]. A replica reports none.
+///
+/// Each kind is a constant, so that firmware does not contain the texts.
 ///
 /// ```
 /// use raftbare::NodeId;
@@ -197,6 +215,9 @@ impl fmt::Display for Problem {
             Self::NoLeader => f.write_str(
                 "no leader is known: make sure that a majority of the voters is running and connected",
             ),
+            Self::BeingRemoved => f.write_str(
+                "this node is being removed: keep it running until a leader has committed the removal, then stop it",
+            ),
             Self::MemberLostData(id) => write!(
                 f,
                 "node {id} has lost data: remove it, then add it with an empty store and a new node ID"
@@ -207,7 +228,7 @@ impl fmt::Display for Problem {
             ),
             Self::MemberTakesNothing(id) => write!(
                 f,
-                "node {id} takes no log entries: check that its limits are not lower than the leader's"
+                "node {id} rejects log entries: check that its limits are not lower than the leader's"
             ),
             Self::MemberRejectsSnapshot(id) => write!(
                 f,

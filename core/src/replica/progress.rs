@@ -136,6 +136,8 @@ struct Contact {
     progress: Progress,
     /// Number of timeouts before which it has answered, without any progress since.
     idle_timeouts: u32,
+    /// Number of times that this leader has asked it to take over, in order to be removed.
+    transfers: u32,
 }
 
 /// How much a follower has.
@@ -161,12 +163,7 @@ impl Contacts {
         }
         let last_index = node.log().last_position().index;
         for id in node.peers() {
-            let place = self.rows.binary_search_by_key(&id, |row| row.id);
-            let place = place.unwrap_or_else(|place| {
-                self.rows.insert(place, Contact::new(id));
-                place
-            });
-            if let Some(row) = self.rows.get_mut(place) {
+            if let Some(row) = self.row_or_new(id) {
                 let progress = Progress {
                     match_index: node.match_index(id).unwrap_or(LogIndex::ZERO),
                     snapshot: snapshot_progress(id).unwrap_or_default(),
@@ -211,6 +208,27 @@ impl Contacts {
         self.row(id).map_or(0, |row| row.idle_timeouts)
     }
 
+    /// Counts an attempt to transfer leadership to this voter.
+    pub(crate) fn count_transfer(&mut self, id: NodeId) {
+        if let Some(row) = self.row_or_new(id) {
+            row.transfers = row.transfers.saturating_add(1);
+        }
+    }
+
+    /// Returns the number of attempts to transfer leadership to this voter.
+    pub(crate) fn transfers(&self, id: NodeId) -> u32 {
+        self.row(id).map_or(0, |row| row.transfers)
+    }
+
+    fn row_or_new(&mut self, id: NodeId) -> Option<&mut Contact> {
+        let place = self.rows.binary_search_by_key(&id, |row| row.id);
+        let place = place.unwrap_or_else(|place| {
+            self.rows.insert(place, Contact::new(id));
+            place
+        });
+        self.rows.get_mut(place)
+    }
+
     fn row(&self, id: NodeId) -> Option<&Contact> {
         let place = self.rows.binary_search_by_key(&id, |row| row.id).ok()?;
         self.rows.get(place)
@@ -229,6 +247,7 @@ impl Contact {
                 snapshot: 0,
             },
             idle_timeouts: 0,
+            transfers: 0,
         }
     }
 

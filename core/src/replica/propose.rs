@@ -9,6 +9,7 @@ use super::payloads::Payload;
 use super::tickets::{Refusal, Refused, Ticket};
 use crate::{ClusterConfig, LogPosition, NodeId};
 
+/// # Proposals and leadership transfer
 impl<P: Payload> Replica<P> {
     /// Number of configurations that may wait beyond
     /// [`ReplicaOptions::max_uncommitted`](super::ReplicaOptions::max_uncommitted), and be in the log beyond
@@ -203,7 +204,7 @@ impl<P: Payload> Replica<P> {
 
     /// Starts to transfer leadership to another voter (thesis §3.10); see
     /// [`Node::transfer_leadership`](crate::Node::transfer_leadership). Until the transfer ends, proposals are
-    /// rejected, but reads are accepted.
+    /// rejected, but reads are accepted. That holds for a target that is down too, so check [`problems`](Self::problems) first.
     ///
     /// ```
     /// # use raftbare::replica::{Refusal, Replica, ReplicaOptions};

@@ -3,13 +3,13 @@
 use super::Replica;
 use super::batch::Store;
 use super::chunks::Incoming;
-use super::envelope::chunk_in;
 use super::options::ReplicaOptions;
 use super::payloads::Payload;
 use super::problem::Problem;
 use super::snapshot::Snapshot;
 use crate::{Event, LogIndex, LogPosition, Node, NodeId};
 
+/// # State and problems
 impl<P: Payload> Replica<P> {
     /// The node, for reading its state. Answer clients only from the outputs: the node may be ahead of its store.
     #[must_use]
@@ -21,15 +21,6 @@ impl<P: Payload> Replica<P> {
     #[must_use]
     pub fn options(&self) -> &ReplicaOptions {
         &self.output.options
-    }
-
-    /// Returns the sender and the snapshot, if this envelope has a part of a snapshot.
-    ///
-    /// If your snapshots only refer to data that is stored elsewhere, hold such an envelope back until this node has that
-    /// data: the replica drops its log when the snapshot is complete.
-    #[must_use]
-    pub fn snapshot_in(&self, envelope: &[u8]) -> Option<(NodeId, Snapshot)> {
-        chunk_in(envelope, &self.output.options.envelope_limits())
     }
 
     /// Returns the payload of the command at this position, if the position is above [`Node::log_start`].
@@ -81,9 +72,7 @@ impl<P: Payload> Replica<P> {
     pub fn next_event(&mut self) -> Option<Event> {
         self.node.next_event()
     }
-}
 
-impl<P: Payload> Replica<P> {
     /// Returns the current problems, for logs and status pages. Only the leader knows problems of other members.
     ///
     /// A problem disappears from the list as soon as it is solved. Time is counted in calls of
@@ -114,6 +103,8 @@ impl<P: Payload> Replica<P> {
         if self.node.role().is_leader() {
             let witness = self.output.witnesses.in_use(&self.node);
             witness.map(|witness| Problem::WitnessInUse { witness })
+        } else if self.node.leader_id().is_none() && self.node.is_being_removed() {
+            Some(Problem::BeingRemoved)
         } else if self.node.leader_id().is_none() {
             Some(Problem::NoLeader)
         } else if self.is_excluded() {

@@ -4,6 +4,7 @@ use super::Replica;
 use super::payloads::Payload;
 use super::tickets::{ReadTicket, Refusal};
 
+/// # Linearizable reads
 impl<P: Payload> Replica<P> {
     /// Starts a linearizable read (§8, thesis §6.4).
     ///

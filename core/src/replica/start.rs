@@ -17,6 +17,7 @@ use super::tickets::{Proposals, Reads};
 use crate::witness::Witnesses;
 use crate::{Node, NodeId};
 
+/// # Start
 impl<P: Payload> Replica<P> {
     /// Creates a replica that was never started before; see [`Node::start`].
     ///
@@ -57,6 +58,7 @@ impl<P: Payload> Replica<P> {
         let snapshot_index = replica.node.log().snapshot_position().index;
         replica.output.loads_snapshot = applied < snapshot_index;
         replica.output.applied = applied.max(snapshot_index);
+        replica.recount_applied_bytes();
         Ok(replica)
     }
 
@@ -76,6 +78,7 @@ impl<P: Payload> Replica<P> {
                 sending: Sending::default(),
                 loads_snapshot: false,
                 applied: start,
+                applied_bytes: 0,
                 proposals: Proposals::new(),
                 change: None,
                 answers: VecDeque::new(),
@@ -123,7 +126,7 @@ impl<P: Payload> Replica<P> {
     ///    first.
     /// 3. Recover that node. `others` must name all other members of the last configuration in its store: the lost
     ///    ones, and those that you have stopped.
-    /// 4. Add new nodes with [`add_member`](Self::add_member). Each needs an empty store and a number that was never
+    /// 4. Add new nodes with [`add_member`](Self::add_member). Each needs an empty store and a node ID that was never
     ///    used, also where it replaces a node that you have stopped.
     ///
     /// **Never start a lost node again** with its old store: together with another one, it could elect a leader of its

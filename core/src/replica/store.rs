@@ -10,6 +10,7 @@ use super::snapshot::Snapshot;
 use super::stored::State;
 use crate::Message;
 
+/// # Store, then execute the outputs
 impl<P: Payload> Replica<P> {
     /// The next data to store. `None` if there is nothing to do, or if the previous batch was not returned yet.
     ///

@@ -35,8 +35,7 @@ pub struct Stored<P> {
     /// state is in memory only, use 0: the replica then asks you to load the snapshot, and returns the commands after
     /// it again.
     pub applied: LogIndex,
-    /// Has no effect: records and rows of any length are read, because they are already in the store. The default is
-    /// [`Limits::default`].
+    /// Ignored, and kept for compatibility. Records and rows of any length are read, because they are already in the store.
     pub limits: Limits,
     /// The records so far, from the snapshot on. `None` before the first.
     entries: Option<LogEntries>,
@@ -229,7 +228,7 @@ pub enum StoredError {
         /// The last position in the log.
         last: LogPosition,
     },
-    /// [`Replica::recover`](super::Replica::recover) needs the numbers of all other members, and this one is
+    /// [`Replica::recover`](super::Replica::recover) needs the node IDs of all other members, and this one is
     /// missing. Stop the node before you name it.
     MemberNotLost(NodeId),
     /// [`Replica::recover`](super::Replica::recover) was called for this node, or with it as another member,

@@ -271,7 +271,7 @@ impl fmt::Display for Refusal {
             Self::Target(target) => {
                 write!(
                     f,
-                    "node {target} cannot take over: it is no other voter, or one is on the way"
+                    "node {target} cannot take over: it is not another voter, or a transfer is in progress"
                 )
             }
             Self::Config => f.write_str(

@@ -2,9 +2,10 @@
 
 use super::Replica;
 use super::payloads::Payload;
+use crate::NodeId;
 use crate::witness::Witnesses;
-use crate::{LogIndex, NodeId};
 
+/// # Witnesses
 impl<P: Payload> Replica<P> {
     /// Sets the nodes that are [witnesses](crate::witness). Call this at each server after each start, and before you add a
     /// witness with [`add_member`](Self::add_member).
@@ -40,24 +41,6 @@ impl<P: Payload> Replica<P> {
     #[must_use]
     pub fn witnesses(&self) -> &Witnesses {
         &self.output.witnesses
-    }
-
-    /// See [`Witnesses::set_limit`].
-    pub fn set_witness_limit(&mut self, limit: Option<LogIndex>) {
-        self.output.witnesses.set_limit(limit);
-    }
-
-    /// With `true`, a leader steps down, and this node starts no election until you call this with `false`. It still votes.
-    ///
-    /// This is for a leader that has lost its network. It cannot transfer its leadership, and would keep it for as long as
-    /// it reaches a witness on another link.
-    pub fn give_way(&mut self, gives_way: bool) {
-        self.node
-            .set_never_leads(gives_way || self.output.options.node.never_leads);
-        if gives_way {
-            self.node.resign();
-            self.follow_log(|_| None);
-        }
     }
 
     /// The other members that are not witnesses.

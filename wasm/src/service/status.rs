@@ -98,7 +98,8 @@ impl Member {
 fn problem_code(problem: Problem) -> (ProblemCode, u64) {
     match problem {
         Problem::StoreStalled => (ProblemCode::StoreStalled, 0),
-        Problem::NoLeader => (ProblemCode::NoLeader, 0),
+        // JavaScript learns of a removal from the other members, and reports it itself.
+        Problem::NoLeader | Problem::BeingRemoved => (ProblemCode::NoLeader, 0),
         Problem::MemberSilent(id) => (ProblemCode::MemberSilent, id.get()),
         Problem::MemberLostData(id) => (ProblemCode::MemberLostData, id.get()),
         Problem::LostData => (ProblemCode::LostData, 0),

@@ -90,7 +90,8 @@ fn the_leader_hands_over() {
     }
     let error = nodes.refused(&["transfer", "3"]);
     // Refused at once: not the last problem of a client that tried in vain.
-    let refusal = "error: node 3 cannot take over: it is no other voter, or one is on the way";
+    let refusal =
+        "error: node 3 cannot take over: it is not another voter, or a transfer is in progress";
     assert_eq!(error, refusal);
     nodes.run(&["put", "color", "red"]);
 }

@@ -37,9 +37,12 @@ impl Options {
     /// Returns the defaults for a process with this seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
+        let mut replica = ReplicaOptions::default();
+        // The driver counts bytes itself, against a threshold that grows with the state.
+        replica.snapshot_after_bytes = usize::MAX;
         Self {
             seed,
-            replica: ReplicaOptions::default(),
+            replica,
             heartbeat_ms: 50,
             election_ms: 300,
             election_more_ms: None,

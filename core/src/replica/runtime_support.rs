@@ -1,0 +1,79 @@
+//! Methods that serve the runtimes of this project. Another runtime rarely needs them.
+
+use super::Replica;
+use super::envelope::chunk_in;
+use super::payloads::Payload;
+use super::snapshot::Snapshot;
+use crate::quorum::is_majority;
+use crate::{LogIndex, LogPosition, MessageSeqNo, NodeId};
+
+/// For the runtimes of this project: a moment in the term of a leader, for [`Replica::has_quorum_without`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct QuorumCheck {
+    last_position: LogPosition,
+    last_call: MessageSeqNo,
+}
+
+/// # For the runtimes of this project
+///
+/// `raftbare-server`, the firmware and the npm package build their policies on these methods. A runtime of your own is complete
+/// without them.
+impl<P: Payload> Replica<P> {
+    /// Begins a check for [`has_quorum_without`](Self::has_quorum_without). A witness without a grant stores a position for it.
+    pub fn begin_quorum_check(&mut self) -> QuorumCheck {
+        self.output.witnesses.probe = self.node.log().last_position().index;
+        QuorumCheck {
+            last_position: self.node.log().last_position(),
+            last_call: self.node.seqno(),
+        }
+    }
+
+    /// §6: returns whether a majority of the voters other than `id` has answered a call that was sent after the check
+    /// began. They must also have acknowledged the log as it was then.
+    ///
+    /// [`remove_member`](Self::remove_member) counts a voter as running until it has missed many heartbeats. If that voter
+    /// has just failed, the removal of another voter can stop the cluster. To rule that out, wait for this check first.
+    #[must_use]
+    pub fn has_quorum_without(&self, id: NodeId, check: QuorumCheck) -> bool {
+        let (node, LogPosition { term, index }) = (&self.node, check.last_position);
+        let has_log = |id| node.match_index(id) >= Some(index);
+        let works =
+            |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));
+        term == node.current_term()
+            && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
+    }
+
+    /// Returns the sender and the snapshot, if this envelope has a part of a snapshot.
+    ///
+    /// If your snapshots only refer to data that is stored elsewhere, hold such an envelope back until this node has that
+    /// data: the replica drops its log when the snapshot is complete.
+    #[must_use]
+    pub fn snapshot_in(&self, envelope: &[u8]) -> Option<(NodeId, Snapshot)> {
+        chunk_in(envelope, &self.output.options.envelope_limits())
+    }
+
+    /// Returns whether a [partial envelope](Self::handle_partial_envelope) to or from this follower has made progress since
+    /// this leader's last timeout.
+    #[must_use]
+    pub fn is_link_busy(&self, follower: NodeId) -> bool {
+        self.contacts.is_alive(follower)
+    }
+
+    /// See [`Witnesses::set_limit`](crate::witness::Witnesses::set_limit).
+    pub fn set_witness_limit(&mut self, limit: Option<LogIndex>) {
+        self.output.witnesses.set_limit(limit);
+    }
+
+    /// With `true`, a leader steps down, and this node starts no election until you call this with `false`. It still votes.
+    ///
+    /// This is for a leader that has lost its network. It cannot transfer its leadership, and would keep it for as long as
+    /// it reaches a witness on another link.
+    pub fn give_way(&mut self, gives_way: bool) {
+        self.node
+            .set_never_leads(gives_way || self.output.options.node.never_leads);
+        if gives_way {
+            self.node.resign();
+            self.follow_log(|_| None);
+        }
+    }
+}
