@@ -23,6 +23,7 @@ pub mod server;
 pub mod service;
 pub mod simulation;
 pub mod state;
+pub mod store;
 pub mod trace;
 pub mod traffic;
 pub mod write;
@@ -33,3 +34,4 @@ pub use earlier_names::{late, medium};
 pub use raftbare_rules::{notation, violation};
 #[cfg(feature = "service")]
 pub use service::simulate;
+pub use store::{StoreFunctions, check_store};

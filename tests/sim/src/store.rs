@@ -1,0 +1,128 @@
+//! Tests your store for a [`Replica`](raftbare::replica::Replica) with one call: [`check_store`].
+//!
+//! ```
+//! use std::cell::RefCell;
+//! use std::collections::BTreeMap;
+//! use std::rc::Rc;
+//!
+//! use raftbare::replica::{Batch, Change, Stored};
+//! use raftbare_sim::{StoreFunctions, check_store};
+//!
+//! type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+//!
+//! /// Stands for a directory: it outlives the process.
+//! #[derive(Default)]
+//! struct Disk {
+//!     rows: BTreeMap<u64, Vec<u8>>,
+//!     /// By the index of their position.
+//!     snapshots: BTreeMap<u64, Vec<u8>>,
+//! }
+//!
+//! fn save(disk: &mut Disk, batch: &Batch<[u8; 8]>) -> Result<()> {
+//!     if let Some(chunk) = batch.chunk() {
+//!         let index = chunk.snapshot().position().index.get();
+//!         let file = disk.snapshots.entry(index).or_default();
+//!         file.truncate(chunk.offset().try_into()?);
+//!         file.extend(chunk.bytes());
+//!     }
+//!     for change in batch.changes() {
+//!         match change {
+//!             Change::Remove(keys) => disk.rows.retain(|key, _| !keys.contains(key)),
+//!             Change::Put(key, value) => {
+//!                 let mut bytes = Vec::new();
+//!                 value.encode(&mut bytes)?;
+//!                 disk.rows.insert(key, bytes);
+//!             }
+//!         }
+//!     }
+//!     if let Some(current) = batch.snapshot() {
+//!         disk.snapshots.retain(|&index, _| index >= current.position().index.get());
+//!     }
+//!     Ok(())
+//! }
+//!
+//! fn load(disk: &Disk) -> Result<Stored<[u8; 8]>> {
+//!     let mut stored = Stored::default();
+//!     for (&key, value) in &disk.rows {
+//!         stored.load(key, value)?;
+//!     }
+//!     Ok(stored)
+//! }
+//!
+//! let mut disks = BTreeMap::<String, Rc<RefCell<Disk>>>::new();
+//! check_store(StoreFunctions {
+//!     open: &mut |name| Ok(disks.entry(name.to_owned()).or_default().clone()),
+//!     save: |disk, batch| save(&mut disk.borrow_mut(), batch),
+//!     load: |disk| load(&disk.borrow()),
+//!     write_snapshot: |disk, position, bytes| {
+//!         disk.borrow_mut().snapshots.insert(position.index.get(), bytes.to_vec());
+//!         Ok(())
+//!     },
+//!     read_snapshot: |disk, snapshot| {
+//!         let bytes = disk.borrow().snapshots.get(&snapshot.position().index.get()).cloned();
+//!         Ok(bytes.ok_or("no such snapshot")?)
+//!     },
+//!     command: u64::to_le_bytes,
+//! })?;
+//! # Ok::<(), raftbare_sim::store::StoreFailure>(())
+//! ```
+
+use alloc::format;
+use core::fmt::Display;
+
+use raftbare::replica::Payload;
+
+mod cluster;
+mod failure;
+mod functions;
+mod model;
+mod scenarios;
+mod subject;
+
+pub use failure::StoreFailure;
+pub use functions::StoreFunctions;
+
+use cluster::Cluster;
+use subject::Subject;
+
+/// Checks that your store returns what a [`Replica`](raftbare::replica::Replica) has given it. The [module](self) has an example.
+///
+/// A node with your store goes through votes, appends, truncations, its own snapshots, and snapshots that arrive in chunks. Each
+/// scenario is repeated with a restart after each of its writes. After a restart, the term, the vote, the log, the commands
+/// and the snapshot must be as they were stored. That takes about 70 stores and 700 writes, and is the same in each run.
+///
+/// The check cannot see whether you sync your writes, whether a batch is atomic in a power failure, or whether you free the
+/// space of compacted entries and old snapshots.
+///
+/// # Errors
+///
+/// Returns what the store has lost, or the error of one of your functions, with the writes that came before.
+pub fn check_store<S, P: Payload, E: Display>(
+    mut functions: StoreFunctions<'_, S, P, E>,
+) -> Result<(), StoreFailure> {
+    for scenario in scenarios::all() {
+        // A loss is noticed at the next restart. The run with the fewest writes has restarted right after the faulty write.
+        let mut earliest: Option<StoreFailure> = None;
+        for restart_after in 1.. {
+            let name = format!("{}-{restart_after}", scenario.name);
+            let mut subject = Subject::new(&mut functions, name);
+            let result = Cluster::run(&mut subject, restart_after, scenario.play);
+            let writes = subject.history().writes();
+            if let Err(what) = result
+                && earliest
+                    .as_ref()
+                    .is_none_or(|other| writes < other.writes())
+            {
+                earliest = Some(subject.into_failure(what));
+            }
+            // This run had no restart before its end, and neither would the next.
+            if writes < restart_after {
+                break;
+            }
+        }
+        if let Some(failure) = earliest {
+            return Err(failure);
+        }
+    }
+    Ok(())
+}

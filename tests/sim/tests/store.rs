@@ -1,0 +1,278 @@
+//! `check_store` accepts correct stores, and names what each deliberate bug loses.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use raftbare::LogPosition;
+use raftbare::replica::{Batch, Change, STATE_KEY, Snapshot, Stored};
+use raftbare_sim::store::StoreFailure;
+use raftbare_sim::{StoreFunctions, check_store};
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Bug {
+    IgnoresChunks,
+    IgnoresRemovals,
+    IgnoresRemovalsAfterSnapshots,
+    IgnoresTheStateRow,
+    LoadsNoVote,
+    SavesVotesOnlyWithNewTerms,
+    KeepsTheVoteOfAnOlderTerm,
+    LoadsNoSnapshot,
+    SavesOnlyTheFirstRecord,
+    DamagesCommands,
+    SortsKeysAsText,
+    SortsKeysLittleEndian,
+    AppendsRepeatedChunks,
+    KeepsTheTailOfAnInterruptedSnapshot,
+    ReceivesIntoTheCurrentSnapshot,
+    WritesOverTheCurrentSnapshot,
+    DeletesTheCurrentSnapshot,
+    RefusesEmptyBatches,
+    SharesOneDisk,
+}
+
+/// What survives a restart.
+#[derive(Default)]
+struct Disk {
+    rows: BTreeMap<u64, Vec<u8>>,
+    current_snapshot: Vec<u8>,
+    next_snapshot: Vec<u8>,
+    /// The last vote that was not `None`.
+    last_vote: Option<raftbare::NodeId>,
+}
+
+/// A store with two files for snapshots. The example of the module has one for each snapshot.
+struct Store {
+    disk: Rc<RefCell<Disk>>,
+    bug: Option<Bug>,
+}
+
+impl Store {
+    fn has(&self, bug: Bug) -> bool {
+        self.bug == Some(bug)
+    }
+
+    fn save(&mut self, batch: &Batch<Vec<u8>>) -> Result<()> {
+        if batch.is_empty() && self.has(Bug::RefusesEmptyBatches) {
+            return Err("nothing to write".into());
+        }
+        let disk = &mut *self.disk.borrow_mut();
+        if let Some(chunk) = batch.chunk().filter(|_| !self.has(Bug::IgnoresChunks)) {
+            self.write_chunk(disk, chunk.offset().try_into()?, chunk.bytes());
+        }
+        if batch.snapshot().is_some() {
+            disk.current_snapshot = std::mem::take(&mut disk.next_snapshot);
+            if self.has(Bug::DeletesTheCurrentSnapshot) {
+                disk.current_snapshot.clear();
+            }
+        }
+        let vote = batch.hard_state().and_then(|(_, vote)| vote);
+        disk.last_vote = vote.or(disk.last_vote);
+        self.write_rows(disk, batch)
+    }
+
+    fn write_chunk(&self, disk: &mut Disk, offset: usize, bytes: &[u8]) {
+        let file = &mut disk.next_snapshot;
+        match self.bug {
+            Some(Bug::AppendsRepeatedChunks) => file.extend(bytes),
+            Some(Bug::KeepsTheTailOfAnInterruptedSnapshot) => {
+                file.resize(file.len().max(offset + bytes.len()), 0);
+                file[offset..][..bytes.len()].copy_from_slice(bytes);
+            }
+            _ => {
+                file.truncate(offset);
+                file.extend(bytes);
+            }
+        }
+        if self.has(Bug::ReceivesIntoTheCurrentSnapshot) {
+            disk.current_snapshot = file.clone();
+        }
+    }
+
+    fn write_rows(&self, disk: &mut Disk, batch: &Batch<Vec<u8>>) -> Result<()> {
+        let mut before = Stored::<Vec<u8>>::default();
+        if let Some(state) = disk.rows.get(&STATE_KEY) {
+            before.load(STATE_KEY, state)?;
+        }
+        let has_same_term = batch
+            .hard_state()
+            .is_some_and(|(term, _)| term == before.current_term);
+        let first_record = batch.records().next().map(|record| record.index().get());
+        for change in batch.changes() {
+            match change {
+                Change::Remove(_) if self.has(Bug::IgnoresRemovals) => {}
+                Change::Remove(_)
+                    if self.has(Bug::IgnoresRemovalsAfterSnapshots)
+                        && !disk.current_snapshot.is_empty() => {}
+                Change::Remove(keys) => disk.rows.retain(|key, _| !keys.contains(key)),
+                Change::Put(STATE_KEY, _) if self.has(Bug::IgnoresTheStateRow) => {}
+                Change::Put(STATE_KEY, _)
+                    if self.has(Bug::SavesVotesOnlyWithNewTerms) && has_same_term => {}
+                Change::Put(key @ 1.., _)
+                    if self.has(Bug::SavesOnlyTheFirstRecord) && Some(key) != first_record => {}
+                Change::Put(key, value) => {
+                    let mut bytes = Vec::new();
+                    value.encode(&mut bytes)?;
+                    if self.has(Bug::DamagesCommands) && bytes.ends_with(b"command 3") {
+                        bytes.pop();
+                    }
+                    disk.rows.insert(key, bytes);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn load(&mut self) -> Result<Stored<Vec<u8>>> {
+        let mut disk = self.disk.borrow_mut();
+        // With this bug, only a transfer that ends without a restart leaves bytes behind.
+        if self.has(Bug::KeepsTheTailOfAnInterruptedSnapshot) {
+            disk.next_snapshot.clear();
+        }
+        let mut keys: Vec<u64> = disk.rows.keys().copied().collect();
+        match self.bug {
+            Some(Bug::SortsKeysAsText) => keys.sort_by_key(u64::to_string),
+            Some(Bug::SortsKeysLittleEndian) => keys.sort_by_key(|key| key.to_le_bytes()),
+            _ => {}
+        }
+        let mut stored = Stored::default();
+        for key in keys {
+            stored.load(key, &disk.rows[&key])?;
+        }
+        match self.bug {
+            Some(Bug::LoadsNoVote) => stored.voted_for = None,
+            Some(Bug::KeepsTheVoteOfAnOlderTerm) => stored.voted_for = disk.last_vote,
+            Some(Bug::LoadsNoSnapshot) => stored.snapshot = None,
+            _ => {}
+        }
+        Ok(stored)
+    }
+
+    fn write_snapshot(&mut self, _position: LogPosition, bytes: &[u8]) -> Result<()> {
+        let mut disk = self.disk.borrow_mut();
+        disk.next_snapshot = bytes.to_vec();
+        if self.has(Bug::WritesOverTheCurrentSnapshot) {
+            disk.current_snapshot = bytes.to_vec();
+        }
+        Ok(())
+    }
+
+    fn read_snapshot(&mut self, _snapshot: &Snapshot) -> Result<Vec<u8>> {
+        Ok(self.disk.borrow().current_snapshot.clone())
+    }
+}
+
+fn check(bug: Option<Bug>) -> std::result::Result<(), StoreFailure> {
+    let mut disks = BTreeMap::<String, Rc<RefCell<Disk>>>::new();
+    check_store(StoreFunctions {
+        open: &mut |name| {
+            let name = if bug == Some(Bug::SharesOneDisk) {
+                ""
+            } else {
+                name
+            };
+            let disk = disks.entry(name.to_owned()).or_default();
+            assert_eq!(Rc::strong_count(disk), 1, "the store is opened twice");
+            let disk = disk.clone();
+            Ok(Store { disk, bug })
+        },
+        save: Store::save,
+        load: Store::load,
+        write_snapshot: Store::write_snapshot,
+        read_snapshot: Store::read_snapshot,
+        command: |number| format!("command {number}").into_bytes(),
+    })
+}
+
+#[test]
+fn a_correct_store_passes() {
+    assert_eq!(check(None), Ok(()));
+}
+
+#[test]
+fn each_bug_is_found_and_its_loss_is_named() {
+    for (bug, scenario, loss) in [
+        (Bug::IgnoresChunks, "received-snapshot", "`Batch::chunk`"),
+        (Bug::IgnoresRemovals, "truncation", "`Change::Remove`"),
+        (
+            Bug::IgnoresRemovalsAfterSnapshots,
+            "conflicting-snapshot",
+            "`Change::Remove`",
+        ),
+        (
+            Bug::IgnoresTheStateRow,
+            "appends",
+            "lost the term and the vote",
+        ),
+        (Bug::LoadsNoVote, "appends", "lost the vote"),
+        (Bug::SavesVotesOnlyWithNewTerms, "votes", "lost the vote"),
+        (
+            Bug::KeepsTheVoteOfAnOlderTerm,
+            "votes",
+            "but no vote was saved",
+        ),
+        (
+            Bug::LoadsNoSnapshot,
+            "own-snapshots",
+            "lost the current snapshot",
+        ),
+        (
+            Bug::SavesOnlyTheFirstRecord,
+            "appends",
+            "lost the log entries",
+        ),
+        (Bug::DamagesCommands, "appends", "lost the command"),
+        (Bug::SortsKeysAsText, "appends", "`load` failed"),
+        (
+            Bug::SortsKeysLittleEndian,
+            "received-snapshot",
+            "`load` failed",
+        ),
+        (
+            Bug::AppendsRepeatedChunks,
+            "received-snapshot",
+            "bytes instead of",
+        ),
+        (
+            Bug::KeepsTheTailOfAnInterruptedSnapshot,
+            "interrupted-snapshot",
+            "bytes instead of",
+        ),
+        (
+            Bug::ReceivesIntoTheCurrentSnapshot,
+            "received-snapshot",
+            "lost the bytes",
+        ),
+        (
+            Bug::WritesOverTheCurrentSnapshot,
+            "own-snapshots",
+            "lost the bytes",
+        ),
+        (
+            Bug::DeletesTheCurrentSnapshot,
+            "own-snapshots",
+            "from `write_snapshot`",
+        ),
+        (Bug::RefusesEmptyBatches, "appends", "for an empty batch"),
+        (Bug::SharesOneDisk, "appends", "a new store is not empty"),
+    ] {
+        let Err(failure) = check(Some(bug)) else {
+            panic!("{bug:?} is not found");
+        };
+        let text = failure.to_string();
+        let first_line = text.lines().next().unwrap();
+        assert!(first_line.contains(loss), "{bug:?}: {text}");
+        assert!(text.contains(&format!("\"{scenario}-")), "{bug:?}: {text}");
+    }
+}
+
+#[test]
+fn a_failure_ends_with_the_write_that_was_lost() {
+    let text = check(Some(Bug::IgnoresRemovals)).unwrap_err().to_string();
+    let calls: Vec<_> = text.lines().rev().take(2).map(str::trim).collect();
+    let lost = "save: remove the entries from 7 on, entries 7 to 8";
+    assert_eq!(calls, ["open, load", lost]);
+}
