@@ -99,6 +99,7 @@ const LAYERS: &[&[&str]] = &[
         "replica::propose",
         "replica::queries",
         "replica::read",
+        "replica::runtime_support",
         "replica::start",
         "replica::store",
         "replica::witnesses",
@@ -239,16 +240,61 @@ fn the_readmes_show_examples_as_they_are() {
             "core/server/tests/simulated.rs",
             "#[test]",
         ),
+        (
+            "tests/sim/README.md",
+            "docs/tutorials/runtime.md",
+            "#[test]",
+        ),
     ] {
         let readme = read(readme);
         let text = read(path);
         let program = &text[text.find(start).expect("the program")..];
+        let program = program.split("```").next().expect("there is a first part");
         assert!(
             readme.contains(program),
             "{path} is not in the README:\n{program}"
         );
         assert!(program.lines().count() < 40, "{path}");
     }
+}
+
+/// The texts from which users copy a loop, by path: the core's sources with their rustdoc, the examples, and the manual.
+fn shown_code() -> Vec<(String, String)> {
+    let sources = ["core/src", "core/examples", "embedded-example/examples"].map(sources_in);
+    let mut shown = Vec::from_iter(sources.into_iter().flat_map(BTreeMap::into_values));
+    for (path, text) in &mut shown {
+        if Path::new(path).starts_with(root().join("core/src")) {
+            let lines = text.lines().map(str::trim_start);
+            let docs = lines.filter_map(|it| it.strip_prefix("//!").or(it.strip_prefix("///")));
+            *text = Vec::from_iter(docs).join("\n");
+        }
+    }
+    let pages = ["docs/guides", "docs/tutorials"].map(sources_in);
+    shown.extend(pages.into_iter().flat_map(BTreeMap::into_values));
+    shown.extend(["README.md", "core/README.md"].map(|path| (path.to_owned(), read(path))));
+    shown
+}
+
+#[test]
+fn no_shown_loop_has_a_wildcard_or_keeps_the_node_borrowed() {
+    let mut faults = Vec::new();
+    for (path, text) in shown_code() {
+        // The indentation of the arms, inside a `match` on an output or an action.
+        let mut arms = None;
+        for line in text.lines() {
+            let code = line.trim_start();
+            let indentation = line.len() - code.len();
+            arms = arms.filter(|&arms| code.is_empty() || indentation >= arms);
+            if code.starts_with("Output::") || code.starts_with("Action::") {
+                arms = arms.or(Some(indentation));
+            }
+            let is_wildcard = arms == Some(indentation) && code.starts_with("_ =>");
+            if is_wildcard || (code.starts_with("for ") && code.contains(".actions_mut() {")) {
+                faults.push(format!("{path}: {code}"));
+            }
+        }
+    }
+    assert_eq!(faults, [""; 0]);
 }
 
 #[test]

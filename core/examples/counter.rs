@@ -1,7 +1,7 @@
 //! A replicated counter: three nodes with UDP and a durable store each. If you run it again, it continues to count.
 //!
-//! It shows a complete integration without snapshots and clients. `core/service/src/driver.rs` has snapshots, and the server in
-//! `kv/` has clients.
+//! It has no snapshots and no clients. `docs/tutorials/runtime.md` adds snapshots, and refuses to start a node that has lost
+//! its store.
 
 use std::hash::{BuildHasher, RandomState};
 use std::net::{SocketAddr, UdpSocket};
@@ -13,6 +13,7 @@ use redb::{Database, ReadableTable, TableDefinition};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 const TABLE: TableDefinition<u64, Vec<u8>> = TableDefinition::new("log");
+const NO_SNAPSHOTS: &str = "this example cannot store, send or load snapshots";
 
 fn main() {
     let sockets = [1, 2, 3].map(|_| UdpSocket::bind("127.0.0.1:0").expect("a free port"));
@@ -44,15 +45,20 @@ fn run(id: u64, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
                         socket.send_to(&bytes, peers[to.get() as usize - 1])?;
                     }
                     Output::Apply { payload, .. } => count += u64::from_le_bytes(*payload),
-                    _ => {} // No snapshots are taken, and nobody waits for an answer.
+                    Output::SendChunk(..) | Output::LoadSnapshot(_) => Err(NO_SNAPSHOTS)?,
+                    // These answer clients, and nobody waits here.
+                    Output::ConfigCommitted { .. } | Output::Rejected(_) | Output::Unknown(_) => {}
+                    Output::ReadReady(_) | Output::ReadLost(_) => {}
                 }
             }
+        }
+        // After the outputs, which can restart the timer, and however many datagrams wait.
+        if Instant::now() >= deadline {
+            replica.handle_timeout();
         }
         let mut datagram = [0; 1 << 16];
         if let Ok(len) = socket.recv(&mut datagram) {
             let _ = replica.receive(&datagram[..len]); // Ignores datagrams that are not envelopes.
-        } else if Instant::now() >= deadline {
-            replica.handle_timeout(); // Only after reading all input: a heartbeat may be waiting there.
         } else if start.elapsed() < Duration::from_secs(2) {
             let _ = replica.propose(1_u64.to_le_bytes()); // Refused where this node does not lead.
         }
@@ -70,6 +76,9 @@ fn timeout(role: Role) -> Duration {
 
 /// Stores a batch, all or nothing. When this returns, it is on the disk.
 fn save(database: &Database, batch: &Batch<[u8; 8]>) -> Result<()> {
+    if batch.chunk().is_some() {
+        return Err(NO_SNAPSHOTS.into());
+    }
     let transaction = database.begin_write()?;
     let mut table = transaction.open_table(TABLE)?;
     for change in batch.changes() {

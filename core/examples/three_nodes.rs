@@ -137,13 +137,12 @@ impl Cluster {
                         .extend(peers.into_iter().map(|to| (to, message.clone())));
                 }
                 Action::SendMessage(to, message) => self.network.push_back((to, message)),
-                // `main` fires the timers. No node fails, so memory can replace the disk. No log is shortened,
-                // so no snapshot is needed.
+                // `main` fires the timers. No node fails, so memory can replace the disk.
                 Action::SetElectionTimeout
                 | Action::SaveCurrentTerm
                 | Action::SaveVotedFor
-                | Action::AppendLogEntries(_)
-                | Action::InstallSnapshot(_) => println!("  {id}: {action}"),
+                | Action::AppendLogEntries(_) => println!("  {id}: {action}"),
+                Action::InstallSnapshot(_) => panic!("this example cannot send snapshots"),
             }
         }
         self.apply_commands(id);

@@ -13,7 +13,7 @@ use crate::{ClusterConfig, Log, LogEntries, LogPosition, Message, NodeId};
 ///
 /// let mut node = Node::start(NodeId::new(1));
 /// node.create_cluster(&[NodeId::new(1), NodeId::new(2)]);
-/// for action in node.actions_mut() {
+/// while let Some(action) = node.actions_mut().next() {
 ///     match action {
 ///         Action::SetElectionTimeout => { /* (re)start the timer */ }
 ///         Action::SaveCurrentTerm | Action::SaveVotedFor => { /* write and sync */ }

@@ -5,8 +5,8 @@
 //! | [`actions`] | the loop around a node, and the order of its actions |
 //! | [`storage`] | what must be on the disk before what is sent, and how to restart |
 //! | [`commands`] | where commands are kept, when to apply them, and when to answer clients |
-//! | [`reads`] | reads that never return old data |
-//! | [`snapshots`] | how to shorten the log, and to help followers that are far behind |
+//! | [`reads`] | linearizable reads |
+//! | [`snapshots`] | log compaction, and followers that are far behind |
 //! | [`members`] | how to add and remove nodes |
 //!
 //! A [`Replica`](crate::replica::Replica) follows all of these rules for you.
@@ -25,14 +25,17 @@ pub mod actions {
     //! use raftbare::{Action, Node, NodeId};
     //!
     //! fn execute(node: &mut Node) {
-    //!     for action in node.actions_mut() {
+    //!     while let Some(action) = node.actions_mut().next() {
     //!         match action {
-    //!             Action::SetElectionTimeout => { /* restart the timer */ }
-    //!             Action::SaveCurrentTerm | Action::SaveVotedFor => { /* store the value, and sync */ }
-    //!             Action::AppendLogEntries(_entries) => { /* store the entries, and sync */ }
-    //!             Action::BroadcastMessage(_message) => { /* send it to all `peers()` */ }
-    //!             Action::SendMessage(_to, _message) => { /* send it to this node */ }
-    //!             Action::InstallSnapshot(_to) => { /* send the newest snapshot */ }
+    //!             Action::SetElectionTimeout => println!("restart the timer of a {}", node.role()),
+    //!             Action::SaveCurrentTerm => println!("store and sync {:?}", node.current_term()),
+    //!             Action::SaveVotedFor => println!("store and sync {:?}", node.voted_for()),
+    //!             Action::AppendLogEntries(entries) => println!("store and sync {entries}"),
+    //!             Action::BroadcastMessage(message) => {
+    //!                 node.peers().for_each(|to| println!("send {message} to {to}"));
+    //!             }
+    //!             Action::SendMessage(to, message) => println!("send {message} to {to}"),
+    //!             Action::InstallSnapshot(to) => println!("send the newest snapshot to {to}"),
     //!         }
     //!     }
     //! }
@@ -43,12 +46,17 @@ pub mod actions {
     //! assert!(node.actions().is_empty());
     //! ```
     //!
+    //! Take the actions with `while let`. A `for` loop would keep the node borrowed, so that its arms could not read the node.
+    //!
     //! # The timer
     //!
     //! You choose the times. A follower waits for a random time, for example 150 to 300 ms, and a leader for a fixed,
     //! shorter one, for example 50 ms. When the timer runs out, call
-    //! [`handle_election_timeout`](crate::Node::handle_election_timeout), whatever the role is. Pass on all messages
-    //! that have arrived before: one of them can be the heartbeat for which the timer waits.
+    //! [`handle_election_timeout`](crate::Node::handle_election_timeout), whatever the role is.
+    //!
+    //! In each round of your loop, pass on a limited number of messages, execute the actions, and then check the timer. A
+    //! message can restart the timer, so the actions come first. Check the timer even if more messages wait, or a stream of
+    //! requests prevents every election.
 }
 
 pub mod storage {
@@ -83,8 +91,8 @@ pub mod storage {
     //! If the stored entries do not contain the position of the snapshot, they do not continue it: restart without
     //! them.
     //!
-    //! **Never start a node under its old number without its old data.** It has forgotten its votes, and could vote
-    //! twice in one term. Add it as a new node, with a new number.
+    //! **Never reuse a node ID without its data.** The node has forgotten its votes, and could vote twice in one term. Add it
+    //! as a new node, with a new node ID.
 }
 
 pub mod commands {
@@ -98,8 +106,9 @@ pub mod commands {
     //! - Use the whole position as the key, and not the index alone: another leader can put another command at the same
     //!   index.
     //! - Keep a command as long as the log or a message that waits has an entry for it.
-    //! - To keep messages short, or if a command is missing, cut the entries of a call with
-    //!   [`LogEntries::truncate`](crate::LogEntries::truncate).
+    //! - A call has all entries that its follower lacks. Shorten it with [`LogEntries::truncate`](crate::LogEntries::truncate)
+    //!   to what your link and the receiver's [`Limits`](crate::codec::Limits) allow, or a follower that is far behind never
+    //!   catches up. Do the same if a command is missing.
     //!
     //! # Apply
     //!
@@ -115,21 +124,25 @@ pub mod commands {
     //! let mut node = Node::start(NodeId::new(1));
     //! node.create_cluster(&[NodeId::new(1)]);
     //! let position = node.propose_command();
-    //! for _action in node.actions_mut() { /* execute it */ }
+    //! while let Some(_action) = node.actions_mut().next() { /* execute it */ }
     //! match node.get_commit_status(position) {
     //!     CommitStatus::Committed => { /* answer the client when the command is applied */ }
     //!     CommitStatus::Rejected => { /* it is never applied: send it to the leader */ }
-    //!     CommitStatus::InProgress | CommitStatus::Unknown => { /* ask again after the next message */ }
+    //!     CommitStatus::InProgress => { /* ask again after the next message */ }
+    //!     CommitStatus::Unknown => { /* tell the client that the command may or may not have been applied */ }
     //! }
     //! # assert!(node.get_commit_status(position).is_committed());
     //! ```
+    //!
+    //! `Unknown` is final: a snapshot has replaced the entry, whether it was committed or rejected. So answer your clients before
+    //! you take a snapshot. After a snapshot from the leader, only the state can tell whether a command was applied.
 }
 
 pub mod reads {
-    //! Reads that never return old data.
+    //! Linearizable reads.
     //!
-    //! The state of a node can be old, even if it believes that it leads: another leader may have been elected. So let
-    //! the leader ask a majority first. This needs no log entry, and many reads can share one question.
+    //! The state of a node can be stale, even if it believes that it leads: another leader may have been elected. So let
+    //! the leader ask a majority first. This needs no log entry, and many reads can share one round of heartbeats.
     //!
     //! ```
     //! use raftbare::{Node, NodeId, ReadStatus};
@@ -137,7 +150,7 @@ pub mod reads {
     //! let mut leader = Node::start(NodeId::new(1));
     //! leader.create_cluster(&[NodeId::new(1)]);
     //! let token = leader.read_index().expect("this node leads");
-    //! for _action in leader.actions_mut() { /* execute it */ }
+    //! while let Some(_action) = leader.actions_mut().next() { /* execute it */ }
     //! match leader.read_status(token) {
     //!     ReadStatus::Ready(_index) => { /* read the state when all entries up to this index are applied */ }
     //!     ReadStatus::Pending => { /* ask again after the next message */ }
@@ -148,7 +161,7 @@ pub mod reads {
 }
 
 pub mod snapshots {
-    //! How to shorten the log, and to help followers that are far behind.
+    //! How to compact the log, and to help followers that are far behind.
     //!
     //! 1. Take the state, and the index up to which it has all commands.
     //! 2. Ask [`get_position_and_config`](crate::Log::get_position_and_config) for the position and the configuration
@@ -162,7 +175,7 @@ pub mod snapshots {
     //!
     //! let mut node = Node::start(NodeId::new(1));
     //! node.create_cluster(&[NodeId::new(1)]);
-    //! for _action in node.actions_mut() { /* execute it */ }
+    //! while let Some(_action) = node.actions_mut().next() { /* execute it */ }
     //! let applied = node.commit_index();
     //! let (position, config) = node.log().get_position_and_config(applied).expect("it is in the log");
     //! let config = config.clone();
@@ -186,20 +199,21 @@ pub mod members {
     //!
     //! let mut leader = Node::start(NodeId::new(1));
     //! leader.create_cluster(&[NodeId::new(1)]);
-    //! for _action in leader.actions_mut() { /* execute it */ }
+    //! while let Some(_action) = leader.actions_mut().next() { /* execute it */ }
     //!
     //! // Node 2 gets the log first, without a vote, so that it holds up nothing.
     //! let mut config = leader.config().clone();
     //! config.non_voters.insert(NodeId::new(2));
     //! assert!(!leader.propose_config(config).is_invalid());
-    //! for _action in leader.actions_mut() { /* execute it */ }
+    //! while let Some(_action) = leader.actions_mut().next() { /* execute it */ }
     //!
     //! // When `match_index` shows that it has caught up, it becomes a voter.
     //! let config = leader.config().to_joint_consensus(&[NodeId::new(2)], &[]);
     //! assert!(!leader.propose_config(config).is_invalid());
     //! ```
     //!
-    //! Each node needs a number that no node of the cluster has ever had.
+    //! Each new node needs a node ID that was never used in the cluster. Stop a removed node only after the final
+    //! configuration is committed, because its vote can be needed until then.
     //! [`Replica::add_member`](crate::replica::Replica::add_member) takes these steps for you, and takes a node out
     //! again that never answers.
 }

@@ -22,14 +22,13 @@
 //!     let mut network: VecDeque<(NodeId, Message)> = VecDeque::new();
 //!     loop {
 //!         for node in nodes.iter_mut() {
-//!             let peers: Vec<NodeId> = node.peers().collect();
-//!             for action in node.actions_mut() {
+//!             while let Some(action) = node.actions_mut().next() {
 //!                 match action {
 //!                     Action::SetElectionTimeout => { /* restart the timer of this node */ }
-//!                     Action::SaveCurrentTerm => { /* store `current_term()`, and sync */ }
-//!                     Action::SaveVotedFor => { /* store `voted_for()`, and sync */ }
+//!                     Action::SaveCurrentTerm => { /* store `node.current_term()`, and sync */ }
+//!                     Action::SaveVotedFor => { /* store `node.voted_for()`, and sync */ }
 //!                     Action::BroadcastMessage(message) => {
-//!                         network.extend(peers.iter().map(|&to| (to, message.clone())));
+//!                         network.extend(node.peers().map(|to| (to, message.clone())));
 //!                     }
 //!                     Action::AppendLogEntries(_entries) => { /* store the entries, and sync */ }
 //!                     Action::SendMessage(to, message) => network.push_back((to, message)),
@@ -70,10 +69,11 @@
 //! - A follower knows by its own timeouts whether there is a leader (§6), and then ignores vote requests of non-voters.
 //!   A leader ignores them as long as a voter has answered within its last ten timeouts.
 //! - A node can campaign if it is a voter of any configuration since its known commit index (thesis §4.2.2).
-//! - A leader that removes itself steps down when the final configuration is committed (§6).
+//! - A leader that removes itself steps down when the final configuration is committed (§6). A follower that is removed
+//!   does not get that configuration.
 //! - You send snapshots yourself (§7). The node only says who needs one.
-//! - A reply to a call of an older term has the number 0, so that it cannot pass for the answer to a newer call.
-//! - Terms, indexes and numbers end at `u64::MAX`. A node that reaches this limit no longer starts elections or accepts
+//! - A reply to a call of an older term has the sequence number 0, so that it cannot pass for the reply to a newer call.
+//! - Terms, indexes and sequence numbers end at `u64::MAX`. A node that reaches this limit no longer starts elections or accepts
 //!   proposals.
 //!
 //! # Memory

@@ -180,7 +180,7 @@ pub enum CommitStatus {
     Committed,
     /// Another entry was committed at its index, so this one never will be.
     Rejected,
-    /// Unknown, because a snapshot has replaced this part of the log.
+    /// A snapshot has replaced this part of the log. This status is final: the node will never know the outcome.
     Unknown,
 }
 

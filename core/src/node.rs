@@ -89,7 +89,7 @@ use events::Events;
 ///
 /// let mut node = Node::start(NodeId::new(1));
 /// let position = node.create_cluster(&[NodeId::new(1)]);
-/// for _action in node.actions_mut() { /* store, send, set the timer */ }
+/// while let Some(_action) = node.actions_mut().next() { /* store, send, set the timer */ }
 /// assert!(node.get_commit_status(position).is_committed()); // alone, it is a majority
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

@@ -26,7 +26,8 @@ pub struct NodeOptions {
     ///
     /// The cost: if only the leader and this node have stored a committed entry, and then the leader fails, the other
     /// nodes cannot be elected, because they lack the entry (§5.4.1), and this node does not try. No data is lost, but
-    /// there is no leader until the failed one is back.
+    /// there is no leader until the failed one is back. A longer election timeout is no substitute for this option: with
+    /// stable leadership, a node refuses pre-votes until its own timer fires, which can delay each failover by that long.
     ///
     /// ```
     /// use raftbare::{Node, NodeId, NodeOptions};
@@ -50,7 +51,7 @@ pub struct NodeOptions {
     ///
     /// Use this if your nodes store what they acknowledge. A follower that lost acknowledged entries then has a faulty
     /// disk, and may have lost its vote too (figure 2, "persistent state"), so it is unsafe to count. An operator must
-    /// remove it from the configuration; it can return under another identifier, with an empty store. A leader knows
+    /// remove it from the configuration; it can return under another node ID, with an empty store. A leader knows
     /// only the acknowledgements that it has received itself, so data that was lost before its election is not
     /// detected. See [`Node::has_lost_tail`](crate::Node::has_lost_tail) and [`Event::FollowerLostTail`](crate::Event).
     #[doc(alias = "data loss")]

@@ -27,7 +27,7 @@ pub struct ReadToken {
 /// node.create_cluster(&[NodeId::new(1)]);
 /// let token = node.read_index().expect("it is the leader");
 /// assert_eq!(node.read_status(token), ReadStatus::Pending);
-/// for _action in node.actions_mut() { /* execute */ }
+/// while let Some(_action) = node.actions_mut().next() { /* execute */ }
 /// assert_eq!(node.read_status(token), ReadStatus::Ready(node.commit_index()));
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -16,10 +16,12 @@
 //!
 //! while node.commit_index().get() == 0 {
 //!     let mut calls = Vec::new();
-//!     for action in node.actions_mut() {
-//!         match action {
-//!             Action::BroadcastMessage(call) if Witnesses::is_passed_on(&call) => calls.push(call),
-//!             _ => { /* store, send to node 2, set the timer */ }
+//!     while let Some(action) = node.actions_mut().next() {
+//!         // ... execute the action as usual, and send to node 2 only ...
+//!         if let Action::BroadcastMessage(call) = action
+//!             && Witnesses::is_passed_on(&call)
+//!         {
+//!             calls.push(call);
 //!         }
 //!     }
 //!     calls.extend(witnesses.next_call(&mut node).map(|(_to, call)| call));

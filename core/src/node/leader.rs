@@ -107,7 +107,7 @@ impl Node {
     /// let mut node = Node::start(NodeId::new(1));
     /// node.create_cluster(&[NodeId::new(1)]);
     /// assert_eq!(node.commit_index(), LogIndex::ZERO); // nothing is stored yet
-    /// for _action in node.actions_mut() { /* execute */ }
+    /// while let Some(_action) = node.actions_mut().next() { /* execute */ }
     /// assert_eq!(node.commit_index(), LogIndex::new(2)); // the configuration and the `Term` entry
     /// ```
     #[must_use]

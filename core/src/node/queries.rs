@@ -188,7 +188,10 @@ impl Node {
 
     /// The outcome of the entry that was proposed at `position`.
     ///
-    /// The answer never changes once it is decided. An entry that was replaced by another one is `InProgress` until it
+    /// `Committed` and `Rejected` never turn into each other. But every status becomes `Unknown` once a snapshot has
+    /// replaced a later index, and then stays `Unknown`.
+    ///
+    /// An entry that was replaced by another one is `InProgress` until it
     /// is certain that it cannot return (figure 8). This is decided once this node has committed its index or an entry
     /// of a later term. [`LogPosition::INVALID`] is `Rejected`.
     ///
@@ -199,7 +202,7 @@ impl Node {
     /// let mut node = Node::start(NodeId::new(1));
     /// let position = node.create_cluster(&[NodeId::new(1)]);
     /// assert!(node.get_commit_status(position).is_in_progress()); // not stored yet
-    /// for _action in node.actions_mut() { /* execute */ }
+    /// while let Some(_action) = node.actions_mut().next() { /* execute */ }
     /// assert!(node.get_commit_status(position).is_committed());
     /// ```
     #[must_use]

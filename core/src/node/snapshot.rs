@@ -29,7 +29,7 @@ impl Node {
     /// # use raftbare::{Node, NodeId};
     /// let mut node = Node::start(NodeId::new(1));
     /// node.create_cluster(&[NodeId::new(1)]);
-    /// for _action in node.actions_mut() { /* execute */ }
+    /// while let Some(_action) = node.actions_mut().next() { /* execute */ }
     /// let (position, config) = node.log().get_position_and_config(node.commit_index()).expect("in the log");
     /// let config = config.clone();
     /// // ... store the state of the application, `position` and `config` ...

@@ -29,10 +29,11 @@ impl Node {
     /// node.create_cluster(&[NodeId::new(1)]);
     /// let (term, vote) = (node.current_term(), node.voted_for());
     /// let mut end = LogPosition::ZERO;
-    /// for action in node.actions_mut() {
-    ///     if let Action::AppendLogEntries(entries) = action {
-    ///         end = entries.last_position(); // ... begin to write, and go on ...
+    /// while let Some(action) = node.actions_mut().next() {
+    ///     if let Action::AppendLogEntries(entries) = &action {
+    ///         end = entries.last_position();
     ///     }
+    ///     // ... execute the action, but do not wait for a write ...
     /// }
     /// assert!(node.role().is_candidate()); // its own vote is not stored yet
     /// node.handle_hard_state_persisted(term, vote);
@@ -88,7 +89,7 @@ impl Node {
     /// let mut node = Node::start(NodeId::new(1));
     /// node.create_cluster(&[NodeId::new(1)]);
     /// assert_eq!(node.durable_index(), LogIndex::ZERO);
-    /// for _action in node.actions_mut() { /* execute */ }
+    /// while let Some(_action) = node.actions_mut().next() { /* execute */ }
     /// assert_eq!(node.durable_index(), LogIndex::new(2));
     /// ```
     #[must_use]

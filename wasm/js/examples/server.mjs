@@ -114,8 +114,8 @@ function execute() {
       case "sendMessage":
         send(action.to, action.message);
         break;
-      case "installSnapshot": // this program takes no snapshots
-        break;
+      case "installSnapshot":
+        throw new Error("this program takes no snapshots, so it cannot send one");
     }
   }
   while (applied < node.commitIndex) {

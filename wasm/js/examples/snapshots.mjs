@@ -40,10 +40,26 @@ function storeSnapshot(/** @type {Server} */ server, /** @type {Snapshot} */ sna
 function execute(/** @type {Server} */ server) {
   const { node } = server;
   for (const action of node.drainActions()) {
-    if (action.type === "appendLogEntries") server.entries.overwrite(action.entries);
-    if (action.type === "broadcastMessage") for (const to of node.peers) network.push([to, action.message]);
-    if (action.type === "sendMessage") network.push([action.to, action.message]);
-    if (action.type === "installSnapshot" && server.snapshot) network.push([action.to, server.snapshot]);
+    switch (action.type) {
+      case "setElectionTimeout": // reset the timer of this node
+        break;
+      case "saveCurrentTerm": // store node.currentTerm and sync
+        break;
+      case "saveVotedFor": // store node.votedFor and sync
+        break;
+      case "appendLogEntries":
+        server.entries.overwrite(action.entries); // and sync
+        break;
+      case "broadcastMessage":
+        for (const to of node.peers) network.push([to, action.message]);
+        break;
+      case "sendMessage":
+        network.push([action.to, action.message]);
+        break;
+      case "installSnapshot":
+        network.push([action.to, server.snapshot ?? fail("no snapshot")]);
+        break;
+    }
   }
   while (server.applied < node.commitIndex) {
     server.applied += 1n;

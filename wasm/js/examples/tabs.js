@@ -143,8 +143,8 @@ function execute() {
       case "sendMessage":
         send(action.to, action.message);
         break;
-      case "installSnapshot": // this program takes no snapshots
-        break;
+      case "installSnapshot":
+        throw new Error("this program takes no snapshots, so it cannot send one");
     }
   }
   while (applied < committed || (applied < node.commitIndex && applied < node.durableIndex)) {

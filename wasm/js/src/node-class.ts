@@ -426,7 +426,8 @@ export class Node {
   }
 
   /**
-   * The outcome of the entry that was proposed at a position. It never changes once it is decided.
+   * The outcome of the entry that was proposed at a position. `"committed"` and `"rejected"` never turn into each other.
+   * Every status becomes `"unknown"` once a snapshot has replaced a later index, and then stays so.
    *
    * ```ts
    * if (node.getCommitStatus(position) === "committed") answer(client);

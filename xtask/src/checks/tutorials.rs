@@ -1,5 +1,6 @@
 //! `cargo xtask tutorials`: follows the tutorials of the manual, each in a directory that contains only the checkout.
 
+mod noise;
 mod script;
 
 use crate::{
@@ -10,6 +11,7 @@ use crate::{
     },
 };
 use anyhow::{Context, Result, bail, ensure};
+use noise::Noise;
 use script::Script;
 use std::{
     fs,
@@ -21,6 +23,8 @@ use std::{
 
 /// The pages in `docs/tutorials`.
 const TUTORIALS: [&str; 4] = ["runtime", "service", "page", "boards"];
+/// The page whose event loop must hold elections while datagrams keep arriving.
+const RUNTIME: &str = "docs/tutorials/runtime.md";
 /// Ends a tutorial that waits for a condition which never holds. It allows for a build from nothing on a slow machine.
 const TIME_LIMIT: Duration = Duration::from_secs(30 * 60);
 
@@ -69,6 +73,9 @@ fn follow(page: &str, scratch: &Path) -> Result<()> {
         _ => String::new(),
     };
     fs::write(outputs.join("script"), functions + &script.text)?;
+    let _noise = (page == RUNTIME)
+        .then(|| Noise::start(&ports))
+        .transpose()?;
     let bash = program("bash")
         .arg(outputs.join("script"))
         .env("TUTORIAL_CHECKOUT", root())
