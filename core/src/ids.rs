@@ -83,7 +83,7 @@ macro_rules! integer {
 integer!(
     /// Names a node of the cluster.
     ///
-    /// You choose the number. It must be unique in the cluster, and must never be given to another node: a vote or an
+    /// You choose the ID. It must be unique in the cluster, and must never be given to another node: a vote or an
     /// acknowledgement of the old node would count for the new one.
     ///
     /// ```
@@ -93,8 +93,8 @@ integer!(
     /// assert_eq!(NodeId::new(1) + NodeId::new(2), NodeId::new(3));
     /// ```
     NodeId,
-    "Makes the node identifier `value`.",
-    "The number of this identifier."
+    "Makes the node ID `value`.",
+    "The value of this node ID."
 );
 
 integer!(

@@ -25,7 +25,7 @@ pub(crate) struct LeaderState {
     id: NodeId,
     /// The index of this leader's own `Term` entry.
     term_start: LogIndex,
-    /// All other members, by ascending identifier.
+    /// All other members, by ascending node ID.
     followers: Vec<Follower>,
     voters: MatchIndexes,
     new_voters: Option<MatchIndexes>,
@@ -103,7 +103,7 @@ impl LeaderState {
         self.is_settled
     }
 
-    /// All other members, by ascending identifier.
+    /// All other members, by ascending node ID.
     pub(crate) fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.followers.iter().map(|row| row.id)
     }
@@ -161,8 +161,8 @@ impl LeaderState {
             || is_majority(config, &|id| id == self.id)
     }
 
-    /// Notes a timeout of the leader, which requests its next timer itself.
-    pub(crate) fn note_timeout(&mut self) {
+    /// Records a timeout of the leader, which requests its next timer itself.
+    pub(crate) fn on_timeout(&mut self) {
         let timeouts = self.timeouts_without_answer.saturating_add(1);
         self.timeouts_without_answer = timeouts.min(Self::CONTACT_TIMEOUTS);
         self.answered_since_timer = false;
@@ -215,8 +215,8 @@ impl LeaderState {
         self.transfer = None;
     }
 
-    /// Notes a timeout of the leader. Returns the target of a transfer that has taken too long.
-    pub(crate) fn note_transfer_timeout(&mut self) -> Option<NodeId> {
+    /// Records a timeout of the leader. Returns the target of a transfer that has taken too long.
+    pub(crate) fn on_transfer_timeout(&mut self) -> Option<NodeId> {
         let (target, timeouts) = self.transfer.as_mut()?;
         *timeouts = timeouts.saturating_sub(1);
         (*timeouts == 0).then_some(*target)
@@ -228,26 +228,26 @@ impl LeaderState {
         core::mem::take(&mut self.answered_since_timer)
     }
 
-    /// Notes a call that reaches to the end of the log.
-    pub(crate) fn note_call(&mut self, seqno: MessageSeqNo, last_index: LogIndex) {
+    /// Records a call that reaches to the end of the log.
+    pub(crate) fn record_call(&mut self, seqno: MessageSeqNo, last_index: LogIndex) {
         self.calls.record(seqno, last_index);
     }
 
-    /// Notes a call to this follower alone.
-    pub(crate) fn note_repair(&mut self, id: NodeId, seqno: MessageSeqNo, repair: Repair) {
+    /// Records a call to this follower alone.
+    pub(crate) fn record_repair(&mut self, id: NodeId, seqno: MessageSeqNo, repair: Repair) {
         if let Some(row) = self.row_mut(id) {
             row.repair = Some((seqno, repair));
         }
     }
 
-    /// Notes that a call to this follower alone, not sent yet, has a new number.
+    /// Records that a call to this follower alone, not sent yet, has a new number.
     pub(crate) fn renumber_repair(&mut self, id: NodeId, new_seqno: MessageSeqNo) {
         if let Some((seqno, _)) = self.row_mut(id).and_then(|row| row.repair.as_mut()) {
             *seqno = new_seqno;
         }
     }
 
-    /// §5.3: notes the reply of a follower with `position`. Returns whether it may lack entries.
+    /// §5.3: records the reply of a follower with `position`. Returns whether it may lack entries.
     ///
     /// A reply counts once: not if its number was already answered, or was never used.
     pub(crate) fn handle_reply(
@@ -299,7 +299,7 @@ impl LeaderState {
 
     /// thesis §3.8: returns whether the reply proves that its sender has lost entries which it had acknowledged. If so,
     /// this leader forgets its acknowledgements and excludes it from now on.
-    pub(crate) fn note_lost_data(
+    pub(crate) fn record_lost_data(
         &mut self,
         from: NodeId,
         seqno: MessageSeqNo,

@@ -126,9 +126,9 @@ enum RoleState {
 }
 
 impl Node {
-    /// Begins every input: notes which actions the user has taken since the last one.
+    /// Begins every input: records which actions the user has taken since the last one.
     fn begin_input(&mut self) {
-        self.note_taken_append();
+        self.record_taken_append();
         self.advance_commit_index();
     }
 
@@ -137,7 +137,7 @@ impl Node {
     fn become_follower(&mut self, term: Term) {
         if term > self.current_term {
             if self.role().is_leader() {
-                self.tell_step_down(StepDown::HigherTerm);
+                self.emit_step_down(StepDown::HigherTerm);
             }
             self.enter_term(term, None);
         }
@@ -152,7 +152,7 @@ impl Node {
     /// Makes a leader a follower of the same term. It keeps its vote.
     #[cold]
     fn step_down(&mut self, reason: StepDown) {
-        self.tell_step_down(reason);
+        self.emit_step_down(reason);
         self.become_follower(self.current_term);
     }
 
@@ -180,8 +180,8 @@ impl Node {
         self.actions.set_election_timeout = true;
         let leader = LeaderState::new(self.id, term_start, self.config(), self.seqno);
         self.role = RoleState::Leader(Box::new(leader));
-        self.tell_next_leader(self.id);
-        self.tell(Event::BecameLeader(self.current_term));
+        self.emit_next_leader(self.id);
+        self.emit(Event::BecameLeader(self.current_term));
         self.propose(EntryRef::Term(self.current_term));
     }
 
@@ -209,7 +209,7 @@ impl Node {
     #[cold]
     fn hand_over_after(&mut self, index: LogIndex) {
         if let Some(unstored) = &mut self.unstored {
-            unstored.note_change_after(index);
+            unstored.record_change_after(index);
             return self.offer_append();
         }
         let anchor = self

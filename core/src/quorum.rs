@@ -73,7 +73,7 @@ impl MatchIndexes {
         this
     }
 
-    /// Notes that one of the others has moved from `old` to `new`.
+    /// Records that one of the others has moved from `old` to `new`.
     pub(crate) fn replace(&mut self, old: LogIndex, new: LogIndex) {
         let mut place = self.others.partition_point(|&index| index > old);
         // Step by step: it passes few others, because followers stay close together.

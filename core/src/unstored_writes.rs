@@ -75,8 +75,8 @@ impl UnstoredWrites {
         self.hard_state == Some((term, voted_for))
     }
 
-    /// Notes that the pending append was taken, up to this end of the log.
-    pub(crate) fn note_taken(&mut self, end: LogPosition) {
+    /// Records that the pending append was taken, up to this end of the log.
+    pub(crate) fn record_taken(&mut self, end: LogPosition) {
         self.is_rewrite = self.overwrites();
         self.is_offered = false;
         self.is_settled = false;
@@ -85,14 +85,14 @@ impl UnstoredWrites {
         self.newest_write = end;
     }
 
-    /// Notes that everything in the log above `index` has changed.
-    pub(crate) fn note_change_after(&mut self, index: LogIndex) {
+    /// Records that everything in the log above `index` has changed.
+    pub(crate) fn record_change_after(&mut self, index: LogIndex) {
         self.anchor = self.anchor.min(index);
         self.durable = self.durable.min(index);
     }
 
-    /// §7: notes that a snapshot is stored. If the log did not contain its position, all entries after it are removed.
-    pub(crate) fn note_snapshot(&mut self, position: LogPosition, is_in_log: bool) {
+    /// §7: records that a snapshot is stored. If the log did not contain its position, all entries after it are removed.
+    pub(crate) fn record_snapshot(&mut self, position: LogPosition, is_in_log: bool) {
         let index = position.index;
         if is_in_log {
             // An overwriting write was not taken yet: the entries that it would have removed must still be removed.
@@ -123,7 +123,7 @@ impl UnstoredWrites {
     }
 
     /// Handles the report that the log is stored up to `position`, which may no longer be in the log.
-    pub(crate) fn note_log_stored(&mut self, position: LogPosition, is_in_log: bool) {
+    pub(crate) fn record_log_stored(&mut self, position: LogPosition, is_in_log: bool) {
         self.has_reported = true;
         self.is_settled |= position == self.newest_write;
         if is_in_log && position.index <= self.anchor {
@@ -132,13 +132,13 @@ impl UnstoredWrites {
     }
 
     /// Handles the report that the hard state is stored.
-    pub(crate) fn note_hard_state_stored(&mut self, term: Term, voted_for: Option<NodeId>) {
+    pub(crate) fn record_hard_state_stored(&mut self, term: Term, voted_for: Option<NodeId>) {
         if self.hard_state.is_none_or(|(stored, _)| stored <= term) {
             self.hard_state = Some((term, voted_for));
         }
     }
 
-    /// Notes a timeout. Returns whether the storage has [stalled](Self::is_stalled) since the one before.
+    /// Records a timeout. Returns whether the storage has [stalled](Self::is_stalled) since the one before.
     pub(crate) fn take_stall(&mut self) -> bool {
         let is_stalled = self.is_stalled();
         self.has_reported = false;
@@ -150,8 +150,8 @@ impl UnstoredWrites {
         !self.is_settled && !self.has_reported
     }
 
-    /// Notes a timeout of a leader. Returns the number of successive timeouts with a write in progress and no report.
-    pub(crate) fn note_leader_timeout(&mut self) -> u8 {
+    /// Records a timeout of a leader. Returns the number of successive timeouts with a write in progress and no report.
+    pub(crate) fn on_leader_timeout(&mut self) -> u8 {
         self.stalled_timeouts = match self.take_stall() {
             true => self.stalled_timeouts.saturating_add(1),
             false => 0,

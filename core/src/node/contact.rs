@@ -13,8 +13,8 @@ impl Node {
         follows
     }
 
-    /// thesis §6.2: notes for how many timeouts of this leader each follower has given no sign of life.
-    pub(crate) fn note_silences(&mut self, silence_of: impl Fn(NodeId) -> u32) {
+    /// thesis §6.2: records for how many timeouts of this leader each follower has given no sign of life.
+    pub(crate) fn record_silences(&mut self, silence_of: impl Fn(NodeId) -> u32) {
         if let RoleState::Leader(leader) = &mut self.role {
             leader.shorten_silence(self.log.latest_config(), silence_of);
         }

@@ -11,7 +11,7 @@ pub(super) struct Events {
     /// Oldest first, without duplicates.
     queue: heapless::Vec<Event, { Events::MAX }>,
     /// The committed configurations up to this index have been reported.
-    told_configs: LogIndex,
+    emitted_configs: LogIndex,
     /// The target of a leadership transfer that was pending when this node stepped down. Reported once the next leader
     /// is known.
     handed_over_to: Option<NodeId>,
@@ -52,9 +52,9 @@ impl Node {
         if let Some(event) = events.pop() {
             return Some(event);
         }
-        let configs = self.log.entries().configs_after(events.told_configs);
+        let configs = self.log.entries().configs_after(events.emitted_configs);
         let &(index, _) = configs.first().filter(|it| it.0 <= commit_index)?;
-        events.told_configs = index;
+        events.emitted_configs = index;
         let position = self.log.entries().position_at(index)?;
         Some(Event::ConfigCommitted(position))
     }
@@ -62,7 +62,7 @@ impl Node {
     /// §7: reports the committed configurations that a snapshot is about to replace. A configuration that comes with a
     /// snapshot of another log is reported with the snapshot's position, because its own is unknown.
     #[cold]
-    pub(super) fn tell_configs_of_snapshot(
+    pub(super) fn emit_configs_of_snapshot(
         &mut self,
         snapshot: LogPosition,
         is_in_log: bool,
@@ -76,7 +76,7 @@ impl Node {
             false => self.commit_index,
         };
         let entries = self.log.entries();
-        let later = entries.configs_after(events.told_configs).iter();
+        let later = entries.configs_after(events.emitted_configs).iter();
         let committed = later.take_while(|it| it.0 <= end);
         for position in committed.filter_map(|it| entries.position_at(it.0)) {
             events.push(Event::ConfigCommitted(position));
@@ -94,7 +94,7 @@ impl Node {
         } else if self.events.is_none() {
             self.events = Some(Box::new(Events {
                 queue: heapless::Vec::new(),
-                told_configs: self.commit_index,
+                emitted_configs: self.commit_index,
                 handed_over_to: None,
             }));
         }
@@ -102,7 +102,7 @@ impl Node {
 
     /// Queues an event, if events are on.
     #[cold]
-    pub(super) fn tell(&mut self, event: Event) {
+    pub(super) fn emit(&mut self, event: Event) {
         if let Some(events) = &mut self.events {
             events.push(event);
         }
@@ -110,8 +110,8 @@ impl Node {
 
     /// Queues the event that this node steps down. Called before it does.
     #[cold]
-    pub(super) fn tell_step_down(&mut self, reason: StepDown) {
-        self.tell(Event::SteppedDown(self.current_term, reason));
+    pub(super) fn emit_step_down(&mut self, reason: StepDown) {
+        self.emit(Event::SteppedDown(self.current_term, reason));
         let target = self.transfer_target();
         let Some(events) = &mut self.events else {
             return;
@@ -130,7 +130,7 @@ impl Node {
     }
 
     /// Reports the outcome of a leadership transfer, now that the next leader is known.
-    pub(super) fn tell_next_leader(&mut self, leader: NodeId) {
+    pub(super) fn emit_next_leader(&mut self, leader: NodeId) {
         let Some(events) = &mut self.events else {
             return;
         };

@@ -189,8 +189,8 @@ impl Node {
         self.has_contact = false;
         self.actions.set_election_timeout = true;
         if let RoleState::Leader(leader) = &mut self.role {
-            leader.note_timeout();
-            self.note_transfer_timeout();
+            leader.on_timeout();
+            self.on_transfer_timeout();
             if !self.has_live_storage() {
                 self.step_down(StepDown::StorageStalled);
             } else if self.hears_quorum() {
@@ -202,7 +202,7 @@ impl Node {
             return;
         }
         let has_storage = self.has_storage_to_campaign();
-        if has_storage && self.may_campaign() && !self.leaves_leading_to_others() {
+        if has_storage && self.may_campaign() && !self.declines_to_campaign() {
             match self.options.stable_leadership {
                 Some(_) => self.start_pre_vote(),
                 None => self.start_election(MessageKind::Ordinary),

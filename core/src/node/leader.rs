@@ -75,9 +75,9 @@ impl Node {
     /// leader.
     ///
     /// You do not need this for ordinary heartbeats, which the timer sends, or for reads, for which
-    /// [`read_index`](Self::read_index) is easier. To confirm a read yourself, note the number of the broadcast. This
+    /// [`read_index`](Self::read_index) is easier. To confirm a read yourself, note the sequence number of the broadcast. This
     /// node was still the leader after this call once a majority of *voters*, including this node, has answered *in the
-    /// same term* with this number or a higher one. Its state is current once an entry of its *own term* is committed.
+    /// same term* with this sequence number or a higher one. Its state is current once an entry of its *own term* is committed.
     /// If it is the only node of its cluster, it broadcasts nothing and may read at once.
     ///
     /// Actions: a broadcast (or the current commit index in the pending one), and a new timer if a voter has answered
@@ -178,7 +178,7 @@ impl Node {
         append.push_ref(EntryRef::Command);
         entries.push_ref(EntryRef::Command);
         *commit_index = self.commit_index;
-        leader.note_call(header.seqno, entries.last_index());
+        leader.record_call(header.seqno, entries.last_index());
         self.take_timer();
         Some(self.log.last_position())
     }
@@ -310,7 +310,7 @@ impl Node {
             Repair::Probe(position) => LogEntries::new(position),
             Repair::Snapshot => {
                 if self.actions.install_snapshots.insert(to) {
-                    self.tell(Event::SnapshotWanted(to));
+                    self.emit(Event::SnapshotWanted(to));
                 }
                 return;
             }
@@ -346,7 +346,7 @@ impl Node {
             },
         );
         if let RoleState::Leader(leader) = &mut self.role {
-            leader.note_repair(to, seqno, repair);
+            leader.record_repair(to, seqno, repair);
         }
     }
 
@@ -409,7 +409,7 @@ impl Node {
         {
             self.seqno = self.seqno.next();
             header.seqno = self.seqno;
-            leader.note_call(self.seqno, last_index);
+            leader.record_call(self.seqno, last_index);
         }
         for (&to, message) in &mut self.actions.send_messages {
             if let Message::AppendEntriesCall { header, .. } = message {
@@ -430,7 +430,7 @@ impl Node {
         }) = &mut self.actions.broadcast_message
         {
             entries.push_ref(entry);
-            leader.note_call(header.seqno, entries.last_index());
+            leader.record_call(header.seqno, entries.last_index());
         }
         for message in self.actions.send_messages.values_mut() {
             match message {

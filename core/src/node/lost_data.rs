@@ -33,8 +33,8 @@ impl Node {
         let RoleState::Leader(leader) = &mut self.role else {
             return false;
         };
-        if leader.note_lost_data(header.from, header.seqno, self.seqno, last_position) {
-            self.tell(Event::FollowerLostTail(header.from));
+        if leader.record_lost_data(header.from, header.seqno, self.seqno, last_position) {
+            self.emit(Event::FollowerLostTail(header.from));
         }
         self.has_lost_tail(header.from)
     }

@@ -6,7 +6,7 @@ use crate::{
 };
 
 impl Node {
-    /// The identifier of this node.
+    /// The node ID of this node.
     ///
     /// ```
     /// # use raftbare::{Node, NodeId};

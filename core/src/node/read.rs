@@ -10,7 +10,7 @@ impl Node {
     /// after each message until it returns `Ready`. Once all entries up to its index are applied, read the state
     /// machine. If a message is lost, the next heartbeat replaces it.
     ///
-    /// Actions: a broadcast without entries, or a new number for the pending one. A hundred reads before you take the
+    /// Actions: a broadcast without entries, or a new sequence number for the pending one. A hundred reads before you take the
     /// actions cost one message to each follower. If the leader is the only node of its cluster, there is no action.
     ///
     /// ```

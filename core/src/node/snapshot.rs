@@ -56,13 +56,13 @@ impl Node {
             self.become_follower(position.term);
         }
         let drops_entries = !is_in_log && position.index < self.log.last_position().index;
-        self.tell_configs_of_snapshot(position, is_in_log, &last_included_config);
+        self.emit_configs_of_snapshot(position, is_in_log, &last_included_config);
         self.log.compact(position, last_included_config);
         self.kept = None;
         self.commit_index = self.commit_index.max(position.index);
         self.renew_acknowledgements(position);
         if self.unstored.is_some() {
-            self.note_snapshot_stored(position, is_in_log);
+            self.record_snapshot_stored(position, is_in_log);
         } else {
             self.follow_snapshot_with_append(position, drops_entries);
         }
@@ -71,7 +71,7 @@ impl Node {
 
     /// Figure 2, "lastApplied": applied entries are committed. So after a restart, a stored state proves more than the
     /// snapshot does, and an older snapshot is ignored. Precondition: the log reaches `index`.
-    pub(crate) fn note_applied(&mut self, index: LogIndex) {
+    pub(crate) fn record_applied(&mut self, index: LogIndex) {
         self.commit_index = self.commit_index.max(index);
     }
 
@@ -119,7 +119,7 @@ impl Node {
     }
 
     /// §5.2, §7: resets the timer on a part of a snapshot from the leader of this term, as on a heartbeat.
-    pub(crate) fn note_chunk(&mut self, from: NodeId, term: Term) {
+    pub(crate) fn record_chunk(&mut self, from: NodeId, term: Term) {
         if term == self.current_term && self.keep_following(from) {
             self.has_contact = true;
         }

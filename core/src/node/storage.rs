@@ -47,7 +47,7 @@ impl Node {
         let Some(unstored) = &mut self.unstored else {
             return;
         };
-        unstored.note_log_stored(position, is_in_log);
+        unstored.record_log_stored(position, is_in_log);
         self.offer_append();
         self.release_acknowledgement();
         self.advance_commit_index();
@@ -72,7 +72,7 @@ impl Node {
         let Some(unstored) = &mut self.unstored else {
             return;
         };
-        unstored.note_hard_state_stored(term, voted_for);
+        unstored.record_hard_state_stored(term, voted_for);
         self.release_vote();
         self.release_acknowledgement();
         self.stand_for_election();
@@ -115,13 +115,13 @@ impl Node {
         self.unstored = Some(Box::new(unstored));
     }
 
-    /// Notes that an append was taken since the last input.
-    pub(super) fn note_taken_append(&mut self) {
+    /// Records that an append was taken since the last input.
+    pub(super) fn record_taken_append(&mut self) {
         let Some(unstored) = &mut self.unstored else {
             return;
         };
         if unstored.is_offered && self.actions.append_log_entries.is_none() {
-            unstored.note_taken(self.log.last_position());
+            unstored.record_taken(self.log.last_position());
         }
     }
 
@@ -139,11 +139,11 @@ impl Node {
         self.actions.append_log_entries = entries;
     }
 
-    /// §7: notes a snapshot, which is stored after all earlier writes.
-    pub(super) fn note_snapshot_stored(&mut self, position: LogPosition, is_in_log: bool) {
+    /// §7: records a snapshot, which is stored after all earlier writes.
+    pub(super) fn record_snapshot_stored(&mut self, position: LogPosition, is_in_log: bool) {
         let entries = self.log.entries();
         if let Some(unstored) = &mut self.unstored {
-            unstored.note_snapshot(position, is_in_log);
+            unstored.record_snapshot(position, is_in_log);
             unstored.renew_acknowledgements(position, |position| entries.contains(position));
         }
         self.offer_append();
@@ -162,21 +162,21 @@ impl Node {
         self.waits_for_hard_state() || self.unstored.as_ref().is_some_and(|it| it.is_stalled())
     }
 
-    /// Notes a timeout of a node that is not the leader. Returns whether it may start an election.
+    /// Records a timeout of a node that is not the leader. Returns whether it may start an election.
     pub(super) fn has_storage_to_campaign(&mut self) -> bool {
         let waits = self.waits_for_storage();
         self.unstored.as_mut().map(|it| it.take_stall());
         !waits
     }
 
-    /// Notes a timeout of the leader. Returns whether its own storage makes progress. With stable leadership, the
+    /// Records a timeout of the leader. Returns whether its own storage makes progress. With stable leadership, the
     /// storage may not stall for longer than a majority may be silent.
     pub(super) fn has_live_storage(&mut self) -> bool {
         let (Some(stable), Some(unstored)) = (self.options.stable_leadership, &mut self.unstored)
         else {
             return true;
         };
-        unstored.note_leader_timeout() < stable.most_silent_timeouts()
+        unstored.on_leader_timeout() < stable.most_silent_timeouts()
     }
 
     /// §5.3: replies to a call of the leader, now or when the position is stored.

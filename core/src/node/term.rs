@@ -33,12 +33,12 @@ impl Node {
             return; // It asks again.
         }
         let stored_index = unstored.map_or(self.commit_index, |it| it.durable_index());
-        let is_told = |pending: &Message| pending.term() == self.current_term;
+        let has_current_term = |pending: &Message| pending.term() == self.current_term;
         if self
             .actions
             .send_messages
             .get(&msg.from())
-            .is_some_and(is_told)
+            .is_some_and(has_current_term)
         {
             return;
         }
@@ -100,7 +100,7 @@ impl Node {
 
     /// Returns whether this node chooses not to start elections. If it is the only voter it must, because no other node
     /// can.
-    pub(super) fn leaves_leading_to_others(&self) -> bool {
+    pub(super) fn declines_to_campaign(&self) -> bool {
         self.options.never_leads && !is_majority(self.config(), &|id| id == self.id)
     }
 }

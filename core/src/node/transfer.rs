@@ -104,12 +104,12 @@ impl Node {
         );
     }
 
-    /// thesis §3.10: notes a timeout of the leader, and ends a transfer that has taken too long.
-    pub(super) fn note_transfer_timeout(&mut self) {
+    /// thesis §3.10: records a timeout of the leader, and ends a transfer that has taken too long.
+    pub(super) fn on_transfer_timeout(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        if let Some(target) = leader.note_transfer_timeout() {
+        if let Some(target) = leader.on_transfer_timeout() {
             self.end_transfer(target, TransferOutcome::TimedOut);
         }
     }
@@ -127,7 +127,7 @@ impl Node {
         {
             messages.remove(&target);
         }
-        self.tell(Event::TransferEnded(target, outcome));
+        self.emit(Event::TransferEnded(target, outcome));
     }
 
     /// thesis §3.10: starts an election at once, because the leader has asked for it.
@@ -147,7 +147,7 @@ impl Node {
             && matches!(self.role, RoleState::Follower)
             && self.leader_id() == Some(header.from)
             && last_position == self.log.last_position();
-        let may = self.may_campaign() && !self.leaves_leading_to_others();
+        let may = self.may_campaign() && !self.declines_to_campaign();
         if is_order && may && !self.waits_for_storage() {
             self.start_election(MessageKind::TransferVote);
         }

@@ -287,8 +287,8 @@ pub(crate) struct Stall {
 }
 
 impl Stall {
-    /// Notes a timeout while this batch is out.
-    pub(crate) fn note_timeout(&mut self, batch: u64) {
+    /// Records a timeout while this batch is out.
+    pub(crate) fn on_timeout(&mut self, batch: u64) {
         let timeouts = self.timeouts(batch).saturating_add(1);
         *self = Self { batch, timeouts };
     }

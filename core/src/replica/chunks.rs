@@ -141,8 +141,8 @@ impl Incoming {
         }
     }
 
-    /// Notes a timeout of this node: it hears no leader. The next one may continue with the same snapshot.
-    pub(crate) fn note_timeout(&mut self) {
+    /// Records a timeout of this node: it hears no leader. The next one may continue with the same snapshot.
+    pub(crate) fn on_timeout(&mut self) {
         self.is_idle = true;
     }
 

@@ -48,7 +48,7 @@ impl<P: Payload> Replica<P> {
     ///     // ... store the bytes, and sync ...
     ///     assert!(replica.finish_snapshot(snapshot));
     /// }
-    /// let batch = replica.next_batch().expect("the log must be shortened");
+    /// let batch = replica.next_batch().expect("the log must be compacted");
     /// assert_eq!(batch.snapshot().map(|it| it.len()), Some(16));
     /// ```
     pub fn begin_snapshot(&mut self) -> Option<NewSnapshot> {
@@ -127,7 +127,7 @@ impl<P: Payload> Replica<P> {
         if is_busy || is_stale || chunk.from == self.node.id() {
             return;
         }
-        self.node.note_chunk(chunk.from, chunk.term);
+        self.node.record_chunk(chunk.from, chunk.term);
         let snapshot = &chunk.snapshot;
         let next_offset = if snapshot.position().index <= self.node.commit_index() {
             snapshot.len()
@@ -181,7 +181,7 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// §7: goes on from a snapshot that has come in; says whether the node does.
+    /// §7: installs a received snapshot. Returns whether the node accepts it.
     pub(crate) fn install(&mut self, snapshot: Snapshot) -> bool {
         let (position, config) = (snapshot.position(), snapshot.config().clone());
         if !self.install_and_keep(position, config) {
@@ -198,7 +198,7 @@ impl<P: Payload> Replica<P> {
         true
     }
 
-    /// §7: lets the node go on from a stored snapshot, and keeps as many entries before it as
+    /// §7: installs a stored snapshot in the node, and keeps as many entries before it as
     /// [`keep_bytes`](super::ReplicaOptions::keep_bytes) allows. Returns whether the node accepts the
     /// snapshot.
     pub(crate) fn install_and_keep(

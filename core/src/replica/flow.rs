@@ -113,12 +113,12 @@ impl Flows {
                 false => Share::Entries(0),
             };
         }
-        row.note_entries(seqno, entries, fitting);
+        row.record_entries(seqno, entries, fitting);
         Share::Entries(fitting)
     }
 
-    /// Notes a call to one follower, the first `len` of its entries. Returns whether to send it.
-    pub(crate) fn note_repair(
+    /// Records a call to one follower, the first `len` of its entries. Returns whether to send it.
+    pub(crate) fn record_repair(
         &mut self,
         to: NodeId,
         seqno: MessageSeqNo,
@@ -130,7 +130,7 @@ impl Flows {
         };
         let is_sent = row.may_repair(entries, len);
         match is_sent {
-            true => row.note_entries(seqno, entries, len),
+            true => row.record_entries(seqno, entries, len),
             false => row.sent = Some(entries.prev_position().index),
         }
         is_sent
@@ -149,10 +149,10 @@ impl Flows {
         })
     }
 
-    /// Notes a timeout of the leader.
-    pub(crate) fn note_timeout(&mut self) {
+    /// Records a timeout of the leader.
+    pub(crate) fn on_timeout(&mut self) {
         for row in &mut self.rows {
-            row.window.note_timeout();
+            row.window.on_timeout();
             row.silence = row.silence.saturating_add(1);
             if let Repair::Entries { wait, .. } = &mut row.repair {
                 *wait = wait.saturating_sub(1);
@@ -160,8 +160,8 @@ impl Flows {
         }
     }
 
-    /// Notes an answer: it answers all calls up to its number.
-    pub(crate) fn note_reply(&mut self, term: Term, from: NodeId, seqno: MessageSeqNo) {
+    /// Records an answer: it answers all calls up to its number.
+    pub(crate) fn record_reply(&mut self, term: Term, from: NodeId, seqno: MessageSeqNo) {
         if self.term != Some(term) {
             return;
         }
@@ -172,7 +172,7 @@ impl Flows {
             }
             while row.calls.front().is_some_and(|&number| number <= seqno) {
                 row.calls.pop_front();
-                row.window.note_acknowledged(1);
+                row.window.record_acknowledged(1);
             }
         }
     }
@@ -190,8 +190,8 @@ impl Flows {
         }
     }
 
-    /// Notes that a follower is up, although it does not answer.
-    pub(crate) fn note_alive(&mut self, id: NodeId) {
+    /// Records that a follower is up, although it does not answer.
+    pub(crate) fn record_alive(&mut self, id: NodeId) {
         if let Some(row) = self.row_mut(id) {
             row.silence = 0;
         }
@@ -239,7 +239,7 @@ impl Flow {
     fn may_repair(&mut self, entries: &LogEntries, len: usize) -> bool {
         let after = entries.prev_position().index;
         if self.sent.is_none_or(|sent| sent > after) {
-            self.window.note_loss();
+            self.window.record_loss();
         }
         if len == 0 {
             self.repair = Repair::Probe;
@@ -263,7 +263,7 @@ impl Flow {
         true
     }
 
-    fn note_entries(&mut self, seqno: MessageSeqNo, entries: &LogEntries, len: usize) {
+    fn record_entries(&mut self, seqno: MessageSeqNo, entries: &LogEntries, len: usize) {
         self.sent = Some(entries.prev_position().index.plus(len));
         self.left_out = 0;
         if len > 0 {
@@ -292,21 +292,21 @@ impl Window {
         self.acknowledged.iter().map(|&it| u64::from(it)).sum()
     }
 
-    /// Notes an acknowledgement.
-    pub(crate) fn note_acknowledged(&mut self, amount: u64) {
+    /// Records an acknowledgement.
+    pub(crate) fn record_acknowledged(&mut self, amount: u64) {
         let [newest, ..] = &mut self.acknowledged;
         *newest = newest.saturating_add(u32::try_from(amount).unwrap_or(u32::MAX));
     }
 
-    /// Notes the leader's next heartbeat.
-    pub(crate) fn note_timeout(&mut self) {
+    /// Records the leader's next heartbeat.
+    pub(crate) fn on_timeout(&mut self) {
         self.acknowledged.rotate_right(1);
         let [newest, ..] = &mut self.acknowledged;
         *newest = 0;
     }
 
-    /// Notes a loss: the next message is sent alone.
-    pub(crate) fn note_loss(&mut self) {
+    /// Records a loss: the next message is sent alone.
+    pub(crate) fn record_loss(&mut self) {
         *self = Self::default();
     }
 }
@@ -336,7 +336,7 @@ mod tests {
     }
 
     fn reply(flows: &mut Flows, term: u64, number: u64) {
-        flows.note_reply(Term::new(term), NodeId::new(2), MessageSeqNo::new(number));
+        flows.record_reply(Term::new(term), NodeId::new(2), MessageSeqNo::new(number));
     }
 
     #[test]
@@ -378,19 +378,19 @@ mod tests {
             index: LogIndex::new(2),
         };
         let rest = LogEntries::from_iter(prev, [LogEntry::Command, LogEntry::Command]);
-        flows.note_repair(NodeId::new(2), MessageSeqNo::new(5), &rest, 2);
+        flows.record_repair(NodeId::new(2), MessageSeqNo::new(5), &rest, 2);
         assert_eq!(share(&mut flows, 6, 5), Share::Entries(1));
     }
 
     #[test]
     fn acknowledgements_count_for_four_heartbeats() {
         let mut window = Window::default();
-        window.note_acknowledged(5);
-        window.note_timeout();
-        window.note_acknowledged(7);
+        window.record_acknowledged(5);
+        window.on_timeout();
+        window.record_acknowledged(7);
         assert_eq!(window.size(), 12);
         for size in [12, 12, 7, 0] {
-            window.note_timeout();
+            window.on_timeout();
             assert_eq!(window.size(), size);
         }
     }
@@ -398,8 +398,8 @@ mod tests {
     #[test]
     fn a_loss_closes_the_window() {
         let mut window = Window::default();
-        window.note_acknowledged(u64::MAX);
-        window.note_loss();
+        window.record_acknowledged(u64::MAX);
+        window.record_loss();
         assert_eq!(window.size(), 0);
     }
 }

@@ -49,7 +49,9 @@ impl<P: Payload> Replica<P> {
             Received::ChunkReply(reply) => {
                 let (is_leader, output) = (self.node.role().is_leader(), &mut self.output);
                 if let Some(snapshot) = output.snapshot.as_ref().filter(|_| is_leader)
-                    && output.sending.note_reply(reply, snapshot, &output.options)
+                    && output
+                        .sending
+                        .record_reply(reply, snapshot, &output.options)
                 {
                     let index = reply.position.index;
                     output.flows.resume_after_snapshot(reply.from, index);
@@ -76,15 +78,15 @@ impl<P: Payload> Replica<P> {
     pub fn handle_partial_envelope(&mut self, from: NodeId) {
         match self.node.keep_following(from) {
             true => self.notify(from, Notice::RECEIVING),
-            false => self.note_alive(from),
+            false => self.record_alive(from),
         }
     }
 
-    /// Notes that a follower is up, although its answers are delayed.
-    pub(crate) fn note_alive(&mut self, id: NodeId) {
+    /// Records that a follower is up, although its answers are delayed.
+    pub(crate) fn record_alive(&mut self, id: NodeId) {
         if !self.node.has_lost_tail(id) {
-            self.contacts.note_alive(id);
-            self.output.flows.note_alive(id);
+            self.contacts.record_alive(id);
+            self.output.flows.record_alive(id);
         }
     }
 
@@ -127,7 +129,7 @@ impl<P: Payload> Replica<P> {
             }
             self.output
                 .flows
-                .note_reply(header.term, header.from, header.seqno);
+                .record_reply(header.term, header.from, header.seqno);
             // §7: a follower that can go on with entries needs no snapshot.
             if !self.output.sending.is_empty() && self.node.has_position(position) {
                 self.output.sending.retain(|id| id != header.from);
@@ -160,7 +162,7 @@ impl<P: Payload> Replica<P> {
     pub fn handle_timeout(&mut self) {
         let has_sent = self.is_asynchronous() || self.stalled_timeouts() == 0;
         if self.store != Store::Idle {
-            self.stall.note_timeout(self.batches);
+            self.stall.on_timeout(self.batches);
         }
         self.count_failed_election(
             self.node.role().is_candidate() && !self.node.is_pre_candidate(),
@@ -172,19 +174,19 @@ impl<P: Payload> Replica<P> {
             true => {
                 let max = self.output.options.transfer_timeouts;
                 let has_answered = |id| self.contacts.has_answered(&self.node, id, 0);
-                self.output.sending.note_timeout(max, has_answered);
-                self.output.flows.note_timeout();
-                self.note_timeout_of_change();
+                self.output.sending.on_timeout(max, has_answered);
+                self.output.flows.on_timeout();
+                self.on_timeout_of_change();
                 self.notify_excluded();
             }
             // Its sender may be gone, and then it must not keep own snapshots from being taken.
-            false => self.incoming.iter_mut().for_each(Incoming::note_timeout),
+            false => self.incoming.iter_mut().for_each(Incoming::on_timeout),
         }
         let sending = &self.output.sending;
         self.contacts
-            .note_timeout(&self.node, has_sent, |id| sending.progress(id));
+            .on_timeout(&self.node, has_sent, |id| sending.progress(id));
         self.node
-            .note_silences(|id| self.contacts.silent_timeouts(id));
+            .record_silences(|id| self.contacts.silent_timeouts(id));
         self.continue_change();
     }
 
@@ -229,8 +231,8 @@ impl<P: Payload> Replica<P> {
             Notice::EXCLUDED if self.node.voted_for() == Some(reply.from) => {
                 self.exclusion.learned_at = Some((reply.term, self.node.commit_index()));
             }
-            Notice::WRONG_CHECKSUM => self.output.sending.note_wrong_checksum(reply.from),
-            Notice::RECEIVING => self.note_alive(reply.from),
+            Notice::WRONG_CHECKSUM => self.output.sending.record_wrong_checksum(reply.from),
+            Notice::RECEIVING => self.record_alive(reply.from),
             _ => {}
         }
     }

@@ -133,11 +133,11 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Counts a timeout of the leader for the change that it has begun.
-    pub(crate) fn note_timeout_of_change(&mut self) {
+    pub(crate) fn on_timeout_of_change(&mut self) {
         let last_index = self.node.log().last_position().index;
         let max_age = self.output.options.silent_timeouts();
         if let Some(change) = &mut self.output.change {
-            change.note_timeout(last_index, max_age);
+            change.on_timeout(last_index, max_age);
         }
     }
 

@@ -17,7 +17,7 @@ use crate::{
     ClusterConfig, LogEntry, LogIndex, LogPosition, Message, Node, NodeId, ReadStatus, Role, Term,
 };
 
-/// A thing for you to do.
+/// An output that you must execute.
 #[derive(Debug)]
 pub enum Output<'a, P> {
     /// Restart the timer. When it fires, call [`Replica::handle_timeout`](super::Replica::handle_timeout). The
@@ -65,7 +65,7 @@ pub enum Output<'a, P> {
     ReadLost(ReadTicket),
 }
 
-/// Things for you to do, in a safe order; returned by [`Replica::persisted`](super::Replica::persisted).
+/// The outputs that you must execute, in a safe order; returned by [`Replica::persisted`](super::Replica::persisted).
 ///
 /// Outputs that you do not take are returned again next time, except for messages, which are lost.
 #[derive(Debug)]
@@ -245,7 +245,7 @@ impl OutputState {
             || self.reads.first().is_some_and(is_read_decided)
     }
 
-    /// Notes that another snapshot is the stored one. Followers that were getting the one before need all of it.
+    /// Records that another snapshot is the stored one. Followers that were getting the one before need all of it.
     pub(crate) fn replace_snapshot(&mut self, snapshot: Snapshot) {
         self.sending.restart(snapshot.len());
         self.snapshot = Some(snapshot);
@@ -301,7 +301,7 @@ impl OutputState {
             return entries.is_empty().then_some(message);
         }
         let len = fitting_entries(&message, payloads, &self.options)?;
-        let is_sent = self.flows.note_repair(to, message.seqno(), entries, len);
+        let is_sent = self.flows.record_repair(to, message.seqno(), entries, len);
         is_sent.then(|| cut(message, len))
     }
 
@@ -323,11 +323,11 @@ impl OutputState {
         };
         chunk.cut(&self.options);
         let len = u64::try_from(chunk.len).unwrap_or(u64::MAX);
-        self.sending.note_sent(to, offset.saturating_add(len));
+        self.sending.record_sent(to, offset.saturating_add(len));
         Some((to, chunk))
     }
 
-    /// §5.3: the entry at this position is committed; says who has proposed it, and queues the answers to those
+    /// §5.3: the entry at this position is committed; returns its ticket, and rejects the proposals
     /// whose entries it has replaced.
     pub(super) fn decide(&mut self, position: LogPosition) -> Option<Ticket> {
         let mut own = None;

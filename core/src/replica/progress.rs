@@ -81,10 +81,10 @@ impl MemberChange {
         }
     }
 
-    /// thesis §4.2.1: notes a timeout of the leader, whose log ends at `last_index`. A new member that has not
+    /// thesis §4.2.1: records a timeout of the leader, whose log ends at `last_index`. A new member that has not
     /// reached its goal within `max_age` timeouts gets a new goal, so it is never further behind than that when it
     /// becomes a voter.
-    pub(crate) fn note_timeout(&mut self, last_index: LogIndex, max_age: u32) {
+    pub(crate) fn on_timeout(&mut self, last_index: LogIndex, max_age: u32) {
         if let Step::CatchUp { goal, age } = &mut self.step {
             *age = age.saturating_add(1);
             if *age >= max_age {
@@ -93,7 +93,7 @@ impl MemberChange {
         }
     }
 
-    /// Notes that the last configuration of this change is proposed at this position, or the joint one before it.
+    /// Records that the last configuration of this change is proposed at this position, or the joint one before it.
     pub(crate) fn finish(&mut self, kind: Kind, position: LogPosition) {
         self.kind = kind;
         self.step = Step::Finish(position.index);
@@ -149,9 +149,9 @@ struct Progress {
 }
 
 impl Contacts {
-    /// Notes a timeout of this node. `has_sent` is whether anything has left since the one before: if not, nobody
+    /// Records a timeout of this node. `has_sent` is whether anything has left since the one before: if not, nobody
     /// could answer.
-    pub(crate) fn note_timeout(
+    pub(crate) fn on_timeout(
         &mut self,
         node: &Node,
         has_sent: bool,
@@ -168,7 +168,7 @@ impl Contacts {
                     match_index: node.match_index(id).unwrap_or(LogIndex::ZERO),
                     snapshot: snapshot_progress(id).unwrap_or_default(),
                 };
-                row.note_timeout(node.last_answer(id), progress, last_index, has_sent);
+                row.on_timeout(node.last_answer(id), progress, last_index, has_sent);
             }
         }
     }
@@ -178,8 +178,8 @@ impl Contacts {
         self.rows.retain(|row| node.match_index(row.id).is_some());
     }
 
-    /// Notes a sign of life other than an answer.
-    pub(crate) fn note_alive(&mut self, id: NodeId) {
+    /// Records a sign of life other than an answer.
+    pub(crate) fn record_alive(&mut self, id: NodeId) {
         if let Some(row) = self.rows.iter_mut().find(|row| row.id == id) {
             row.is_alive = true;
         }
@@ -251,7 +251,7 @@ impl Contact {
         }
     }
 
-    fn note_timeout(
+    fn on_timeout(
         &mut self,
         answered: Option<MessageSeqNo>,
         progress: Progress,

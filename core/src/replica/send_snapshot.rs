@@ -68,22 +68,18 @@ impl Sending {
         self.0.retain(|transfer| is_kept(transfer.to));
     }
 
-    /// Notes a timeout of the leader. Ends transfers whose followers did not answer for more than
+    /// Records a timeout of the leader. Ends transfers whose followers did not answer for more than
     /// `max_timeouts`. `has_answered` returns whether a follower has answered a call since the last timeout.
-    pub(crate) fn note_timeout(
-        &mut self,
-        max_timeouts: u32,
-        has_answered: impl Fn(NodeId) -> bool,
-    ) {
+    pub(crate) fn on_timeout(&mut self, max_timeouts: u32, has_answered: impl Fn(NodeId) -> bool) {
         for transfer in &mut self.0 {
-            transfer.note_timeout(has_answered(transfer.to));
+            transfer.on_timeout(has_answered(transfer.to));
         }
         self.0
             .retain(|transfer| transfer.pace.since_answer <= max_timeouts);
     }
 
     /// Records how much a follower has stored. Returns whether that is the whole snapshot.
-    pub(crate) fn note_reply(
+    pub(crate) fn record_reply(
         &mut self,
         reply: ChunkReply,
         snapshot: &Snapshot,
@@ -95,13 +91,13 @@ impl Sending {
         self.0
             .retain(|it| it.to != reply.from || reply.next_offset < it.len);
         if let Some(transfer) = self.0.iter_mut().find(|it| it.to == reply.from) {
-            transfer.note_reply(reply.next_offset, bytes(options.chunk_bytes));
+            transfer.record_reply(reply.next_offset, bytes(options.chunk_bytes));
         }
         reply.next_offset >= snapshot.len()
     }
 
-    /// Notes that the snapshot has arrived at this follower with a wrong checksum.
-    pub(crate) fn note_wrong_checksum(&mut self, to: NodeId) {
+    /// Records that the snapshot has arrived at this follower with a wrong checksum.
+    pub(crate) fn record_wrong_checksum(&mut self, to: NodeId) {
         if let Some(transfer) = self.0.iter_mut().find(|transfer| transfer.to == to) {
             transfer.was_damaged = true;
             transfer.pace.since_answer = 0;
@@ -124,8 +120,8 @@ impl Sending {
         Some((transfer.to, transfer.next))
     }
 
-    /// Notes a chunk that is sent, up to the byte before `end`.
-    pub(crate) fn note_sent(&mut self, to: NodeId, end: u64) {
+    /// Records a chunk that is sent, up to the byte before `end`.
+    pub(crate) fn record_sent(&mut self, to: NodeId, end: u64) {
         if let Some(transfer) = self.0.iter_mut().find(|transfer| transfer.to == to) {
             // A snapshot without bytes is sent as one chunk, too.
             transfer.next = end.max(1);
@@ -167,20 +163,20 @@ impl Transfer {
         self.next < self.len.max(1) && (in_flight == 0 || has_room)
     }
 
-    fn note_timeout(&mut self, has_answered: bool) {
-        self.window.note_timeout();
-        if self.pace.note_timeout(has_answered) {
+    fn on_timeout(&mut self, has_answered: bool) {
+        self.window.on_timeout();
+        if self.pace.on_timeout(has_answered) {
             self.go_back(self.stored);
         }
     }
 
-    fn note_reply(&mut self, offset: u64, chunk_bytes: u64) {
+    fn record_reply(&mut self, offset: u64, chunk_bytes: u64) {
         self.pace.since_answer = 0;
         if offset > self.stored {
             let end = self.next.min(offset);
             self.window
-                .note_acknowledged(end.saturating_sub(self.stored));
-            self.pace.note_progress(offset > self.next);
+                .record_acknowledged(end.saturating_sub(self.stored));
+            self.pace.record_progress(offset > self.next);
             self.stored = offset;
             self.next = self.next.max(offset);
             self.has_gone_back = false;
@@ -205,7 +201,7 @@ impl Transfer {
         self.resent_to = self.resent_to.max(self.next);
         self.stored = offset;
         self.next = offset;
-        self.window.note_loss();
+        self.window.record_loss();
     }
 }
 
@@ -237,9 +233,9 @@ impl Pace {
         self.since_progress < self.patience()
     }
 
-    /// Notes progress. The pause before it was the follower's own, and not that of a lost chunk, if nothing was
+    /// Records progress. The pause before it was the follower's own, and not that of a lost chunk, if nothing was
     /// sent again, or if the answer is about more than that.
-    fn note_progress(&mut self, is_beyond_resent: bool) {
+    fn record_progress(&mut self, is_beyond_resent: bool) {
         let has_resent = self.resend_after > self.patience();
         if is_beyond_resent || !has_resent {
             self.longest_pause = self.longest_pause.max(self.since_progress);
@@ -249,11 +245,11 @@ impl Pace {
         self.resend_after = self.patience();
     }
 
-    /// Notes a timeout. Returns whether to send bytes again.
+    /// Records a timeout. Returns whether to send bytes again.
     ///
     /// Chunks count as lost only if the follower answers the heartbeats behind them. Otherwise they are still in flight, or
     /// the follower is down. One answer is not enough: it can overtake the reply to a chunk that is being stored.
-    fn note_timeout(&mut self, has_answered: bool) -> bool {
+    fn on_timeout(&mut self, has_answered: bool) -> bool {
         self.since_answer = self.since_answer.saturating_add(1);
         self.since_progress = self.since_progress.saturating_add(1);
         let resends = has_answered && self.is_overtaken;

@@ -51,7 +51,7 @@ impl<P: Payload> Replica<P> {
         let applied = stored.applied;
         let parts = stored.into_parts()?;
         let mut node = Node::restart(id, current_term, voted_for, parts.log);
-        node.note_applied(applied);
+        node.record_applied(applied);
         let mut replica = Self::new(node, options, parts.snapshot);
         replica.payloads = parts.payloads;
         replica.follow_log(|_| None);

@@ -219,7 +219,7 @@ impl<P: Payload> Replica<P> {
         outbox
     }
 
-    /// Notes that this batch is stored. thesis §10.2.1: reports this to the node, if storage is asynchronous.
+    /// Records that this batch is stored. thesis §10.2.1: reports this to the node, if storage is asynchronous.
     pub(crate) fn report_stored(&mut self, batch: &mut Batch<P>) {
         let store = core::mem::replace(&mut self.store, Store::Idle);
         if !self.is_asynchronous() {

@@ -107,7 +107,7 @@ impl Witnesses {
             && header.term == node.current_term()
         {
             let grants = *last_position == end_of(header.term);
-            row.note_answer(node, header.seqno, grants);
+            row.record_answer(node, header.seqno, grants);
             if grants {
                 last_position.index = row.granted_index(node, header.seqno);
             }

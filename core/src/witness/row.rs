@@ -157,8 +157,8 @@ impl Row {
         self.index
     }
 
-    /// Notes the answer to the call `seqno`, before the node gets it. Answers to earlier calls say nothing about the newest.
-    pub(super) fn note_answer(&mut self, node: &Node, seqno: MessageSeqNo, grants: bool) {
+    /// Records the answer to the call `seqno`, before the node gets it. Answers to earlier calls say nothing about the newest.
+    pub(super) fn record_answer(&mut self, node: &Node, seqno: MessageSeqNo, grants: bool) {
         let is_new = Some(seqno) > node.last_answer(self.id);
         if is_new && (self.sent..=node.seqno()).contains(&seqno) {
             self.alone = match self.alone {
