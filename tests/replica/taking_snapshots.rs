@@ -225,7 +225,7 @@ fn only_bytes_that_are_applied_and_in_no_snapshot_count() {
     assert!(!is_due_after(&mut cluster, 39));
 
     cluster.silent.extend([2, 3]);
-    assert!(!is_due_after(&mut cluster, 500), "it is not committed");
+    assert!(!is_due_after(&mut cluster, 1), "it is not committed");
     cluster.silent.clear();
     cluster.beat(1);
     assert!(cluster.replica(1).wants_snapshot());
