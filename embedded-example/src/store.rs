@@ -153,6 +153,7 @@ impl<F: NorFlash> Store<F> {
     }
 
     /// Opens the store, and reads the data of the replica. Writes only to convert the store of an earlier version.
+    /// To run a node on this data, call [`settle`](Self::settle) next.
     pub async fn open<P: Payload>(
         &mut self,
         id: NodeId,
@@ -174,9 +175,11 @@ impl<F: NorFlash> Store<F> {
         Ok(stored)
     }
 
-    /// Begins a new sector now instead of at the first write. Until then, a torn write that `open` has read as complete
-    /// can be missing after the next boot, although the node may have acknowledged it.
-    pub(crate) async fn settle(&mut self) -> Result<(), StoreError> {
+    /// Begins a new sector now instead of at the first write. Call this after [`open`](Self::open), before the node sends
+    /// anything. Until then, a torn write that `open` has read as complete can be missing after the next boot, although
+    /// the node may have acknowledged it.
+    pub async fn settle(&mut self) -> Result<(), StoreError> {
+        self.check_open()?;
         match self.ring.end > self.ring.sector() + header::LEN {
             true => self.ring.advance().await,
             false => Ok(()),
