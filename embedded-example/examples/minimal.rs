@@ -3,7 +3,7 @@
 //! For a board, copy [`node`] unchanged, and pass it a `Read` and a `Write` of your HAL.
 //!
 //! **Without a store, a node must not return with the same ID after a power cut**: it could vote twice. This is good
-//! enough to watch an election. For more, use `node::run` of the library, which stores the necessary data.
+//! enough to watch an election. The example `durable` adds a store, and still fits a small chip.
 //!
 //! **A node that restarts applies commands again**, with or without a store: all since the last snapshot. So `Apply`
 //! must change the state and nothing else. Update pins, motors and screens from the state, once it is up to date: see
@@ -55,7 +55,12 @@ pub(crate) async fn node(
                         }
                         Output::LoadSnapshot(_) => value = saved,
                         Output::Apply { payload, .. } => value = payload[0],
-                        _ => {} // Nobody waits for an answer.
+                        // Nobody waits for the outcome of a proposal, and this node starts no reads.
+                        Output::ConfigCommitted { .. }
+                        | Output::Rejected(_)
+                        | Output::Unknown(_)
+                        | Output::ReadReady(_)
+                        | Output::ReadLost(_) => {}
                     }
                 }
                 // Without snapshots the log would be full after 96 commands, and take no more.
@@ -69,6 +74,11 @@ pub(crate) async fn node(
             }
             // Outputs to the world belong here: all that is known to be committed is applied.
             show(value);
+            // A new `Timer` is never ready at its first poll, so it would not fire while frames are queued.
+            if Instant::now() >= deadline {
+                replica.handle_timeout();
+                continue;
+            }
             match select3(Timer::at(deadline), Timer::at(tick), link.receive()).await {
                 Either3::First(()) => replica.handle_timeout(),
                 Either3::Second(()) => {
