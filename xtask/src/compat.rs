@@ -1,8 +1,9 @@
 //! Compatibility tests: applications and servers of released versions, versions of Rust and of rusqlite, and the test suite
-//! of `raftbare` 0.2.2.
+//! and the code size of `raftbare` 0.2.2.
 //!
-//! May import `checks`, `firmware`, `npm`, `setup` and `util`.
+//! May import `checks`, `firmware`, `measure`, `npm`, `setup` and `util`.
 
+pub(crate) mod code_size;
 pub(crate) mod compilers;
 pub(crate) mod released;
 pub(crate) mod rusqlite;

@@ -2,7 +2,7 @@
 
 use crate::{
     checks::{deploy, engines, examples, host, lint, targets, tutorials, windows},
-    compat::{compilers, released, rusqlite, upstream},
+    compat::{code_size, compilers, released, rusqlite, upstream},
     firmware::{self, chips, pico},
     measure::{bench, failover, panics},
     npm,
@@ -21,7 +21,7 @@ pub(super) const HOST: &[Step] = &[
     step("rust", "plain `cargo test`", host::test, &[Namespaces]),
     step("pump", "a month of the pump application, without jumps in time", || host::test_only(host::PUMP), &[]).long_only(),
     step("rusqlite", "the server compiles with the lowest rusqlite", rusqlite::check_lowest, &[]).long_only(),
-    step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
+    step("compare", "code size, and the same scenarios, with other Raft crates", || code_size::compare().and_then(|()| host::compare()), &[Cross, Clippy]).long_only(),
     step("windows", "the workspace compiles for Windows", windows::check, &[Cross, MinGw, Unix]).long_only(),
     step("macos", "the workspace compiles for macOS", compilers::check_macos, &[Conda, Unix]).long_only(),
     step("oldest-rust", "each crate compiles with the Rust version that it declares", compilers::check_oldest, &[Conda, Unix]).long_only(),

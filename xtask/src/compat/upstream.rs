@@ -105,7 +105,7 @@ fn results(output: &str) -> Vec<(&str, bool)> {
 }
 
 /// Lets cargo fetch the published crate into `directory`, unless it is there, and returns its directory.
-fn fetch(directory: &Path) -> Result<PathBuf> {
+pub(super) fn fetch(directory: &Path) -> Result<PathBuf> {
     let published = directory.join("vendor").join(CRATE);
     let manifest = fs::read_to_string(published.join("Cargo.toml")).unwrap_or_default();
     if !manifest

@@ -12,7 +12,12 @@ use crate::{
 };
 use anyhow::{Context, Result, bail};
 use program::{Frame, Program};
-use std::{collections::BTreeMap, fs, path::PathBuf, process::Command};
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 const TARGET: &str = "thumbv7m-none-eabi";
 const MANIFEST: &str = "xtask/footprint/Cargo.toml";
@@ -143,11 +148,19 @@ pub(crate) fn run_all() -> Result<()> {
     Ok(())
 }
 
-/// A cargo command for both programs. Builds and lints share its flags, so the standard library is compiled once.
+/// A cargo command for the programs of `xtask/footprint`.
 pub(crate) fn footprint_cargo(subcommand: &str) -> Result<Command> {
+    let mut command = cargo_for(subcommand, Path::new(MANIFEST))?;
+    command.arg("--locked");
+    Ok(command)
+}
+
+/// A cargo command for that package or a copy. Builds and lints share its flags, so the standard library is compiled once.
+pub(crate) fn cargo_for(subcommand: &str, manifest: &Path) -> Result<Command> {
     let mut command = Toolchain::for_target(TARGET)?.cargo(subcommand);
     command
-        .args(["--locked", "--release", "--manifest-path", MANIFEST])
+        .args(["--release", "--manifest-path"])
+        .arg(manifest)
         // Compilers report the stack size of functions only on request, and stable ones only with this override.
         .env("RUSTFLAGS", "-Zemit-stack-sizes")
         .env("RUSTC_BOOTSTRAP", "1")
@@ -160,10 +173,20 @@ fn output_directory() -> PathBuf {
     target_dir().join("footprint")
 }
 
+fn programs_directory() -> PathBuf {
+    output_directory().join(TARGET).join("release")
+}
+
 /// Builds both programs, and returns their directory.
 fn build() -> Result<PathBuf> {
-    run(&mut footprint_cargo("build")?)?;
-    Ok(output_directory().join(TARGET).join("release"))
+    run(footprint_cargo("build")?.args(["--bin=node", "--bin=whole"]))?;
+    Ok(programs_directory())
+}
+
+/// Returns the bytes of machine code in the program that was last built under this name.
+pub(crate) fn code_size(name: &str) -> Result<u64> {
+    let file = fs::read(programs_directory().join(name))?;
+    Ok(Program::read(&file)?.text)
 }
 
 fn panics(name: &str) -> bool {
