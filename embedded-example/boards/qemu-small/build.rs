@@ -2,10 +2,15 @@
 
 use std::{env, fs, path::Path};
 
-const CHIPS: [(&str, &str, &str); 3] = [
+const CHIPS: [(&str, &str, &str); 4] = [
     ("service", "256K", "64K"),
     ("minimal", "256K", "32K"),
     ("boot", "512K", "256K"),
+    match cfg!(feature = "smallest-chip") {
+        // The store takes the other 7K of the chip's 128K.
+        true => ("durable", "121K", "20K"),
+        false => ("durable", "256K", "32K"),
+    },
 ];
 
 fn main() {

@@ -11,6 +11,7 @@ mod bus;
 mod cluster;
 mod console;
 mod decode;
+mod durable;
 mod link;
 mod minimal;
 mod service;

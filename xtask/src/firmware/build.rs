@@ -158,7 +158,7 @@ pub(crate) fn board_build(name: &str) -> Result<(Command, &'static str)> {
     Ok((cargo, board.target))
 }
 
-fn cargo_for_packages(
+pub(super) fn cargo_for_packages(
     subcommand: &str,
     names: &[&str],
     target: &str,

@@ -7,11 +7,13 @@ use std::{
 };
 
 use super::build;
-use crate::util::process::{program, run_and_read};
+use crate::util::process::{program, run, run_and_read};
 use crate::{
-    setup::tools::Tool,
+    setup::{toolchain::Toolchain, tools::Tool},
     util::{console, long::share_of, workspace},
 };
+
+const TARGET: &str = "thumbv7m-none-eabi";
 
 /// Steps and seeds of the worlds that run on the host and on the emulated machine.
 const STEPS: u64 = 100_000;
@@ -19,14 +21,27 @@ const SEEDS: [&str; 2] = ["1", "2"];
 
 /// Builds the check binaries, and returns their directory.
 pub(crate) fn compile() -> Result<PathBuf> {
-    build::packages(&build::QEMU_CHECKS, "thumbv7m-none-eabi", &[])
+    let programs = build::packages(&build::QEMU_CHECKS, TARGET, &[])?;
+    if Toolchain::for_target(TARGET)?.checks_sizes() {
+        link_for_smallest_chip()?;
+    }
+    Ok(programs)
+}
+
+/// Replaces the binary `durable` by one for 128 kB of flash, into which it fits only if all crates are optimized for size.
+fn link_for_smallest_chip() -> Result<()> {
+    let (mut cargo, _) =
+        build::cargo_for_packages("build", &["qemu-small"], TARGET, &["smallest-chip"])?;
+    run(cargo
+        .args(["--bin", "durable"])
+        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "z"))
 }
 
 /// Runs all checks.
 pub(crate) fn all() -> Result<()> {
     Tool::Qemu.require()?;
     let programs = compile()?;
-    for program in ["memory", "service", "minimal", "boot"] {
+    for program in ["memory", "service", "minimal", "durable", "boot"] {
         emulate(&programs.join(program), &[])?;
     }
     compare_traces(&programs.join("trace"))
