@@ -1,12 +1,35 @@
 //! When servers finalize an upgrade: a new version of the state machine, or a new format of the database.
 //!
-//! 1. All members report the new version, none is halted, and none *holds* the upgrade.
-//! 2. The leader sets a *barrier* at the end of its log, and waits for fresh reports in which each member has applied the log
-//!    up to there. Commands continue meanwhile, because a replay can take minutes.
-//! 3. The leader pauses commands until it has applied its whole log, and proposes the version.
+//! # When a rollback becomes impossible
 //!
-//! An operator's order travels in the reports of the node that got it. Members suspend their holds while they see the order, so
-//! the order survives a leader change.
+//! The leader finalizes an upgrade with one log entry, [`Entry::Version`] or [`Entry::Migrate`]. Up to that entry, the new
+//! binary applies the log in the old version, so you can restart any node with the old binary. **Once the entry commits, a
+//! rollback is impossible:** the old binary cannot apply the entry, and no entry lowers the version. The last chance to
+//! prevent that is before the leader proposes the entry, because neither a hold nor a canceled order retracts a proposal.
+//!
+//! A single node can lose its rollback earlier, if it stores a snapshot that the old binary cannot read. That happens to a
+//! state in memory without a working `downgrade`, when the log reaches its limit: see [`RollbackWindow`]. Without
+//! maintenance, any snapshot of an upgraded node has that effect. With the old binary, the node then needs the state of a
+//! member that still has the old format.
+//!
+//! # When the leader proposes the entry
+//!
+//! 1. All members report the new version, none is halted, and none *holds* the upgrade. Witnesses take no part.
+//! 2. The leader sets a *barrier* at the end of its log, and waits for fresh reports in which each member has applied the log
+//!    up to there. So a binary that cannot replay the log fails while a rollback is still possible. Commands continue
+//!    meanwhile, because a replay can take minutes.
+//! 3. The leader pauses commands until it has applied its whole log, and proposes the entry. For a database, the runtime takes
+//!    this step, after its own checks. A new database format needs no pause.
+//!
+//! Without a hold, all this follows the restart of the last member within moments. In two cases, the leader ignores holds and
+//! sets no barrier: a new cluster has nothing to roll back to, and a runtime without maintenance, such as firmware, never
+//! leaves [`Gate::Open`].
+//!
+//! # Holds and orders
+//!
+//! A node holds the upgrade if its settings say so, or if its new binary has failed at a command. The node that receives
+//! `finalize-upgrade` has an *order*, and sets a flag in its reports. Members suspend the holds of their settings while they
+//! see that flag, so the order survives a leader change. No order suspends the hold of a binary that has failed.
 
 use core::fmt;
 
@@ -24,11 +47,26 @@ use crate::state::entry::Entry;
 const POLL_MS: u64 = 50;
 
 /// What a pending upgrade means for commands.
+///
+/// An engine starts as `Open`. Each [`Engine::step_finalization`] derives the gate anew, from the first row that applies:
+///
+/// | Condition | Gate |
+/// |---|---|
+/// | no upgrade is pending | `Closed` |
+/// | the cluster is new | `Open`, and `Closed` once its first version is in the log |
+/// | a member holds the upgrade or is halted | `Blocked`, but `Closed` until this node knows the finalized version |
+/// | this node has no [`Candidate`], for example as a follower | `Closed` |
+/// | a member has not passed the [`Barrier`] | `CatchingUp`, but `Closed` until all members have had time to report |
+/// | all members have passed the barrier | `Draining`, but `Closed` for a database |
+///
+/// So a leader usually goes from `Closed` through `CatchingUp` and `Draining` back to `Closed`. Until it has proposed the
+/// version, any step can also take it back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gate {
     /// The leader finalizes a version as soon as all members report it: in a new cluster, or without maintenance.
     Open,
-    /// The reports decide whether commands wait.
+    /// The reports decide. If the version of the leader's binary is not in the log, commands wait until it is, or until the
+    /// version is known to be blocked, for example by a member that is not upgraded.
     Closed,
     /// Commands continue. Those that need the new version wait.
     CatchingUp,
@@ -81,33 +119,49 @@ impl fmt::Display for Obstacle {
     }
 }
 
-/// The progress of an upgrade on a node that runs maintenance.
+/// The progress of an upgrade on a node that runs maintenance. Nothing here is stored: a restart begins from the log.
+///
+/// These invariants hold after each [`Engine::step_finalization`]:
+///
+/// - An order or a barrier exists only while an upgrade is pending.
+/// - The node reports [`Flags::ORDERS`] only while it has an order.
+/// - The gate is `CatchingUp` or `Draining` only on a leader with a barrier.
+/// - The gate is never `Draining` for a database.
+/// - The gate is `Blocked` only if `is_informed` is set, and there is no barrier.
 #[derive(Debug, Default)]
 pub(super) struct Upgrade {
-    /// Whether the settings of this node hold upgrades.
+    /// Whether the settings of this node hold upgrades. Constant after the start. [`Flags::HOLDS`] is the effective hold.
     holds: bool,
-    /// Whether this process has started without any entry of a leader.
+    /// Whether this process has started without any entry of a leader. Constant after the start.
     has_started_empty: bool,
-    /// Whether this process knows the finalized version. Before that, it may only be replaying an old log.
+    /// Whether this process knows the finalized version. Before that, an upgrade can seem pending only because the node is
+    /// replaying an old log. Never reset.
     is_informed: bool,
-    /// When the operator's order expires.
+    /// When the operator's order expires. `None` if this node has no order.
     order_end_ms: Option<u64>,
     barrier: Option<Barrier>,
     pub(super) window: RollbackWindow,
 }
 
-/// What a leader could finalize.
+/// What a leader could finalize: all members report it, none is halted, and none holds it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Candidate {
+    /// The term of the leader, so that each leadership sets its own barrier.
     term: Term,
+    /// The highest version that all members run.
     version: u32,
+    /// Whether the database needs the new format, and all members support that format.
     is_new_format: bool,
 }
 
+/// The log index that all members must apply with their new binaries. The leader drops the barrier when the candidate changes
+/// or disappears.
 #[derive(Debug, Clone, Copy)]
 struct Barrier {
     candidate: Candidate,
+    /// The leader's last log index when it set the barrier.
     index: u64,
+    /// When the leader set the barrier. Earlier reports do not count, because their senders can have restarted since.
     since_ms: u64,
     next_poll_ms: u64,
 }
@@ -145,28 +199,32 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// the member that has applied the fewest entries, if the order was still waiting and that member is behind this node.
     pub fn cancel_finalization(&mut self) -> Option<NodeId> {
         self.upgrade_mut().order_end_ms.take()?;
-        let slowest = self.reports.iter().min_by_key(|it| it.1.applied)?;
-        (slowest.1.applied < self.applied()).then_some(slowest.0)
+        let (slowest, report) = (self.reports.iter()).min_by_key(|(_, report)| report.applied)?;
+        (report.applied < self.applied()).then_some(slowest)
     }
 
     /// Returns whether no member holds the upgrade, and all members have applied the log with their new binaries.
+    /// That is not required in a new cluster, or without maintenance.
     pub fn may_finalize(&self) -> bool {
         let Some(upgrade) = &self.upgrade else {
             return true;
         };
         self.gate_of_new_cluster() == Some(Gate::Open)
-            || upgrade.barrier.is_some_and(|barrier| {
-                let has_passed = |id| {
-                    let report = self.reports.since(id, barrier.since_ms);
-                    report.is_some_and(|it| it.applied >= barrier.index)
-                };
-                self.candidate() == Some(barrier.candidate)
-                    && self.applied() >= barrier.index
-                    && self.replica().servers().all(has_passed)
-            })
+            || upgrade.barrier.is_some_and(|it| self.all_have_passed(it))
     }
 
-    /// Notes whether the cluster can be new. Call this before the first input, and before a bootstrap.
+    /// Returns whether the barrier is still valid, and all members have applied the log up to it.
+    fn all_have_passed(&self, barrier: Barrier) -> bool {
+        let has_passed = |id| {
+            let fresh_report = self.reports.since(id, barrier.since_ms);
+            fresh_report.is_some_and(|it| it.applied >= barrier.index)
+        };
+        self.candidate() == Some(barrier.candidate)
+            && self.applied() >= barrier.index
+            && self.replica().servers().all(has_passed)
+    }
+
+    /// Records whether the cluster can be new. Call this before the first input, and before a bootstrap.
     pub(crate) fn note_start(&mut self) {
         let last = self.replica().node().log().last_position();
         self.upgrade_mut().has_started_empty = last.term == Term::ZERO;
@@ -178,22 +236,49 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Advances the upgrade. Call this before each turn.
     pub(crate) fn step_finalization(&mut self, now_ms: u64) {
-        if !self.is_upgrade_pending() {
+        if self.is_upgrade_pending() {
+            self.step_pending_upgrade(now_ms);
+        } else {
             self.gate = Gate::Closed;
             self.upgrade_mut().barrier = None;
-            return self.update_flags(now_ms);
+            self.update_flags(now_ms);
         }
+        self.debug_assert_upgrade();
+    }
+
+    fn step_pending_upgrade(&mut self, now_ms: u64) {
         let knows_version = self.knows_finalized_version();
         self.upgrade_mut().is_informed |= knows_version;
+        // The flags come first, because the gate depends on the hold of this node.
         self.update_flags(now_ms);
-        self.gate = self
-            .gate_of_new_cluster()
-            .unwrap_or_else(|| self.step_barrier(now_ms));
+        self.gate = match self.gate_of_new_cluster() {
+            Some(gate) => gate,
+            None => self.step_barrier(now_ms),
+        };
         if self.gate == Gate::Draining && self.is_drained() {
+            // This proposes the entry that rules out a rollback.
             self.finalize_common_version(now_ms);
         }
     }
 
+    /// Checks the invariants of [`Upgrade`].
+    fn debug_assert_upgrade(&self) {
+        let Some(upgrade) = &self.upgrade else {
+            return;
+        };
+        let has_order = upgrade.order_end_ms.is_some();
+        let has_barrier = upgrade.barrier.is_some();
+        debug_assert!(!(has_order || has_barrier) || self.is_upgrade_pending());
+        debug_assert!(has_order || !self.reports.flags.has(Flags::ORDERS));
+        debug_assert!(match self.gate {
+            Gate::Open | Gate::Closed => true,
+            Gate::CatchingUp => has_barrier && self.is_leader(),
+            Gate::Draining => has_barrier && self.is_leader() && self.migrations().is_none(),
+            Gate::Blocked => upgrade.is_informed && !has_barrier,
+        });
+    }
+
+    /// Returns whether this binary has a version or a database format that is not known to be finalized.
     pub(super) fn is_upgrade_pending(&self) -> bool {
         self.own_version() > self.finalized_version() || self.needs_new_format()
     }
@@ -203,57 +288,86 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.gate != Gate::Open && self.upgrade.as_ref().is_some_and(|it| it.is_informed)
     }
 
+    /// Returns whether this node has applied an entry of the current term, and so all that earlier leaders have finalized. A
+    /// follower also waits for the report of the leader, which can be further, unless the time for reports is over.
     fn knows_finalized_version(&self) -> bool {
         let node = self.replica().node();
-        let term = node.log().entries().get_term(LogIndex::new(self.applied()));
-        let report = node.leader_id().and_then(|it| self.reports.of(it));
-        term == Some(node.current_term())
-            && (self.is_leader() || report.is_some() || self.reports.has_waited())
+        let applied_term = node.log().entries().get_term(LogIndex::new(self.applied()));
+        let leader_report = node.leader_id().and_then(|it| self.reports.of(it));
+        applied_term == Some(node.current_term())
+            && (self.is_leader() || leader_report.is_some() || self.reports.has_waited())
     }
 
+    /// Returns whether this node or another member reports this flag.
     fn any_member(&self, flag: u8) -> bool {
-        self.reports.flags.has(flag) || self.reports.iter().any(|it| it.1.flags.has(flag))
+        self.reports.flags.has(flag)
+            || (self.reports.iter()).any(|(_, report)| report.flags.has(flag))
     }
 
     /// Updates the order and the hold of this node, and tells the other members about a change.
     fn update_flags(&mut self, now_ms: u64) {
-        let (is_pending, end_ms) = (self.is_upgrade_pending(), self.upgrade_mut().order_end_ms);
-        let end_ms = end_ms.filter(|it| now_ms < *it && is_pending && self.obstacle().is_none());
-        self.upgrade_mut().order_end_ms = end_ms;
-        let orders = end_ms.is_some() && self.has_all_reports();
-        let is_ordered = orders
-            || (self.reports.iter())
-                .any(|(_, it)| it.flags.has(Flags::ORDERS) && it.version == self.own_version());
-        // No order overrides a binary that cannot replay the log.
-        let holds = (self.upgrade_mut().holds && !is_ordered)
-            || (is_pending && self.driver.failed_command().is_some());
-        let before = self.reports.flags;
+        let is_pending = self.is_upgrade_pending();
+
+        // An order ends at its timeout, with the upgrade, or at an obstacle.
+        let order_end_ms = self.upgrade_mut().order_end_ms;
+        let has_order = order_end_ms.is_some_and(|end_ms| now_ms < end_ms)
+            && is_pending
+            && self.obstacle().is_none();
+        if !has_order {
+            self.upgrade_mut().order_end_ms = None;
+        }
+        // A missing report can hide an obstacle, so the members learn of the order only when all have reported.
+        let orders = has_order && self.has_all_reports();
+
+        let is_ordered = orders || self.is_ordered_by_peer();
+        let is_held_by_settings = self.upgrade_mut().holds && !is_ordered;
+        // No order overrides a binary that cannot replay the log. The node can be past the command with the state of a
+        // donor, and look healthy: without this hold, the cluster would finalize the faulty binary.
+        let has_failed = is_pending && self.driver.failed_command().is_some();
+        let holds = is_held_by_settings || has_failed;
+
+        let old_flags = self.reports.flags;
         self.reports.flags.set(Flags::ORDERS, orders);
         self.reports.flags.set(Flags::HOLDS, holds);
-        if self.reports.flags != before {
+        if self.reports.flags != old_flags {
             self.report_to_all(false);
         }
     }
 
+    /// Returns whether another member has an order for the version of this binary.
+    fn is_ordered_by_peer(&self) -> bool {
+        self.reports.iter().any(|(_, report)| {
+            report.flags.has(Flags::ORDERS) && report.version == self.own_version()
+        })
+    }
+
+    /// Returns the first reason for which an order cannot succeed.
     fn obstacle(&self) -> Option<Obstacle> {
-        let own = self.report();
-        let id = self.replica().node().id();
-        let reports = || self.reports.iter().chain([(id, &own)]);
-        let newest = reports().map(|it| it.1.version).max()?;
+        let own_id = self.replica().node().id();
+        let own_report = self.report();
+        let reports = || self.reports.iter().chain([(own_id, &own_report)]);
+        let newest = reports().map(|(_, report)| report.version).max()?;
         if newest <= self.finalized_version() && !self.needs_new_format() {
-            return own.stall.map(|_| Obstacle::Halted(id));
+            // Nothing is left to finalize, but a halted node may never apply the entry that has finalized the version.
+            return own_report.stall.map(|_| Obstacle::Halted(own_id));
         }
-        let old = reports().find(|it| it.1.version < newest);
-        let halted = reports().find(|it| it.1.stall.is_some());
-        let mut servers = self.replica().servers();
-        let silent = servers.find(|it| self.reports.has_waited() && self.reports.of(*it).is_none());
-        let is_rejected = self.finalization() == Finalization::Blocked;
-        (old.map(|it| Obstacle::NotUpgraded(it.0, newest)))
-            .or(silent.map(Obstacle::Silent))
-            .or(self.member_without_hashes().map(Obstacle::OldRelease))
-            .or(halted.map(|it| Obstacle::Halted(it.0)))
-            .or(self.driver.failed_command().map(|_| Obstacle::Halted(id)))
-            .or(is_rejected.then_some(Obstacle::StepRejected))
+        if let Some((id, _)) = reports().find(|(_, report)| report.version < newest) {
+            return Some(Obstacle::NotUpgraded(id, newest));
+        }
+        let is_silent = |id: &NodeId| self.reports.has_waited() && self.reports.of(*id).is_none();
+        if let Some(id) = self.replica().servers().find(is_silent) {
+            return Some(Obstacle::Silent(id));
+        }
+        if let Some(id) = self.member_without_hashes() {
+            return Some(Obstacle::OldRelease(id));
+        }
+        if let Some((id, _)) = reports().find(|(_, report)| report.stall.is_some()) {
+            return Some(Obstacle::Halted(id));
+        }
+        if self.driver.failed_command().is_some() {
+            return Some(Obstacle::Halted(own_id));
+        }
+        (self.finalization() == Finalization::Blocked).then_some(Obstacle::StepRejected)
     }
 
     /// Returns the gate if the cluster has never run in an earlier version, so that there is nothing to roll back to.
@@ -264,11 +378,15 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         for index in 1..=log.last_position().index.get() {
             match self.entry_at(index) {
+                // The state machine has run in version 0.
                 Some(Entry::Write { .. } | Entry::Wake { .. }) => return None,
+                // The first version is already proposed.
                 Some(Entry::Version { .. }) => return Some(Gate::Closed),
                 _ => {}
             }
         }
+        // The log has no command. If this process has found that log at its start, the cluster can still have run with an
+        // older binary. It then counts as new only if this binary cannot serve without a version.
         let needs_version =
             *self.machine().versions_raw().start() > 0 || self.migrations().is_some();
         (needs_version || self.upgrade.as_ref()?.has_started_empty).then_some(Gate::Open)
@@ -277,9 +395,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn is_held_or_halted(&self) -> bool {
         self.any_member(Flags::HOLDS)
             || self.stall().is_some()
-            || self.reports.iter().any(|it| it.1.stall.is_some())
+            || (self.reports.iter()).any(|(_, report)| report.stall.is_some())
     }
 
+    /// Returns what this node could finalize as the leader, once the members have passed a barrier.
     fn candidate(&self) -> Option<Candidate> {
         if !self.is_leader() || !self.has_all_reports() || self.is_held_or_halted() {
             return None;
@@ -292,21 +411,25 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         (candidate.version > self.version_in_log() || candidate.is_new_format).then_some(candidate)
     }
 
+    /// Sets, keeps or drops the barrier, and polls the members while it waits. Returns the gate.
     fn step_barrier(&mut self, now_ms: u64) -> Gate {
-        let earlier = self.upgrade_mut().barrier.take();
         let Some(candidate) = self.candidate() else {
-            return match self.upgrade_mut().is_informed && self.is_held_or_halted() {
-                true => Gate::Blocked,
-                false => Gate::Closed,
-            };
+            self.upgrade_mut().barrier = None;
+            // A node that is not informed refuses no command, because the version can be finalized already.
+            if self.upgrade_mut().is_informed && self.is_held_or_halted() {
+                return Gate::Blocked;
+            }
+            return Gate::Closed;
         };
-        let earlier = earlier.filter(|it| it.candidate == candidate);
-        let mut barrier = earlier.unwrap_or(Barrier {
-            candidate,
-            index: self.replica().node().log().last_position().index.get(),
-            since_ms: now_ms,
-            next_poll_ms: now_ms,
-        });
+        let mut barrier = match self.upgrade_mut().barrier {
+            Some(barrier) if barrier.candidate == candidate => barrier,
+            _ => Barrier {
+                candidate,
+                index: self.replica().node().log().last_position().index.get(),
+                since_ms: now_ms,
+                next_poll_ms: now_ms,
+            },
+        };
         let must_poll = now_ms >= barrier.next_poll_ms;
         if must_poll {
             barrier.next_poll_ms = now_ms.saturating_add(POLL_MS);
@@ -319,10 +442,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if must_poll {
             self.report_to_all(true);
         }
-        // Right after a restart of all nodes, commands wait briefly, so that they already get the new version.
-        match self.reports.has_waited() {
-            true => Gate::CatchingUp,
-            false => Gate::Closed,
+        if self.reports.has_waited() {
+            Gate::CatchingUp
+        } else {
+            // Right after a restart of all nodes, commands wait briefly, so that they already get the new version.
+            Gate::Closed
         }
     }
 }
