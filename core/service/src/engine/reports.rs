@@ -1,7 +1,8 @@
 //! [`Reports`]: what members tell each other about their versions and states.
 //!
 //! A node polls for reports only while it needs them. Releases before 0.1.4 do not respond. So an entry that those
-//! releases cannot decode enters the log only when all members have reported.
+//! releases cannot decode enters the log only when all members have reported. The exception is a skip that an operator
+//! has requested.
 
 use alloc::vec::Vec;
 
@@ -10,20 +11,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::driver::Stall;
 
-/// The version and the apply progress of a node.
+/// The version and the apply progress of a node. The order of the serialized fields is a wire format, and no field can be
+/// added, because release 0.1.4 drops a longer report.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Report {
     /// The version of the node's binary.
     pub(crate) version: u32,
     /// The finalized version in the node's state.
     pub(crate) finalized: u32,
+    /// The last applied index.
     pub(crate) applied: u64,
+    /// Where and why apply is halted.
     pub(crate) stall: Option<Stall>,
-    /// The index of a command that an operator has asked to skip, or 0.
+    /// The index of a command that an operator has asked to skip, or 0. On the wire, see [`pack`](Self::pack).
     pub(crate) skip_request: u64,
+    /// The newest periodic checksum that the node has published.
     pub(crate) checksum: Checksum,
     /// The index of a command that has panicked on the node, and that the node has never applied, or 0. This field
-    /// travels in a separate frame, because release 0.1.4 drops a longer report.
+    /// travels in a separate frame after the report. If that frame is lost, the 0 only delays a skip.
     #[serde(skip)]
     pub(crate) never_applied: u64,
     /// See [`pack`](Self::pack).
@@ -62,14 +67,23 @@ impl Report {
 
     /// Returns the version that a binary needs to read the state that the node sends.
     pub(crate) fn exported_version(&self) -> u32 {
-        match self.flags.has(Flags::DOWNGRADES) {
-            true => self.finalized,
-            false => self.version,
+        if self.flags.has(Flags::DOWNGRADES) {
+            self.finalized
+        } else {
+            self.version
         }
     }
 
     /// Prepares the report for sending. Release 0.1.4 drops a longer report, and a separate frame with a hold could be lost.
-    /// So the flags and the version travel in `skip_request`, which only a halted node needs.
+    /// So the flags and the version travel in `skip_request`, which only a halted node needs:
+    ///
+    /// | Bits | Content |
+    /// |---|---|
+    /// | 63 | set, so that 0.1.4 finds no command with this index |
+    /// | 32 to 39 | the flags |
+    /// | 0 to 31 | the version of the binary |
+    ///
+    /// A halted node sends no flags. It needs no hold, because a leader treats a halt like a hold.
     ///
     /// With `hides_version`, 0.1.4 sees no version that it could finalize, and no checksum that it could compare.
     pub(super) fn pack(&mut self, hides_version: bool) {
@@ -86,9 +100,10 @@ impl Report {
     /// Reverses [`pack`](Self::pack).
     pub(super) fn unpack(&mut self) {
         if self.skip_request >= Self::NO_INDEX {
-            let [version @ .., flags, _, _, _] =
-                core::mem::take(&mut self.skip_request).to_le_bytes();
-            (self.version, self.flags) = (u32::from_le_bytes(version), Flags(flags));
+            let [version @ .., flags, _, _, _] = self.skip_request.to_le_bytes();
+            self.skip_request = 0;
+            self.version = u32::from_le_bytes(version);
+            self.flags = Flags(flags);
             self.checksum.index &= !Self::NO_INDEX;
         }
     }
@@ -104,12 +119,34 @@ pub struct Checksum {
     pub value: u32,
 }
 
-/// The recent reports of the other members.
+/// The last report of a member.
+#[derive(Debug)]
+struct Received {
+    sender: NodeId,
+    /// The time of arrival plus [`Reports::VALID_MS`].
+    expires_ms: u64,
+    report: Report,
+}
+
+/// The recent reports of the other members, and the polling for them.
+///
+/// | State | `rounds` | A missing report means |
+/// |---|---|---|
+/// | idle | 0 | nothing |
+/// | polling | 1 to [`ROUNDS`](Self::ROUNDS) | that the member may still respond |
+/// | [has waited](Self::has_waited) | more, and polls continue | that the member is unreachable, or its release is too old |
+///
+/// Each poll advances the state, and polls happen only while a leader is known. The state returns to idle as soon as no
+/// reports are needed. Reports are accepted in every state.
+///
+/// These invariants hold after each [`must_poll`](Self::must_poll), which runs in every turn:
+///
+/// - There is at most one report for each sender. The sender is in the configuration, and the report has not expired.
+/// - `next_poll_ms` is 0 exactly in the idle state, so that the first poll is not delayed.
 #[derive(Debug, Default)]
 pub(crate) struct Reports {
-    /// The reports as (sender, expiry time, report), at most one for each sender.
-    received: Vec<(NodeId, u64, Report)>,
-    /// The number of consecutive polls. 0 while no reports are needed.
+    received: Vec<Received>,
+    /// The number of consecutive polls.
     rounds: u8,
     next_poll_ms: u64,
     /// Whether session expiry needs reports.
@@ -125,31 +162,41 @@ impl Reports {
     const POLL_MS: u64 = 400;
     /// A member that has not responded to this many polls counts as unreachable.
     const ROUNDS: u8 = 4;
+    /// How long a report counts. Its sender can have restarted with another binary, so old reports prove nothing.
     const VALID_MS: u64 = Self::POLL_MS * Self::ROUNDS as u64;
 
+    /// Replaces the last report of a member.
     pub(crate) fn insert(&mut self, from: NodeId, report: Report, now_ms: u64) {
-        let expires_ms = now_ms.saturating_add(Self::VALID_MS);
-        match self.received.iter_mut().find(|it| it.0 == from) {
-            Some(row) => *row = (from, expires_ms, report),
-            None => self.received.push((from, expires_ms, report)),
+        let received = Received {
+            sender: from,
+            expires_ms: now_ms.saturating_add(Self::VALID_MS),
+            report,
+        };
+        match self.received.iter_mut().find(|it| it.sender == from) {
+            Some(last) => *last = received,
+            None => self.received.push(received),
         }
+        debug_assert!(self.iter().filter(|(id, _)| *id == from).count() == 1);
     }
 
     /// Completes the last report of a member.
     pub(crate) fn set_never_applied(&mut self, from: NodeId, index: u64) {
-        if let Some(row) = self.received.iter_mut().find(|it| it.0 == from) {
-            row.2.never_applied = index;
+        if let Some(last) = self.received.iter_mut().find(|it| it.sender == from) {
+            last.report.never_applied = index;
         }
     }
 
-    /// Drops expired reports. Returns whether to poll now.
+    /// Drops the reports that have expired or are not from members. Returns whether to poll now, and counts that poll.
     pub(crate) fn must_poll(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
+        debug_assert!((self.rounds == 0) == (self.next_poll_ms == 0));
         self.received
-            .retain(|it| now_ms < it.1 && node.config().contains(it.0));
+            .retain(|it| now_ms < it.expires_ms && node.config().contains(it.sender));
         if !(is_needed || self.is_wanted) {
-            (self.rounds, self.next_poll_ms) = (0, 0);
+            self.rounds = 0;
+            self.next_poll_ms = 0;
             return false;
         }
+        // Without a leader, this node may be the one that is cut off, so the silence of others must not count.
         let is_due = now_ms >= self.next_poll_ms && node.leader_id().is_some();
         if is_due {
             self.rounds = self.rounds.saturating_add(1);
@@ -163,24 +210,27 @@ impl Reports {
         self.rounds > Self::ROUNDS
     }
 
+    /// Returns the report of a member.
     pub(crate) fn of(&self, id: NodeId) -> Option<&Report> {
-        self.iter().find(|it| it.0 == id).map(|it| it.1)
+        let last = self.received.iter().find(|it| it.sender == id)?;
+        Some(&last.report)
     }
 
     /// Returns the report of a member, if it has arrived at this time or later.
     pub(super) fn since(&self, id: NodeId, time_ms: u64) -> Option<&Report> {
-        let (_, expires_ms, report) = self.received.iter().find(|it| it.0 == id)?;
-        (*expires_ms >= time_ms.saturating_add(Self::VALID_MS)).then_some(report)
+        let last = self.received.iter().find(|it| it.sender == id)?;
+        (last.expires_ms >= time_ms.saturating_add(Self::VALID_MS)).then_some(&last.report)
     }
 
+    /// Returns each report with its sender.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
-        self.received.iter().map(|it| (it.0, &it.2))
+        self.received.iter().map(|it| (it.sender, &it.report))
     }
 
     /// Returns the members that have applied this index, and whose apply is not halted.
     pub(crate) fn past(&self, index: u64) -> impl Iterator<Item = (NodeId, &Report)> {
         self.iter()
-            .filter(move |it| it.1.applied >= index && it.1.stall.is_none())
+            .filter(move |(_, report)| report.applied >= index && report.stall.is_none())
     }
 }
 
