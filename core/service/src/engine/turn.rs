@@ -1,4 +1,7 @@
 //! One turn of an [`Engine`]: forwards requests to the leader, applies committed commands, and emits responses.
+//!
+//! [`Engine::outputs_with`] has the steps in order, with the reasons for that order. Inputs and steps only queue their frames
+//! and responses, and the end of the turn emits them. So both queues are empty after a turn, unless the node had already stopped.
 
 use alloc::vec::Vec;
 
@@ -21,35 +24,30 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Acknowledges the responses of a session below `first_unacked`, so that the cluster can drop them. This is best
     /// effort: there are no retries.
     pub fn acknowledge(&mut self, session: u64, first_unacked: u64, now_ms: u64) {
-        let (seq, command, time_ms) = (ACK_ONLY, &[][..], self.time_ms(now_ms));
-        match self
-            .replica()
-            .node()
-            .leader_id()
-            .filter(|_| first_unacked > seq)
-        {
-            Some(leader) if !self.is_leader() => {
-                self.send(
-                    leader,
-                    &Frame::Write {
-                        session,
-                        seq,
-                        first_unacked,
-                        command,
-                    },
-                );
-            }
-            Some(_) if self.takes_commands() => {
-                Entry::Write {
-                    session,
-                    seq,
-                    first_unacked,
-                    time_ms,
-                    command,
-                }
-                .propose(self.replica_mut());
-            }
-            _ => {}
+        let time_ms = self.time_ms(now_ms);
+        let Some(leader) = self.replica().node().leader_id() else {
+            return;
+        };
+        if first_unacked == ACK_ONLY {
+            return;
+        }
+        if !self.is_leader() {
+            let frame = Frame::Write {
+                session,
+                seq: ACK_ONLY,
+                first_unacked,
+                command: &[],
+            };
+            self.send(leader, &frame);
+        } else if self.takes_commands() {
+            let entry = Entry::Write {
+                session,
+                seq: ACK_ONLY,
+                first_unacked,
+                time_ms,
+                command: &[],
+            };
+            entry.propose(self.replica_mut());
         }
     }
 
@@ -70,6 +68,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if !self.driver.is_current() {
             return None;
         }
+        // A removal waits for proof that the remaining voters work. Otherwise the leader could append a joint configuration
+        // that it cannot commit.
         if let Change::Remove(id) = *change
             && let progress @ (Ok(false) | Err(_)) = self.may_remove(NodeId::new(id), now_ms)
         {
@@ -81,10 +81,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .step(replica, state.membership(), change, time_ms)
     }
 
+    /// Handles the leader's progress with a change that this node has requested, and responds if the change has ended.
     pub(super) fn on_change_progress(&mut self, id: RequestId, progress: Progress, now_ms: u64) {
         let changes = &mut self.changes;
-        let end = changes.on_change_progress(id, progress, now_ms, self.timeout_ms);
-        self.responses.extend(end);
+        let response = changes.on_change_progress(id, progress, now_ms, self.timeout_ms);
+        self.responses.extend(response);
     }
 
     /// Runs one turn: handles timeouts, applies committed commands, and passes each [`Output`] to `emit`. After an
@@ -103,63 +104,78 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         now_ms: u64,
         mut emit: impl FnMut(Output<'_, P>),
     ) -> Result<(), Stop> {
+        // The timeout comes first, because it can change the role on which all other steps depend.
         self.driver.begin_turn(now_ms)?;
         // Loading a snapshot can have advanced the cluster time.
         self.clock.set(self.time_ms(now_ms), now_ms);
+        // This can reset the clock, so it precedes the steps that put a timestamp into an entry.
         self.probe_quorum(now_ms);
+        // This can propose a version, which the commands of this turn must follow in the log.
         self.exchange_reports(now_ms);
         self.forward_requests(admission, now_ms);
         self.forward_changes(now_ms);
         self.wake_machine(now_ms);
-        let version = self.replicated().version();
-        let applied = self.apply_committed(now_ms, &mut emit);
-        if self.replicated().version() > version {
+
+        // This takes the outputs of the replica, so it follows all steps that propose. After an error, the turn still emits
+        // the responses to the commands that were applied.
+        let old_version = self.replicated().version();
+        let result = self.apply_committed(now_ms, &mut emit);
+        if self.replicated().version() > old_version {
             // After this snapshot, the node no longer needs the code for older versions.
             self.driver.save_soon();
         }
-        let applied_index = self.applied();
+
+        // Timeouts follow apply, so that a request that completes in this turn does not fail.
+        let applied = self.applied();
         self.requests
-            .finish_due(applied_index, now_ms, &mut self.responses);
+            .finish_due(applied, now_ms, &mut self.responses);
         self.changes.time_out(now_ms, &mut self.responses);
+
         for (to, bytes) in self.frames.drain(..) {
             emit(Output::Send(to, Packet::Frame(bytes)));
         }
         for (id, response) in self.responses.drain(..) {
             emit(Output::Answer(id, response));
         }
+        // The successor's vote request can be the next input. The diagnostics would then see no transfer.
         self.was_transferring = self.replica().node().transfer_target().is_some();
-        applied
+        result
     }
 
     /// Sends this node's reads and writes to the leader, or accepts them if this node is the leader.
     fn forward_requests(&mut self, admission: &mut impl Admission<M, P>, now_ms: u64) {
         let node = self.replica().node();
-        let (id, term) = (node.id(), node.current_term());
+        let term = node.current_term();
         let Some(leader) = node.leader_id() else {
             return;
         };
+        let is_leader = leader == node.id();
         let time_ms = self.time_ms(now_ms);
         let date = self.date(time_ms);
-        let (known, takes_commands) = (
-            (self.applied(), self.finalized_version()),
-            self.takes_commands(),
-        );
-        let ((replica, state), mut rejected) = (self.driver.parts(), Vec::new());
-        let (leader_state, frames) = (&mut self.leader_state, &mut self.frames);
+        let applied = self.applied();
+        let version = self.finalized_version();
+        let takes_commands = self.takes_commands();
+        let (replica, state) = self.driver.parts();
+        let leader_state = &mut self.leader_state;
+        let frames = &mut self.frames;
+        // `send_due` borrows the requests, so rejected writes fail afterwards.
+        let mut rejected = Vec::new();
+        // The closure returns `false` for a request that must be retried soon.
         self.requests
-            .send_due(term, leader == id, known, now_ms, |request| {
-                if leader == id {
-                    let can_accept =
-                        takes_commands || matches!(request, LeaderRequest::Read { .. });
-                    if can_accept
-                        && let Some(write) =
-                            admission::check(admission, (replica, state), &request, time_ms)
+            .send_due(term, is_leader, (applied, version), now_ms, |request| {
+                if is_leader {
+                    // Reads continue while writes wait, for example for a finalization.
+                    let is_read = matches!(request, LeaderRequest::Read { .. });
+                    if !(takes_commands || is_read) {
+                        return false;
+                    }
+                    if let Some(write) =
+                        admission::check(admission, (replica, state), &request, time_ms)
                     {
                         rejected.push(write);
                         return true;
                     }
-                    return can_accept
-                        && leader_state.accept(replica, request, None, time_ms, date);
+                    return leader_state.accept(replica, request, None, time_ms, date);
                 }
                 let frame = match request {
                     LeaderRequest::Write {
@@ -191,6 +207,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return;
         };
         let membership = self.driver.state().membership();
+        // A change without a request ID is this node's own, and gets no response.
         let mut due = self.changes.take_due(now_ms);
         if let Some(info) = &self.node_info
             && self.driver.is_current()
@@ -203,6 +220,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             let id = id.get();
             due.push((None, Change::Add { id, address, store }));
         }
+        // The leader completes a removal whose requester has left the configuration, and can no longer ask for the last step.
         if leader == id
             && self.retires_node_ids
             && self.driver.is_current()
@@ -212,8 +230,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         for (request, change) in due {
             if leader != id {
-                let id = request;
-                self.send(leader, &Frame::Change { id, change });
+                let frame = Frame::Change {
+                    id: request,
+                    change,
+                };
+                self.send(leader, &frame);
                 continue;
             }
             let progress = self.step_change(&change, now_ms);
@@ -242,12 +263,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         // A leader does not set its clock from its own entries: their timestamps are late by the commit latency.
         let term = self.replica().node().current_term();
         let own_term = self.is_leader().then_some(term);
-        let (mut reads, mut writes) = (Vec::new(), Vec::new());
-        let (leader_state, change_executor, clock) = (
-            &mut self.leader_state,
-            &mut self.change_executor,
-            &mut self.clock,
-        );
+        // The closure cannot borrow the whole engine, so it collects the reads and writes that need a response.
+        let mut reads = Vec::new();
+        let mut writes = Vec::new();
+        let leader_state = &mut self.leader_state;
+        let change_executor = &mut self.change_executor;
+        let clock = &mut self.clock;
         let result = self.driver.outputs(now_ms, |event| match event {
             Event::Send(to, envelope) => emit(Output::Send(to, Packet::Envelope(envelope))),
             Event::Applied {
@@ -257,9 +278,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 state,
             } => {
                 writes.extend(outcome);
-                ticket
-                    .into_iter()
-                    .for_each(|it| leader_state.on_proposal_done(it));
+                if let Some(ticket) = ticket {
+                    leader_state.on_proposal_done(ticket);
+                }
                 if own_term != Some(position.term) {
                     clock.set(state.time_ms(), now_ms);
                 }
@@ -273,19 +294,24 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 leader_state.on_proposal_done(ticket);
             }
             Event::ReadReady(ticket) => {
+                // The condition is constant, so only state machines that opt in contain this code.
                 if M::quorum_time_since_raw().is_some() {
                     self.quorum_time.on_read_ready(ticket, now_ms);
                 }
                 reads.extend(leader_state.take_read_origin(ticket));
             }
+            // The origin of the read retries.
             Event::ReadLost(ticket) => drop(leader_state.take_read_origin(ticket)),
         });
         writes.into_iter().for_each(|it| self.respond(it));
         for origin in reads {
             let read_id = origin.read_id;
-            let index = match read_id & Probe::MARK {
-                0 => self.replica().applied().get(),
-                _ => self.replica().node().log().last_position().index.get(),
+            let is_probe = read_id & Probe::MARK != 0;
+            let index = if is_probe {
+                // The sender wants to know how far to apply the log before it takes a command for lost.
+                self.replica().node().log().last_position().index.get()
+            } else {
+                self.replica().applied().get()
             };
             match origin.from {
                 None => self.requests.on_read_index(read_id, index),
@@ -295,7 +321,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         result
     }
 
-    /// Sets whether this node, if it leads, gives no results to the nodes that forward writes. They retry.
+    /// Sets whether this node, if it leads, gives no results to the nodes that forward writes. They retry. A quarantined
+    /// leader needs this, or the results of its diverged state would reach clients through other nodes.
     pub(crate) fn withhold_results(&mut self, withholds: bool) {
         self.leader_state.withholds_results = withholds;
     }
@@ -311,6 +338,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if is_skipped {
             // A forwarding node learns of the skip from its own log.
             self.leader_state.take_write_origin(session, seq);
+            // The retries of a remote client are several requests for one write.
             while let Some(id) = self.requests.remove_write(session, seq) {
                 self.responses.push((id, Err(Error::Skipped)));
             }
@@ -318,8 +346,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         let response = response.as_deref();
         // A remote client's command can be older than this process. If it has panicked in an earlier process, the leader may
-        // be skipping it on that evidence. So a follower passes on only the leader's result.
-        if self.upgrade.is_none() || self.is_leader() || self.requests.is_own(session) {
+        // be skipping it on that evidence. So a follower passes on only the leader's result. Without maintenance, `upgrade`
+        // is `None`, and the node reports no such evidence.
+        let may_use_own_result =
+            self.upgrade.is_none() || self.is_leader() || self.requests.is_own(session);
+        if may_use_own_result {
             self.requests
                 .on_write_result(session, seq, response, &mut self.responses);
         }
