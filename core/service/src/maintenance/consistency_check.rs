@@ -1,4 +1,33 @@
 //! [`ConsistencyCheck`]: detects members whose states differ, and contains a node that has diverged from the majority.
+//!
+//! # When a node has diverged
+//!
+//! Each server computes checksums of its state, periodically and once more when writes end. Checksums are comparable only at
+//! the same [`Point`], and between binaries with the same version. Every server judges every server, including itself.
+//!
+//! A server has *diverged* if its checksum differs from a checksum that a majority of the voting servers share. That majority
+//! must have at least two servers, and these servers do not count towards it:
+//!
+//! - a server that has diverged itself, so that removing a correct server cannot reverse a verdict;
+//! - a server whose state is an unconfirmed [copy](copies), because a copy repeats the mistakes of its donor.
+//!
+//! A node also accepts a newer verdict that a member [announces](announcement), about that member or about this node. A
+//! difference without such a majority, as between two servers with a witness, is only reported: no node has diverged then. Nor
+//! does a node ever count as diverged if its checksums are [unstable](ConsistencyCheck::set_unstable).
+//!
+//! # What happens to a diverged node
+//!
+//! - It keeps its vote and its log, continues to apply commands, and by default still serves clients.
+//! - The servers [report](ConsistencyCheck::verdicts) it. Its runtime stores the verdict, which so survives a restart.
+//! - Its state does not spread: it is no donor, and [sends no snapshot](containment). If it leads when a member needs a
+//!   snapshot, it transfers the leadership.
+//! - With the optional [quarantine](ConsistencyCheck::set_quarantine), it also refuses writes, linearizable reads and backups,
+//!   gives no results to the nodes that forward writes, and transfers any leadership that it wins.
+//!
+//! The verdict itself starts no repair, because the majority can be the side that has run a faulty binary. An operator starts
+//! a [resync], which replaces the node's state. The verdict ends with that resync, when the node's checksum equals that of the
+//! trusted servers again, when the trusted servers differ among themselves without a majority, or when none of them is left.
+//! *Trusted* servers are the voting servers that have not diverged.
 
 use alloc::collections::BTreeMap;
 
@@ -30,15 +59,19 @@ use verdict::Verdict;
 /// [sends a snapshot](Self::withhold_snapshot) or [adopts a state](Self::donors).
 #[derive(Debug, Default)]
 pub struct ConsistencyCheck {
+    // `debug_assert_invariants` lists the invariants between these fields. `Verdict` and `Resync` describe their states.
+    /// This node. Its `comparison` is unused.
     own: Server,
+    /// The other members from which this node has a report or an announcement.
     members: BTreeMap<NodeId, Server>,
-    quiet: Quiet,
+    idle: IdleTimer,
     /// `None` until this node has something to announce.
     next_announcement_ms: Option<u64>,
     containment: Containment,
     copies: Copies,
     resync: Resync,
-    /// Whether the operator has declared the donor of the resync right.
+    /// Whether the operator has named the donor of the last resync, and so declared its state right. The copy then needs no
+    /// confirmation.
     is_donor_named: bool,
 }
 
@@ -53,11 +86,14 @@ struct Server {
     is_copy: bool,
 }
 
-/// The time since the last applied entry.
+/// Measures the time since the last applied entry. Without an idle checksum, a divergence after the last periodic checksum
+/// would stay unnoticed until writes resume.
 #[derive(Debug, Default)]
-struct Quiet {
+struct IdleTimer {
+    /// The last applied index, which has not changed since `since_ms`.
     applied: u64,
     since_ms: u64,
+    /// Whether the runtime was already asked for the checksum of this idle period.
     has_checksum: bool,
 }
 
@@ -68,6 +104,7 @@ impl ConsistencyCheck {
         engine: &mut Engine<M, P>,
         checksum: Checksum,
     ) {
+        // A checksum of the new state would end the verdict, although a crash can still bring the old state back.
         if self.resync.is_saving() {
             return;
         }
@@ -89,20 +126,18 @@ impl ConsistencyCheck {
         wait_ms: u64,
         now_ms: u64,
     ) -> bool {
-        if self.quiet.applied != engine.applied()
-            || !engine.is_current()
-            || self.resync.is_running()
+        if self.idle.applied != engine.applied() || !engine.is_current() || self.resync.is_running()
         {
-            self.quiet = Quiet {
+            self.idle = IdleTimer {
                 applied: engine.applied(),
                 since_ms: now_ms,
                 has_checksum: false,
             };
         }
-        let is_due = !self.quiet.has_checksum
-            && now_ms > self.quiet.since_ms.saturating_add(wait_ms)
+        let is_due = !self.idle.has_checksum
+            && now_ms > self.idle.since_ms.saturating_add(wait_ms)
             && engine.replica().servers().next().is_some();
-        self.quiet.has_checksum |= is_due;
+        self.idle.has_checksum |= is_due;
         is_due
     }
 
@@ -118,6 +153,7 @@ impl ConsistencyCheck {
         }
     }
 
+    /// Stores a checksum of this node, compares it with all members, and updates the verdicts.
     fn record_own<M: RawMachine, P: Payload>(
         &mut self,
         engine: &Engine<M, P>,
@@ -134,6 +170,7 @@ impl ConsistencyCheck {
         self.judge(engine.replica(), at);
     }
 
+    /// Like [`record_own`](Self::record_own), for a member. Reports and announcements repeat checksums, which count once.
     fn record_member<M: RawMachine, P: Payload>(
         &mut self,
         engine: &Engine<M, P>,
@@ -142,7 +179,8 @@ impl ConsistencyCheck {
         value: u32,
     ) {
         let member = self.members.entry(id).or_default();
-        if member.checksums.insert(at, value) {
+        let is_new = member.checksums.insert(at, value);
+        if is_new {
             member
                 .comparison
                 .update(&self.own.checksums, &member.checksums, at);
@@ -153,6 +191,7 @@ impl ConsistencyCheck {
     /// Compares the checksums that have arrived. Call this before each turn.
     pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         for (id, report) in engine.reports.iter() {
+            // Binaries with different versions can encode equal states differently.
             if report.version == engine.own_version() {
                 let Checksum { index, value } = report.checksum;
                 self.record_member(engine, id, Point::periodic(index), value);
@@ -171,8 +210,34 @@ impl ConsistencyCheck {
         self.acquit_last_copy(engine);
         self.hand_over(engine, now_ms);
         self.step_resync(engine, now_ms);
+        // This follows the resync, so that the state is marked as a copy in the step that chooses the donor.
         self.step_copies(engine);
+        // This comes last, so that members learn the results of all other steps at once.
         self.announce(engine, now_ms);
+        self.debug_assert_invariants(engine);
+    }
+
+    /// Checks the invariants that hold after each [`act`](Self::act).
+    fn debug_assert_invariants<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) {
+        // A diverged node has a trusted peer. Otherwise no node could seed a new member.
+        debug_assert!(
+            self.diverged_at().is_none() || self.trusted_peers(engine.replica()).next().is_some()
+        );
+        // Only the verdicts on other members come from their own admission.
+        debug_assert!(!self.own.verdict.is_admitted);
+        debug_assert!(match self.resync {
+            // The state counts as a copy before the copy arrives.
+            Resync::Copying(_) => self.own.is_copy,
+            // The node has no checksum to publish, and a durable state cannot be replaced by the old state.
+            Resync::Saving {
+                is_durable,
+                has_old_state,
+                ..
+            } => self.own.checksums.newest().is_none() && !(is_durable && has_old_state),
+            // Only an operator overrides the doubts about a donor.
+            Resync::Adopting { .. } => self.is_donor_named,
+            Resync::Idle | Resync::Choosing { .. } | Resync::Ended(_) => true,
+        });
     }
 
     /// Returns the last index at which a member's state was equal to this node's state, or 0.
@@ -185,11 +250,11 @@ impl ConsistencyCheck {
 
     /// Returns a problem for each member whose state differs from this node's state.
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
-        self.members.iter().filter_map(|(&node, it)| {
+        self.members.iter().filter_map(|(&node, member)| {
             Some(Problem::StatesDiffer {
                 node,
-                after: it.comparison.last_match.index,
-                at: it.comparison.first_mismatch?.index,
+                after: member.comparison.last_match.index,
+                at: member.comparison.first_mismatch?.index,
             })
         })
     }

@@ -7,7 +7,7 @@ use raftbare::replica::Payload;
 use serde::{Deserialize, Serialize};
 
 use super::ConsistencyCheck;
-use super::checksums::Point;
+use super::checksums::{Point, Sample};
 use crate::codec::format;
 use crate::engine::Engine;
 use crate::raw::RawMachine;
@@ -19,14 +19,17 @@ const PERIOD_MS: u64 = 1_000;
 /// The order of the fields is a wire format. Later releases can append fields.
 #[derive(Serialize, Deserialize)]
 struct Announcement {
+    /// The version of the sender's binary.
     version: u32,
-    checksum: Option<(Point, u32)>,
+    /// The sender's newest checksum.
+    checksum: Option<Sample>,
     has_diverged: bool,
     is_unstable: bool,
     /// The point of the sender's newest evidence about itself.
     judged_at: Point,
     /// Where the sender has seen the receiver differ from a majority.
     receiver_differs_at: Option<Point>,
+    /// Whether the sender's state is an unconfirmed copy.
     is_copy: bool,
 }
 
@@ -95,15 +98,17 @@ impl ConsistencyCheck {
             self.own.verdict.update(at, true);
             self.next_announcement_ms.get_or_insert(0);
         }
+        // The flag precedes the checksum, so that the checksum of a copy never counts towards a majority.
         self.members.entry(from).or_default().is_copy = theirs.is_copy;
-        if let Some((at, value)) = theirs
+        if let Some(Sample { at, value }) = theirs
             .checksum
             .filter(|_| theirs.version == engine.own_version())
         {
             self.record_member(engine, from, at, value);
         }
         let verdict = &mut self.members.entry(from).or_default().verdict;
-        (verdict.is_admitted, verdict.is_unstable) = (theirs.has_diverged, theirs.is_unstable);
+        verdict.is_admitted = theirs.has_diverged;
+        verdict.is_unstable = theirs.is_unstable;
         verdict.update(theirs.judged_at, theirs.has_diverged);
     }
 }

@@ -28,7 +28,16 @@ impl Point {
     }
 }
 
+/// A checksum with its point. The order of the fields is a wire format.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Sample {
+    pub(super) at: Point,
+    pub(super) value: u32,
+}
+
 /// The last checksums of a node. Several are kept, because nodes reach an index at different times.
+///
+/// Invariants: there are at most [`LEN`](Self::LEN) checksums, and none has the index 0, which stands for "no checksum".
 #[derive(Debug, Default)]
 pub(super) struct RecentChecksums(BTreeMap<Point, u32>);
 
@@ -37,49 +46,64 @@ impl RecentChecksums {
 
     /// Returns whether the checksum is new. After a restart or a resync, a node can have another value at the same point.
     pub(super) fn insert(&mut self, at: Point, value: u32) -> bool {
-        let is_new = at.index != 0 && self.0.insert(at, value) != Some(value);
+        if at.index == 0 {
+            return false;
+        }
+        let old_value = self.0.insert(at, value);
         if self.0.len() > Self::LEN {
             self.0.pop_first();
         }
-        is_new && self.0.contains_key(&at)
+        debug_assert!(self.0.len() <= Self::LEN);
+        // A checksum that is older than all others can have been evicted at once.
+        old_value != Some(value) && self.0.contains_key(&at)
     }
 
     pub(super) fn at(&self, at: Point) -> Option<u32> {
         self.0.get(&at).copied()
     }
 
-    pub(super) fn newest(&self) -> Option<(Point, u32)> {
-        self.0.last_key_value().map(|(&at, &value)| (at, value))
+    pub(super) fn newest(&self) -> Option<Sample> {
+        let (&at, &value) = self.0.last_key_value()?;
+        Some(Sample { at, value })
     }
 }
 
+/// Whether a member's state equals this node's state. Unlike a verdict, a comparison does not say which state is wrong.
+///
+/// The states differ from a mismatch on, until they match at the same point or a later one.
+///
+/// Invariant: `first_mismatch` is after `last_match`.
 #[derive(Debug, Default)]
 pub(super) struct Comparison {
-    /// The last point at which both states were equal.
+    /// The last point at which both states were equal. Its index is 0 if no such point is known.
     pub(super) last_match: Point,
     /// The first point after `last_match` at which the states differed.
     pub(super) first_mismatch: Option<Point>,
 }
 
 impl Comparison {
+    /// Compares the checksums at this point, if both nodes have one.
     pub(super) fn update(&mut self, own: &RecentChecksums, other: &RecentChecksums, at: Point) {
-        match own.at(at).zip(other.at(at)) {
-            _ if at < self.last_match => {}
-            Some((own, other)) if own != other => {
-                self.first_mismatch.get_or_insert(at);
-                if at.index == self.last_match.index {
-                    // The match was with an earlier process, or has covered other rows.
-                    self.last_match = Point::default();
-                }
-            }
-            Some(_) => {
-                self.last_match = at;
-                self.first_mismatch.take_if(|it| *it <= at);
-            }
-            None => {}
+        let (Some(own), Some(other)) = (own.at(at), other.at(at)) else {
+            return;
+        };
+        if at < self.last_match {
+            return;
         }
+        if own == other {
+            self.last_match = at;
+            self.first_mismatch.take_if(|it| *it <= at);
+        } else {
+            self.first_mismatch.get_or_insert(at);
+            if at.index == self.last_match.index {
+                // The match was with an earlier process, or has covered other rows.
+                self.last_match = Point::default();
+            }
+        }
+        debug_assert!(self.first_mismatch.is_none_or(|it| it > self.last_match));
     }
 
+    /// Returns whether the states have matched at `since` or later, and have not differed afterwards.
     pub(super) fn is_equal_since(&self, since: Option<Point>) -> bool {
         self.last_match.index > 0 && Some(self.last_match) >= since && self.first_mismatch.is_none()
     }

@@ -12,9 +12,14 @@ use crate::driver::Fault;
 use crate::engine::Engine;
 use crate::raw::RawMachine;
 
+/// The details of `Server::is_copy` for this node.
+///
+/// [`expect_copy`](ConsistencyCheck::expect_copy) sets that flag before a copy arrives: at a snapshot from the leader, when a
+/// halted node has a donor, or in a resync. Only [`confirm_copy`](ConsistencyCheck::confirm_copy) clears the flag, and never
+/// during a resync.
 #[derive(Debug, Default)]
 pub(super) struct Copies {
-    /// Checksums before this index can come from the state that the copy replaces.
+    /// Checksums before this index can come from the state that the copy replaces. Never decreases.
     first_index: u64,
     /// Whether this node refuses all donors, although they are not known to have diverged.
     keeps_state: bool,
@@ -30,6 +35,7 @@ impl ConsistencyCheck {
         &self,
         engine: &Engine<M, P>,
     ) -> impl Iterator<Item = NodeId> {
+        // The node offers no donor before its state is marked as a copy.
         let expects_copy = self.own.is_copy && self.copies.first_index > engine.applied();
         self.candidates(engine)
             .filter(move |id| expects_copy && !self.is_doubtful(engine, *id))
@@ -55,14 +61,14 @@ impl ConsistencyCheck {
         self.own.is_copy
     }
 
-    /// Notes that this node may get a state that has applied this index. Call this while you fetch a database, and with 0 to
+    /// Records that this node may get a state that has applied this index. Call this while you fetch a database, and with 0 to
     /// restore the [flag](Self::has_unconfirmed_copy) of an earlier process.
     pub fn expect_copy(&mut self, index: u64) {
         self.own.is_copy = true;
         self.copies.first_index = self.copies.first_index.max(index);
     }
 
-    /// Notes that this node's state at this index is known to be right.
+    /// Records that this node's state at this index is known to be right.
     pub(super) fn confirm_copy(&mut self, index: u64) {
         if self.own.is_copy && index >= self.copies.first_index && !self.resync.is_running() {
             self.own.is_copy = false;
@@ -70,6 +76,7 @@ impl ConsistencyCheck {
         }
     }
 
+    /// Marks the state as a copy if it is about to be replaced, and finds out whether this node refuses all donors.
     pub(super) fn step_copies<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         let can_adopt = (self.candidates(engine)).any(|id| !self.is_doubtful(engine, id));
         self.copies.keeps_state = !can_adopt && self.candidates(engine).next().is_some();
@@ -78,7 +85,8 @@ impl ConsistencyCheck {
         }
     }
 
-    /// Returns whether the state of this donor could replace the only right state.
+    /// Returns whether the state of this donor could replace the only right state. There is no such doubt if this node has
+    /// diverged, or if the operator has named the donor.
     fn is_doubtful<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>, donor: NodeId) -> bool {
         let differs = !self.own.verdict.is_unstable
             && (self.members.get(&donor)).is_some_and(|it| it.comparison.first_mismatch.is_some());

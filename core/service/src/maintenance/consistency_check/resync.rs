@@ -4,7 +4,7 @@
 //! crash, it either has the new state, or still counts as diverged.
 
 use raftbare::NodeId;
-use raftbare::replica::Payload;
+use raftbare::replica::{Payload, Replica};
 
 use super::ConsistencyCheck;
 use super::checksums::{Comparison, RecentChecksums};
@@ -38,12 +38,28 @@ pub enum ResyncError {
     Upgrading,
 }
 
+/// The progress of a resync.
+///
+/// | From | To | When |
+/// |---|---|---|
+/// | `Idle`, `Ended` | `Choosing` | an operator begins a resync |
+/// | `Idle`, `Ended` | `Adopting` | an operator names a donor for a halted node that [keeps its state](ConsistencyCheck::keeps_state) |
+/// | `Choosing` | `Copying` | a donor has reported, and no snapshot is under way |
+/// | `Choosing` | `Ended` | no donor has reported in time; or one has, although the operator has named this node |
+/// | `Copying` | `Saving` | the runtime has replaced the state |
+/// | `Copying` | `Idle` | the runtime has canceled the resync |
+/// | `Saving` | `Ended` | the new state is durable, and has applied a new entry |
+/// | `Adopting` | `Ended` | apply has resumed and caught up, or the donor is gone |
+/// | `Ended` | `Idle` | the runtime has taken the result |
+///
+/// Each transition to `Ended(Ok(()))` also ends the verdict. `ConsistencyCheck::debug_assert_invariants` has the invariants.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) enum Resync {
     #[default]
     Idle,
     /// Waits for the report of a donor that has applied this index.
     Choosing {
+        /// The donor that the operator has named. It can be this node.
         from: Option<NodeId>,
         applied: u64,
         end_ms: u64,
@@ -91,60 +107,17 @@ impl ConsistencyCheck {
         from: Option<NodeId>,
         now_ms: u64,
     ) -> Result<(), ResyncError> {
-        let (replica, node) = (engine.replica(), engine.replica().node());
+        if self.resync.is_running() {
+            return Err(ResyncError::Running);
+        }
         let end_ms = now_ms.saturating_add(DONOR_TIMEOUT_MS);
-        let named = self.candidates(engine).find(|it| from == Some(*it));
-        if let Some(from) = named.filter(|_| self.keeps_state() && !self.resync.is_running()) {
-            (self.resync, self.is_donor_named) = (Resync::Adopting { from, end_ms }, true);
+        let named_donor = self.candidates(engine).find(|it| from == Some(*it));
+        if let Some(from) = named_donor.filter(|_| self.keeps_state()) {
+            self.resync = Resync::Adopting { from, end_ms };
+            self.is_donor_named = true;
             return Ok(());
         }
-        let (has_diverged, keeps_state) = (self.diverged_at().is_some(), from == Some(node.id()));
-        // A match from before a mismatch says nothing about that mismatch.
-        let mismatches = self.members.values();
-        let since = mismatches
-            .filter_map(|it| it.comparison.first_mismatch)
-            .max();
-        let equal = self
-            .trusted_peers(replica)
-            .filter(|id| {
-                self.members
-                    .get(id)
-                    .is_some_and(|it| it.comparison.is_equal_since(since) && !it.is_copy)
-            })
-            .chain(voting_servers(replica).filter(|id| *id == node.id() && !self.own.is_copy))
-            .count();
-        let is_donor =
-            |id| (keeps_state && has_diverged) || self.trusted_peers(replica).any(|it| it == id);
-        let obstacles = [
-            (self.resync.is_running(), ResyncError::Running),
-            (engine.stall().is_some(), ResyncError::Halted),
-            (
-                !has_diverged && is_majority(replica, equal),
-                ResyncError::InMajority,
-            ),
-            (
-                !has_diverged && self.problems().next().is_none(),
-                ResyncError::NoDifference,
-            ),
-            (
-                !has_diverged
-                    && from.is_none()
-                    && self.members.keys().any(|id| self.has_diverged(*id)),
-                ResyncError::InMajority,
-            ),
-            (!has_diverged && from.is_none(), ResyncError::NoMajority),
-            (!from.is_none_or(is_donor), ResyncError::BadDonor),
-            (
-                !keeps_state
-                    && !M::is_external_raw()
-                    && engine.replicated().is_ahead()
-                    && engine.postpones_snapshots(),
-                ResyncError::Upgrading,
-            ),
-        ];
-        if let Some((_, error)) = obstacles.into_iter().find(|it| it.0) {
-            return Err(error);
-        }
+        self.check_resync(engine, from)?;
         self.is_donor_named = from.is_some();
         self.resync = Resync::Choosing {
             from,
@@ -153,6 +126,61 @@ impl ConsistencyCheck {
             end_ms,
         };
         Ok(())
+    }
+
+    /// Returns the first reason to refuse a resync.
+    fn check_resync<M: RawMachine, P: Payload>(
+        &self,
+        engine: &Engine<M, P>,
+        from: Option<NodeId>,
+    ) -> Result<(), ResyncError> {
+        let replica = engine.replica();
+        if engine.stall().is_some() {
+            return Err(ResyncError::Halted);
+        }
+        let has_diverged = self.diverged_at().is_some();
+        if !has_diverged {
+            // Without a verdict, this node can have the only right state. So it needs a difference and a named donor.
+            if self.is_in_majority(replica) {
+                return Err(ResyncError::InMajority);
+            }
+            if self.problems().next().is_none() {
+                return Err(ResyncError::NoDifference);
+            }
+            if from.is_none() && self.members.keys().any(|id| self.has_diverged(*id)) {
+                return Err(ResyncError::InMajority);
+            }
+            if from.is_none() {
+                return Err(ResyncError::NoMajority);
+            }
+        }
+        let names_itself = from == Some(replica.node().id());
+        let is_donor =
+            |id| (names_itself && has_diverged) || self.trusted_peers(replica).any(|it| it == id);
+        if !from.is_none_or(is_donor) {
+            return Err(ResyncError::BadDonor);
+        }
+        // A new state in memory is durable only in a snapshot, which the old binary could not read.
+        let needs_snapshot = !names_itself && !M::is_external_raw();
+        if needs_snapshot && engine.replicated().is_ahead() && engine.postpones_snapshots() {
+            return Err(ResyncError::Upgrading);
+        }
+        Ok(())
+    }
+
+    /// Returns whether a majority without copies is known to have the state of this node.
+    fn is_in_majority<P: Payload>(&self, replica: &Replica<P>) -> bool {
+        // A match from before a mismatch says nothing about that mismatch.
+        let newest_mismatch = (self.members.values())
+            .filter_map(|it| it.comparison.first_mismatch)
+            .max();
+        let equal_peers = self.trusted_peers(replica).filter(|id| {
+            let member = self.members.get(id);
+            member.is_some_and(|it| it.comparison.is_equal_since(newest_mismatch) && !it.is_copy)
+        });
+        let own =
+            voting_servers(replica).filter(|id| *id == replica.node().id() && !self.own.is_copy);
+        is_majority(replica, equal_peers.chain(own).count())
     }
 
     /// Returns the donor, while it is the runtime's turn: save the old state, fetch the donor's state, and pass that to
@@ -180,7 +208,9 @@ impl ConsistencyCheck {
         engine: &mut Engine<M, P>,
         is_durable: bool,
     ) {
+        // This resumes snapshots.
         self.cancel_resync(engine);
+        // All checksums and comparisons describe the old state.
         engine.reports.checksum = Checksum::default();
         self.own.checksums = RecentChecksums::default();
         for member in self.members.values_mut() {
@@ -194,7 +224,8 @@ impl ConsistencyCheck {
         };
     }
 
-    /// Notes that the state is being rebuilt from the stored snapshot, as after a panic.
+    /// Records that the state is being rebuilt from the stored snapshot, as after a panic. If that snapshot has the old state,
+    /// the node would serve the old state and look healthy, because checksums come from the runtime's second copy.
     pub(crate) fn on_rebuild<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         if let Resync::Saving {
             after,
@@ -215,6 +246,7 @@ impl ConsistencyCheck {
         Some(result)
     }
 
+    /// Ends the resync and the verdict.
     fn complete_resync<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         self.acquit(engine.applied().max(engine.replica().applied().get()));
         self.resync = Resync::Ended(Ok(()));
@@ -235,15 +267,20 @@ impl ConsistencyCheck {
                 end_ms,
             } => {
                 self.poll_reports(engine, now_ms);
-                let keeps_state = from == Some(engine.replica().node().id());
-                match self.choose_donor(engine, from.filter(|_| !keeps_state), applied) {
-                    Some(_) if keeps_state => {
+                let names_itself = from == Some(engine.replica().node().id());
+                match self.choose_donor(engine, from.filter(|_| !names_itself), applied) {
+                    // A node may keep its diverged state only if no trusted state is available.
+                    Some(_) if names_itself => {
                         self.resync = Resync::Ended(Err(ResyncError::BadDonor));
                     }
-                    Some(donor) if engine.driver.suspend_snapshots() => {
-                        self.resync = Resync::Copying(donor);
+                    Some(donor) => {
+                        // This fails while a snapshot is under way, and the next step retries.
+                        let is_suspended = engine.driver.suspend_snapshots();
+                        if is_suspended {
+                            self.resync = Resync::Copying(donor);
+                        }
                     }
-                    None if now_ms > end_ms && keeps_state => {
+                    None if now_ms > end_ms && names_itself => {
                         // The last checksums of the lost members would renew the verdict.
                         self.members.clear();
                         self.complete_resync(engine);
@@ -251,7 +288,7 @@ impl ConsistencyCheck {
                     None if now_ms > end_ms => {
                         self.resync = Resync::Ended(Err(ResyncError::NoDonor));
                     }
-                    _ => {}
+                    None => {}
                 }
             }
             Resync::Saving {
@@ -260,8 +297,10 @@ impl ConsistencyCheck {
                 has_old_state,
             } if is_durable || engine.driver.is_settled() => {
                 if engine.applied() <= after {
-                    if self.poll_reports(engine, now_ms) {
-                        // This entry acknowledges nothing.
+                    // The polls limit the rate of the proposals.
+                    let has_polled = self.poll_reports(engine, now_ms);
+                    if has_polled {
+                        // This entry acknowledges nothing. It only advances the applied index.
                         engine.acknowledge(0, FIRST_SEQ, now_ms);
                     }
                 } else if !is_durable && engine.snapshot_index() <= after {
@@ -269,6 +308,7 @@ impl ConsistencyCheck {
                 } else if !has_old_state {
                     self.complete_resync(engine);
                 } else if engine.is_current() {
+                    // The stored snapshot has the new state by now, so a second rebuild replaces the old state.
                     engine.driver.request_rebuild();
                 }
             }
@@ -276,16 +316,17 @@ impl ConsistencyCheck {
             Resync::Adopting { from, end_ms } if now_ms > end_ms => {
                 let end_ms = now_ms.saturating_add(DONOR_TIMEOUT_MS);
                 let is_gone = self.candidates(engine).all(|it| it != from);
-                self.resync = match engine.stall().is_some() && is_gone {
-                    true => Resync::Ended(Err(ResyncError::NoDonor)),
-                    false => Resync::Adopting { from, end_ms },
+                self.resync = if engine.stall().is_some() && is_gone {
+                    Resync::Ended(Err(ResyncError::NoDonor))
+                } else {
+                    Resync::Adopting { from, end_ms }
                 };
             }
             _ => {}
         }
     }
 
-    /// Returns the responsive donor that was last seen in a majority.
+    /// Returns the responsive donor that was last seen in a majority. Prefers a donor whose state this binary can read.
     fn choose_donor<M: RawMachine, P: Payload>(
         &self,
         engine: &Engine<M, P>,
@@ -294,7 +335,7 @@ impl ConsistencyCheck {
     ) -> Option<NodeId> {
         self.trusted_peers(engine.replica())
             .filter(|id| from.is_none_or(|it| it == *id))
-            .filter(|id| engine.reports.past(applied).any(|it| it.0 == *id))
+            .filter(|id| engine.reports.past(applied).any(|(peer, _)| peer == *id))
             .max_by_key(|id| {
                 let is_readable = engine
                     .reports

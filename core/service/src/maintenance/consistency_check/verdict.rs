@@ -10,11 +10,20 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
 
-use super::ConsistencyCheck;
 use super::checksums::Point;
+use super::{ConsistencyCheck, Server};
 use crate::engine::Engine;
 use crate::raw::RawMachine;
 
+/// Whether a server has diverged, as far as this node knows.
+///
+/// | Transition | Cause |
+/// |---|---|
+/// | `differs` is set | the server differs from a majority without copies, or an announcement or the store says so |
+/// | `differs` is cleared | the server equals a majority or the trusted servers; the trusted servers are split; the server announces the end of its verdict; this node is [acquitted](ConsistencyCheck::acquit) |
+/// | `is_admitted` changes | each announcement of the server overwrites it. It is never set for this node |
+///
+/// Invariant: `at` never decreases, so delayed evidence cannot undo newer evidence.
 #[derive(Debug, Default)]
 pub(super) struct Verdict {
     /// The point of the newest evidence.
@@ -32,9 +41,11 @@ impl Verdict {
         (self.differs || self.is_admitted) && !self.is_unstable
     }
 
+    /// Records evidence, unless newer evidence is known.
     pub(super) fn update(&mut self, at: Point, differs: bool) {
         if at >= self.at {
-            (self.at, self.differs) = (at, differs);
+            self.at = at;
+            self.differs = differs;
         }
     }
 }
@@ -68,7 +79,8 @@ impl ConsistencyCheck {
         if !replica.node().config().contains(own) {
             return;
         }
-        let servers: Vec<_> = voting_servers(replica)
+        // Both lists have one element for each trusted server, which is `None` if nothing is known.
+        let trusted: Vec<Option<&Server>> = voting_servers(replica)
             .map(|id| {
                 if id == own {
                     Some(&self.own)
@@ -76,43 +88,44 @@ impl ConsistencyCheck {
                     self.members.get(&id)
                 }
             })
-            .filter(|it| !it.is_some_and(|it| it.verdict.has_diverged()))
+            .filter(|server| !server.is_some_and(|it| it.verdict.has_diverged()))
             .collect();
-        let trusted: Vec<_> = servers.iter().map(|it| (*it)?.checksums.at(at)).collect();
-        let count = |value| trusted.iter().filter(|it| **it == Some(value)).count();
-        let Some(common) = trusted
-            .iter()
-            .flatten()
-            .copied()
-            .max_by_key(|it| count(*it))
-        else {
+        let values: Vec<Option<u32>> = trusted.iter().map(|it| (*it)?.checksums.at(at)).collect();
+        let count = |value| values.iter().filter(|it| **it == Some(value)).count();
+        let known_values = || values.iter().flatten().copied();
+        let Some(common) = known_values().max_by_key(|it| count(*it)) else {
             return;
         };
-        let has_majority = is_majority(replica, count(common));
-        let originals = (servers.iter().flatten())
+        let common_count = count(common);
+        let originals = (trusted.iter().flatten())
             .filter(|it| !it.is_copy && it.checksums.at(at) == Some(common));
+
+        // Copies count for a server, but not against one: a copy and its donor could outvote the only correct state.
+        let has_majority = is_majority(replica, common_count);
         let is_proven = is_majority(replica, originals.count());
-        let is_unanimous = trusted.iter().flatten().all(|it| *it == common);
-        let is_split = !has_majority && !is_unanimous && !trusted.contains(&None);
+        let is_unanimous = known_values().all(|it| it == common);
+        // All trusted servers have a checksum, and no value has a majority. So nothing supports an earlier verdict.
+        let is_split = !has_majority && !is_unanimous && !values.contains(&None);
         // A trusted server that is down must not keep a repaired server in quarantine.
-        let can_acquit = is_unanimous && count(common) >= trusted.len().div_ceil(2);
-        let before = self.diverged_at().is_some();
+        let can_acquit = is_unanimous && common_count >= values.len().div_ceil(2);
+        let confirms_copies = is_proven || common_count == values.len();
+
+        let had_diverged = self.diverged_at().is_some();
         for server in self.members.values_mut().chain([&mut self.own]) {
             let Some(value) = server.checksums.at(at) else {
                 continue;
             };
-            if is_proven || (has_majority && value == common) {
-                server.verdict.update(at, value != common);
-            } else if server.verdict.differs && (is_split || (can_acquit && value == common)) {
+            let is_common = value == common;
+            if is_proven || (has_majority && is_common) {
+                server.verdict.update(at, !is_common);
+            } else if server.verdict.differs && (is_split || (can_acquit && is_common)) {
                 server.verdict.update(at, false);
             }
         }
-        if before != self.diverged_at().is_some() {
+        if had_diverged != self.diverged_at().is_some() {
             self.announce_soon();
         }
-        if self.own.checksums.at(at) == Some(common)
-            && (is_proven || count(common) == trusted.len())
-        {
+        if confirms_copies && self.own.checksums.at(at) == Some(common) {
             self.confirm_copy(at.index);
         }
     }
@@ -131,6 +144,7 @@ impl ConsistencyCheck {
         self.announce_soon();
     }
 
+    /// Returns the other voting servers that have not diverged.
     pub(super) fn trusted_peers<P: Payload>(
         &self,
         replica: &Replica<P>,
@@ -170,12 +184,12 @@ impl ConsistencyCheck {
         let is_undecided = self.diverged_at().is_none()
             && (self.members.values())
                 .any(|it| it.comparison.first_mismatch.is_some() && !it.verdict.has_diverged());
-        let members = self
+        let diverged_members = self
             .members
             .keys()
             .copied()
             .filter(|id| self.has_diverged(*id));
-        members
+        diverged_members
             .chain(self.diverged_at().map(|_| own))
             .map(|id| (id, Self::DIVERGED))
             .chain(self.is_quarantined().then_some((own, Self::QUARANTINED)))
