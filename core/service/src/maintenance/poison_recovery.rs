@@ -1,9 +1,41 @@
 //! [`PoisonRecovery`]: takes a cluster past a poison command, that is, a command that panics in `apply`.
 //!
-//! After a panic, a node rebuilds its state up to the command, and halts apply there. If another member has applied the
-//! command, a client may have the response, so the node adopts the state of that member, the donor. If all servers
-//! report that they have never applied the command, or an operator requests it, the leader appends [`Entry::Skip`]. The
-//! halted nodes find that entry in their logs, and resume.
+//! After a panic, a node rebuilds its state up to the command, and halts apply there. It still votes and stores the log. A
+//! command that the node cannot decode halts it in the same way. Apply resumes in one of three ways:
+//!
+//! - You restart the node with a corrected binary, which applies the command.
+//! - Another member has applied the command, so a client may have the response. The node that has panicked adopts the state
+//!   of that member, the *donor*, unless the consistency check doubts that state.
+//! - The leader appends [`Entry::Skip`]. The halted nodes find that entry among their committed entries, and resume without
+//!   the command. Its sender gets an error, also for a retry.
+//!
+//! # When a command is skipped
+//!
+//! Only a user's command is ever skipped, and only a leader that is itself halted at the command proposes the skip.
+//!
+//! The skip is **automatic** if all of these hold:
+//!
+//! - Every server reports that it has panicked at the command, and that none of its processes has ever applied the command.
+//! - The leader's whole log is committed, and has no configuration after the command, because a former member does not report.
+//!
+//! Otherwise an operator can **[request](Engine::request_skip)** the skip. The leader then requires all of these:
+//!
+//! - All servers have reported, or have had time to.
+//! - No server that reports has applied the command.
+//! - The skip [drops no later writes](Engine::skip_drops_later_writes) of the same session.
+//!
+//! # Whether an acknowledged write can be lost
+//!
+//! **A requested skip can lose one:** the skipped command. An earlier process can have acknowledged it, or a server that is down.
+//!
+//! **An automatic skip cannot,** because only a server that has applied a command can have acknowledged it. A server that is
+//! down, or that [may have applied](PoisonRecovery::with_never_applied) the command before a restart, prevents an automatic
+//! skip. So does a server with release 0.1.4, which reports no such evidence. But a *leader* with 0.1.4 does not follow these
+//! rules, and can skip an acknowledged command by itself.
+//!
+//! A server can restart with a corrected binary after its report, and apply the command while the skip is in flight. That
+//! acknowledges nothing, because a follower gives a remote client only the leader's result. Any node that has applied a skipped
+//! command halts at the skip entry with [`Fault::NotSkipped`], and adopts the state of a donor.
 
 use alloc::vec::Vec;
 
@@ -32,15 +64,34 @@ pub struct PoisonRecovery {
 }
 
 /// The recovery from the command at which apply is halted.
+///
+/// | State | Fields | Next state |
+/// |---|---|---|
+/// | none | `index` is 0 | searching, when apply halts at a command |
+/// | searching | `proposed` is not the current term | proposed, when this node leads and [may skip](Self::may_skip) |
+/// | proposed | `proposed` is the current term | searching, in the next term, because the entry can be lost |
+///
+/// A committed skip entry ends the incident in both of the last two states, and a halt at another command begins a new
+/// incident. If apply resumes with a donor's state, the fields stay, so they count only while apply is halted at `index`.
+///
+/// Invariants: `searched` is at least `index`, and the other fields have their defaults while `index` is 0.
 #[derive(Debug, Default)]
 struct Incident {
+    /// The log index of the command.
     index: u64,
-    /// The log after the command was searched for a skip entry up to this index.
+    /// The committed entries after the command were searched for a skip entry up to this index.
     searched: u64,
     /// Whether the searched entries include a configuration.
     has_membership_changed: bool,
     /// The term in which this node has proposed to skip the command.
     proposed: Option<Term>,
+}
+
+/// The header of a write in the log.
+struct WriteHeader {
+    session: u64,
+    seq: u64,
+    first_unacked: u64,
 }
 
 impl PoisonRecovery {
@@ -49,9 +100,9 @@ impl PoisonRecovery {
     pub fn new<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>, panicked: &[u64]) -> Self {
         engine.driver.allow_rebuilds();
         engine.note_start();
-        panicked
-            .iter()
-            .for_each(|index| engine.driver.halt_before(*index));
+        for &index in panicked {
+            engine.driver.halt_before(index);
+        }
         Self {
             scanned_to: LogPosition::ZERO,
             last_index_at_start: engine.replica().node().log().last_position().index.get(),
@@ -83,9 +134,11 @@ impl PoisonRecovery {
         let evidence = stall.filter(|it| self.was_never_applied(engine, *it));
         engine.reports.never_applied = evidence.map_or(0, |it| it.index);
         let Some(stall) = stall else {
+            // A panic first only poisons the state. Apply halts when the rebuild has reached the command again.
             return engine.driver.rebuild(Replicated::blank);
         };
         self.incident.step(engine, stall.index, now_ms);
+        self.incident.debug_assert_invariants();
         None
     }
 
@@ -99,13 +152,15 @@ impl PoisonRecovery {
         if has_new_members || !self.was_never_applied(engine, stall) {
             return Some(engine.replica().node().id());
         }
-        let mut others = engine.reports.iter();
-        let other =
-            others.find(|it| it.1.stall == Some(stall) && it.1.never_applied != stall.index);
-        other.map(|it| it.0)
+        let (blocker, _) = engine.reports.iter().find(|(_, report)| {
+            report.stall == Some(stall) && report.never_applied != stall.index
+        })?;
+        Some(blocker)
     }
 
     /// Returns whether this node has panicked at a command that none of its processes has ever applied.
+    ///
+    /// A panic alone does not show that: a new binary can panic while it replays a command that the old binary has applied.
     fn was_never_applied<M: RawMachine, P: Payload>(
         &self,
         engine: &Engine<M, P>,
@@ -120,13 +175,16 @@ impl PoisonRecovery {
     /// command either.
     fn scan_for_skips<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
         let log = engine.replica().node().log();
-        let scanned_to = core::mem::replace(&mut self.scanned_to, log.last_position());
-        let start = match log.entries().contains(scanned_to) {
-            true => scanned_to.index,
-            false => engine.replica().applied(),
+        let start = if log.entries().contains(self.scanned_to) {
+            self.scanned_to.index
+        } else {
+            // The log was truncated or compacted at that position.
+            engine.replica().applied()
         };
+        self.scanned_to = log.last_position();
         for at in (start.get()..=self.scanned_to.index.get()).skip(1) {
             if let Some(Entry::Skip { index, .. }) = engine.entry_at(at) {
+                // The entry need not be committed, so this only halts apply. The incident skips the command.
                 engine.driver.halt_before(index);
             }
         }
@@ -134,6 +192,15 @@ impl PoisonRecovery {
 }
 
 impl Incident {
+    fn debug_assert_invariants(&self) {
+        debug_assert!(self.searched >= self.index);
+        debug_assert!(
+            self.index != 0
+                || (self.searched == 0 && !self.has_membership_changed && self.proposed.is_none())
+        );
+    }
+
+    /// Skips the command at `index` if the log says so, or else proposes that if it is allowed.
     fn step<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
@@ -148,11 +215,13 @@ impl Incident {
                 ..Self::default()
             };
         }
-        if self.search_skip_entry(engine)
-            && let Some(payload) = command_at(engine.replica(), index).map(|it| it.1.clone())
-        {
+        let has_skip_entry = self.search_skip_entry(engine);
+        if has_skip_entry && let Some((_, payload)) = command_at(engine.replica(), index) {
+            let payload = payload.clone();
             *self = Self::default();
-            engine.driver.resume().skip(index, payload.as_ref());
+            let state = engine.driver.resume();
+            state.skip(index, payload.as_ref());
+            // After this snapshot, a restart no longer replays the command.
             engine.driver.save_soon();
         } else if engine.is_leader() && self.proposed != Some(term) && self.may_skip(engine) {
             let time_ms = engine.time_ms(now_ms);
@@ -177,20 +246,27 @@ impl Incident {
         false
     }
 
+    /// Returns whether this leader may propose the skip. The module documentation has the conditions.
     fn may_skip<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> bool {
-        let (own, node) = (engine.report(), engine.replica().node());
-        let reports = || engine.reports.iter().map(|it| it.1).chain([&own]);
-        let has_all = engine.has_all_reports();
-        if reports().any(|it| it.skip_request == self.index) {
-            return (has_all || engine.reports.has_waited())
+        let own_report = engine.report();
+        let reports = || {
+            let others = engine.reports.iter().map(|(_, report)| report);
+            others.chain([&own_report])
+        };
+        let has_all_reports = engine.has_all_reports();
+        let is_requested = reports().any(|it| it.skip_request == self.index);
+        if is_requested {
+            // The operator accepts the loss of this command, but not of others. A member that has applied it is a donor.
+            return (has_all_reports || engine.reports.has_waited())
                 && reports().all(|it| it.applied < self.index)
                 && !engine.skip_drops_later_writes();
         }
-        // Only a server that has applied a command can have acknowledged it. A former member does not report.
-        let has_whole_log = self.searched == node.log().last_position().index.get();
-        has_whole_log
+        // Only a server that has applied a command can have acknowledged it. A former member does not report, so the
+        // membership must not have changed anywhere in the rest of the log.
+        let last_index = engine.replica().node().log().last_position().index.get();
+        self.searched == last_index
             && !self.has_membership_changed
-            && has_all
+            && has_all_reports
             && reports().all(|it| it.never_applied == self.index)
     }
 }
@@ -238,32 +314,39 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// The first write of a sender opens its session. If that write is skipped, a later write that acknowledges it is
     /// treated as a write of an expired session.
     pub fn skip_drops_later_writes(&self) -> bool {
-        let writes = |index| match self.entry_at(index)? {
+        let write_at = |index| match self.entry_at(index)? {
             Entry::Write {
                 session,
                 seq,
                 first_unacked,
                 ..
-            } if seq != ACK_ONLY => Some((session, seq, first_unacked)),
+            } if seq != ACK_ONLY => Some(WriteHeader {
+                session,
+                seq,
+                first_unacked,
+            }),
             _ => None,
         };
         let start = self.stall().map_or(u64::MAX, |it| it.index);
         let last = self.replica().node().log().last_position().index.get();
-        let Some((session, seq, _)) = writes(start) else {
+        let Some(halted) = write_at(start) else {
             return false;
         };
-        let mut later = (start..=last).filter_map(writes);
-        self.replicated()
-            .sessions()
-            .first_unacked(session)
-            .is_none()
-            && later
-                .find(|it| it.0 == session && it.1 != seq)
-                .is_some_and(|it| it.2 > FIRST_SEQ)
+        let sessions = self.replicated().sessions();
+        if sessions.first_unacked(halted.session).is_some() {
+            // The session is already open.
+            return false;
+        }
+        let next_write = (start..=last)
+            .filter_map(write_at)
+            .find(|it| it.session == halted.session && it.seq != halted.seq);
+        next_write.is_some_and(|it| it.first_unacked > FIRST_SEQ)
     }
 
     /// Asks the leader to skip the command at this index. Returns `false`, and does nothing, unless this node is halted
     /// at that command.
+    ///
+    /// **The command is lost even if it was acknowledged.**
     pub fn request_skip(&mut self, index: u64) -> bool {
         let is_halted = self.skippable().is_some_and(|it| it.index == index);
         if is_halted {
@@ -274,15 +357,15 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns the donors: the members whose state this node can adopt to resume apply.
     pub fn donors(&self) -> impl Iterator<Item = NodeId> {
-        let stall = self.stall().filter(|it| {
+        let stall = self.stall().filter(|stall| {
             matches!(
-                it.fault,
+                stall.fault,
                 Fault::Panicked | Fault::NotSkipped(_) | Fault::Newer(_)
             )
         });
         let past = self.reports.past(stall.map_or(u64::MAX, |it| it.index));
-        past.filter(|it| it.1.exported_version() <= self.own_version())
-            .map(|it| it.0)
+        past.filter(|(_, report)| report.exported_version() <= self.own_version())
+            .map(|(id, _)| id)
     }
 
     /// Returns whether this node can [adopt](Self::adopt) a state with all entries up to this index.
@@ -296,7 +379,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Returns whether an entry after `index` skips this command. A donor that has not reached that entry may have applied
-    /// the command with a corrected binary, and will then need this node's state.
+    /// the command with a corrected binary, and will then need this node's state. If this node adopted the donor's state,
+    /// no state without the command might be left, and all nodes would halt for good.
     fn is_skipped_after(&self, command: u64, index: u64) -> bool {
         let last = self.replica().node().log().last_position().index.get();
         (index..=last).skip(1).any(
@@ -306,6 +390,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Continues with the state of a [donor](Self::donors). Returns the old state.
     pub fn adopt(&mut self, index: u64, state: Replicated<M>) -> Replicated<M> {
+        // Until a snapshot has the new state, a restart would halt at the command again.
         self.driver.force_snapshot();
         self.driver.adopt(index, state)
     }
