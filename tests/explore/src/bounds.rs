@@ -1,4 +1,4 @@
-//! How far the exploration goes.
+//! The bounds of a search.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,17 +17,17 @@ use crate::witness::{WITNESSES, WitnessFlaw};
 /// Which events can happen, and how often. All numbers are for the whole cluster, and at most 7.
 #[derive(Debug, Clone)]
 pub struct Bounds {
-    /// The disks that the servers 1, 2, ... start from: see [`disks`].
+    /// The initial disks of the servers 1, 2, ...: see [`disks`].
     pub disks: Vec<Disk>,
     /// No timer of a follower or candidate fires in this term.
     pub max_term: u64,
-    /// Timers that fire; that of a leader sends heartbeats.
+    /// Timeouts. The timeout of a leader sends heartbeats.
     pub timeouts: u8,
     /// Commands that clients propose.
     pub commands: u8,
-    /// Changes of the membership to [`target`](Self::target).
+    /// Membership changes to [`target`](Self::target).
     pub changes: u8,
-    /// Snapshots that servers take of their own.
+    /// Snapshots that servers take for log compaction.
     pub snapshots: u8,
     /// Linearizable reads.
     pub reads: u8,
@@ -35,20 +35,20 @@ pub struct Bounds {
     pub crashes: u8,
     /// Messages that are duplicated, and reports of an asynchronous disk that are repeated.
     pub duplicates: u8,
-    /// Calls that arrive with fewer entries than they were sent with.
+    /// Calls that arrive with their entries truncated.
     pub cuts: u8,
-    /// Inputs that are followed by another one before all actions are executed.
+    /// Inputs that are followed by another input before all actions are executed.
     pub waits: u8,
     /// Leadership transfers that start or are aborted.
     pub transfers: u8,
-    /// The voters that a change is to lead to.
+    /// The voters after a membership change.
     pub target: Vec<NodeId>,
-    /// The voters that a change leads to after [`target`](Self::target) is reached. Empty: the same again.
+    /// The voters after a further change, once [`target`](Self::target) is reached. If empty, `target` applies again.
     pub second_target: Vec<NodeId>,
     /// The most messages that stay in flight during a step. Each choice of these messages is searched, and the others are
     /// lost. A message can stay for any number of steps. With a limit, servers crash only between steps.
     pub delayed: Option<u8>,
-    /// Steps before the search, which take nothing from these bounds. Needs a witness. After an opening, each timeout of
+    /// Steps before the search, which do not count against these bounds. Needs a witness. After an opening, each timeout of
     /// a leader can also be a [stall](crate::step::Input::Stall).
     pub opening: Option<Opening>,
     /// Whether a leader with a witness can step down at any time.
@@ -64,12 +64,12 @@ pub struct Bounds {
     pub is_stable: bool,
     /// Whether storage is asynchronous. A crash then loses pending writes.
     pub has_async_storage: bool,
-    /// Whether a crash may take entries from a disk that it has had. There may be one leader then: what is forgotten
-    /// between two of them is not found.
+    /// Whether a crash can lose stored entries. This allows only one leader, because a loss between two leaders is not
+    /// detected.
     pub forgets: bool,
     /// Whether node 3, and node 5 if it exists, are [witnesses](crate::witness). Their disks must be new.
     pub has_witness: bool,
-    /// The mistake that all servers make.
+    /// The deliberate bug of all servers.
     pub flaw: Option<Flaw>,
     /// The bug of all asynchronous disks.
     pub async_storage_flaw: Option<AsyncStorageFlaw>,
@@ -78,7 +78,7 @@ pub struct Bounds {
 }
 
 impl Default for Bounds {
-    /// Three new servers, and nothing happens to them.
+    /// Three new servers, without any events.
     fn default() -> Self {
         Self {
             disks: disks("restart 1,2,3 t0 vote - snapshot {1,2,3} log 0/0[]").unwrap_or_default(),
@@ -113,10 +113,10 @@ impl Default for Bounds {
 }
 
 impl Bounds {
-    /// The most servers there can be.
+    /// The maximum number of servers.
     pub const MAX_SERVERS: usize = 5;
 
-    /// The numbers, in the order of [`Trouble`](crate::budget::Trouble).
+    /// The limits, in the order of [`Trouble`](crate::budget::Trouble).
     pub(crate) const fn counts(&self) -> [u8; 10] {
         [
             self.timeouts,
@@ -136,7 +136,7 @@ impl Bounds {
     #[must_use]
     pub fn node_options(&self) -> NodeOptions {
         let mut options = NodeOptions::default();
-        // The smallest number of silent timeouts, so that a leader gives up within the bounds.
+        // The smallest number of silent timeouts, so that a leader steps down within the bounds.
         options.stable_leadership = self
             .is_stable
             .then_some(StableLeadership { silent_timeouts: 2 });
@@ -144,7 +144,7 @@ impl Bounds {
             options.transfer_timeouts = 2;
         }
         options.asynchronous_storage = self.has_async_storage;
-        // Whose disk makes a mistake may well lose what it had.
+        // A server with a deliberate bug can lose stored entries.
         options.refuses_lost_tail = self.flaw.is_none() && self.async_storage_flaw.is_none();
         options
     }
@@ -232,7 +232,7 @@ impl fmt::Display for Bounds {
             (self.recovers, "recover"),
             (self.is_stable, "stable leadership"),
             (self.has_async_storage, "asynchronous storage"),
-            (self.forgets, "disks that forget"),
+            (self.forgets, "lost data"),
         ];
         let on = switches.iter().filter(|it| it.0);
         on.into_iter()
@@ -256,17 +256,17 @@ pub enum Opening {
 pub enum Crash {
     /// Servers do not crash.
     Never,
-    /// Data that is not on the disk is lost.
+    /// Data that is not durable is lost.
     LosesMemory,
-    /// And so may be the last entries on the disk.
+    /// The last entries on the disk can be lost, too.
     LosesEntries,
 }
 
-/// The disks that a script of the simulator begins with, in lines `restart IDS tTERM vote VOTE LOG` and `start IDS`.
+/// Parses the initial disks from a script of the simulator, with lines `restart IDS tTERM vote VOTE LOG` and `start IDS`.
 ///
 /// # Errors
 ///
-/// If it says anything else, or the servers are not 1, 2, ...
+/// If the script has any other line, or the node IDs are not 1, 2, ...
 pub fn disks(script: &str) -> Result<Vec<Disk>, String> {
     let script = Script::parse(script).map_err(|error| error.to_string())?;
     let mut disks = BTreeMap::new();
@@ -275,16 +275,21 @@ pub fn disks(script: &str) -> Result<Vec<Disk>, String> {
             Some(Verb::Start(Ids::These(ids))) => (ids, Disk::default()),
             Some(Verb::Restart(Ids::These(ids), Some(stored))) => (ids, disk_of(stored)),
             None => continue,
-            Some(_) => return Err(format!("`{}` is no start", line.text)),
+            Some(_) => {
+                return Err(format!(
+                    "`{}` is not a `start` or `restart` line",
+                    line.text
+                ));
+            }
         };
         for id in ids {
             if disks.insert(id.get(), disk.clone()).is_some() {
-                return Err(format!("`{}`: {id} was there before", line.text));
+                return Err(format!("`{}`: node {id} is listed twice", line.text));
             }
         }
     }
     if !disks.keys().copied().eq(1..=disks.len() as u64) {
-        return Err("the servers have other numbers than 1, 2, ...".to_string());
+        return Err("the node IDs must be 1, 2, ... without gaps".to_string());
     }
     Ok(disks.into_values().collect())
 }
@@ -294,7 +299,7 @@ fn disk_of(stored: &Stored) -> Disk {
     let snapshot = Snapshot {
         position,
         config: stored.log.snapshot_config().clone(),
-        // As after entries that are no commands.
+        // The state after entries that are not commands.
         state: State {
             applied: position.index,
             digest: 0,
@@ -315,7 +320,7 @@ fn disk_of(stored: &Stored) -> Disk {
     disk
 }
 
-/// The command of the entry at this position: no two of them are equal.
+/// Returns the command of the entry at this position. Each position has a different command.
 #[must_use]
 pub fn command_at(position: LogPosition) -> u64 {
     mix(position.term.get() ^ mix(position.index.get()))

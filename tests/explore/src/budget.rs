@@ -33,7 +33,7 @@ pub enum Trouble {
 
 impl Budget {
     const BITS: u32 = 3;
-    /// The names of all troubles, in their order.
+    /// The names of all kinds of events, in their order.
     pub const NAMES: [&str; 10] = [
         "timeouts",
         "commands",
@@ -51,7 +51,7 @@ impl Budget {
     ///
     /// # Panics
     ///
-    /// If a number is above 7.
+    /// If a limit is above 7.
     #[must_use]
     pub fn new(bounds: &Bounds) -> Self {
         Self(bounds.counts().iter().rev().fold(0, |bits, &count| {
@@ -60,25 +60,25 @@ impl Budget {
         }))
     }
 
-    /// From the number that stands in a row.
+    /// Decodes the value that a row stores.
     #[must_use]
     pub const fn from_bits(bits: u32) -> Self {
         Self(bits)
     }
 
-    /// The number that stands in a row.
+    /// Encodes the budget for a row.
     #[must_use]
     pub const fn bits(self) -> u32 {
         self.0
     }
 
-    /// Whether there is any left.
+    /// Returns whether this event is still allowed.
     #[must_use]
     pub const fn has(self, trouble: Trouble) -> bool {
         self.0 >> (trouble as u32 * Self::BITS) & ((1 << Self::BITS) - 1) > 0
     }
 
-    /// The rest after this event; `None` if the event is no longer allowed.
+    /// Returns the budget after this event, or `None` if the event is no longer allowed.
     #[must_use]
     pub fn less(self, trouble: Trouble) -> Option<Self> {
         self.has(trouble)
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_budget_counts_each_trouble_for_itself() {
+    fn a_budget_counts_each_kind_of_event_separately() {
         let bounds = Bounds {
             commands: 2,
             waits: 7,

@@ -1,8 +1,8 @@
-//! The search: all states of the cluster, in the order of their distance from the start.
+//! A breadth-first search of all states of the cluster.
 //!
-//! Everything has a number: local states, messages, the set of messages under way to a server, histories. A state of
-//! the cluster is the row of the numbers of each server and its messages, of the history and of the budget. The rows
-//! are numbered in the order in which they were found, so that they are the queue of the search, too.
+//! Local states, messages, inboxes and histories are interned, so each has a number. An inbox is the set of messages in
+//! flight to a server. A state of the cluster is a row with the numbers of each server and its inbox, the history, and the
+//! budget. Rows are numbered in the order of their discovery, so they are also the queue of the search.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt;
@@ -32,7 +32,7 @@ pub use moves::Move;
 type Numbered<T> = IndexSet<T, FixedState>;
 type Map<K, V> = HashMap<K, V, FixedState>;
 
-/// A state of the cluster as a row of numbers; of `2 * servers + 2` of them.
+/// A state of the cluster, as a row of `2 * servers + 2` numbers.
 pub(crate) type Row = [u32; 2 * Bounds::MAX_SERVERS + 2];
 
 /// The result of an exploration.
@@ -40,11 +40,11 @@ pub(crate) type Row = [u32; 2 * Bounds::MAX_SERVERS + 2];
 pub struct Report {
     /// States that were found.
     pub states: usize,
-    /// Steps that were taken from them, those that change nothing not counted.
+    /// The transitions that were taken, without those that change nothing.
     pub transitions: u64,
     /// The greatest distance of a state from the start, in steps.
     pub depth: u32,
-    /// Whether there is no other state within the bounds.
+    /// Whether the search has found all states within the bounds.
     pub is_complete: bool,
     /// The milestones that the search has reached.
     pub reached: BTreeSet<Milestone>,
@@ -54,7 +54,7 @@ pub struct Report {
     pub messages: usize,
     /// Distinct histories.
     pub histories: usize,
-    /// How long it took.
+    /// The duration of the search.
     pub time: Duration,
 }
 
@@ -92,9 +92,9 @@ impl fmt::Display for Report {
 pub struct Found {
     /// The violated property.
     pub violation: Violation,
-    /// The opening, and a shortest way from there: the last step breaks it.
+    /// The opening, and a shortest path from there. The last step violates the property.
     pub path: Vec<Move>,
-    /// The states that were found before.
+    /// The search up to the violation.
     pub report: Box<Report>,
 }
 
@@ -104,7 +104,7 @@ pub struct Explorer {
     bounds: Bounds,
     locals: Numbered<Local>,
     payloads: Numbered<Payload>,
-    /// Sets of messages, as rising numbers.
+    /// Sets of messages, as sorted lists of their numbers.
     inboxes: Numbered<Box<[u32]>>,
     histories: Numbered<History>,
     /// The state before the opening.
@@ -112,36 +112,36 @@ pub struct Explorer {
     opening: Vec<Move>,
     reached: BTreeSet<Milestone>,
     rows: Rows,
-    /// From which state each state was found first.
+    /// For each state, the state from which it was first reached.
     parents: Vec<u32>,
     transitions: u64,
-    memory: Memory,
+    memo: Memo,
 }
 
-/// Results that were computed before.
+/// Memoized results.
 #[derive(Debug, Default)]
-struct Memory {
-    /// For each local state what the search asks it most.
+struct Memo {
+    /// The facts that the search needs most often, for each local state.
     facts: Vec<moves::Facts>,
-    /// Outcomes of an input of a local state: a range of the list.
+    /// The outcomes of an input in a local state, as a range of `outcomes`.
     steps: Map<(u32, moves::Key), (u32, u32)>,
-    outcomes: Vec<moves::Numbers>,
+    outcomes: Vec<moves::InternedOutcome>,
     with: Map<(u32, u32), u32>,
     without: Map<(u32, u32), u32>,
-    /// The messages to a local state that still mean something to it.
+    /// The part of an inbox that can still affect a local state.
     alive: Map<(u32, u32), u32>,
     histories: Map<(u32, u32), u32>,
-    /// The states behind the present one; kept for its memory only.
+    /// A reused buffer for the successors of the current state.
     next: Vec<Row>,
-    /// Pairs of local states that fit together.
-    fitting: HashSet<(u32, u32), FixedState>,
+    /// Pairs of local states that have passed the pairwise checks.
+    checked_pairs: HashSet<(u32, u32), FixedState>,
     electors: Numbered<Elector>,
     /// The electors of all members, followed by a history, whose elections are checked.
     elections: HashSet<[u32; Bounds::MAX_SERVERS + 1], FixedState>,
 }
 
 impl Explorer {
-    /// Begins with the servers of the bounds.
+    /// Creates an explorer whose initial state has the servers of the bounds.
     ///
     /// # Panics
     ///
@@ -165,7 +165,7 @@ impl Explorer {
             reached: BTreeSet::new(),
             parents: Vec::new(),
             transitions: 0,
-            memory: Memory::default(),
+            memo: Memo::default(),
         };
         let mut row = Row::default();
         explorer.inboxes.insert(Box::new([]));
@@ -186,7 +186,7 @@ impl Explorer {
         explorer
     }
 
-    /// Explores until there is no new state, or until `states` states were found. Calls `progress` from time to time.
+    /// Explores until there is no new state, or until `states` states were found. Calls `progress` periodically.
     ///
     /// # Errors
     ///
@@ -211,7 +211,7 @@ impl Explorer {
             path: self.opening.clone(),
             report: Box::new(self.report(start)),
         })?;
-        self.note(&first, 0);
+        self.add_state(&first, 0);
         let mut report = self.report(start);
         let mut next = 0_u32;
         let mut end_of_level = 1;
@@ -243,8 +243,8 @@ impl Explorer {
                 progress(&report);
             }
         }
-        // The states behind the last level were found in it.
         let is_complete = next as usize == self.rows.len();
+        // States beyond the current level are one step deeper.
         let depth = report.depth + u32::from(self.rows.len() > end_of_level as usize);
         Ok(Report {
             depth,
@@ -273,7 +273,7 @@ impl Explorer {
         &self.bounds
     }
 
-    /// The way to the last state that was found.
+    /// Returns the path to the last state that was found.
     pub fn path_to_last(&mut self) -> Vec<Move> {
         let last = self.rows.len().saturating_sub(1);
         self.path(u32::try_from(last).expect("fewer than 2^32"))
@@ -287,8 +287,8 @@ impl Explorer {
         &self.histories[row[self.width() - 2] as usize]
     }
 
-    /// Notes a state; says whether it is new.
-    fn note(&mut self, row: &Row, parent: u32) -> bool {
+    /// Adds a state. Returns whether the state is new.
+    fn add_state(&mut self, row: &Row, parent: u32) -> bool {
         let (mut row, width) = (*row, self.width());
         let (_, is_new) = self.rows.insert(&mut row[..width]);
         if is_new {
@@ -303,16 +303,16 @@ impl Explorer {
         row
     }
 
-    /// Takes every step from a state.
+    /// Finds all successors of a state.
     fn expand(&mut self, number: u32) -> Result<(), (Label, Violation)> {
         let row = self.row(number);
-        let mut next = std::mem::take(&mut self.memory.next);
+        let mut next = std::mem::take(&mut self.memo.next);
         let verdict = self.moves(&row, |_, row| next.push(*row));
         self.transitions += next.len() as u64;
         for row in next.drain(..) {
-            self.note(&row, number);
+            self.add_state(&row, number);
         }
-        self.memory.next = next;
+        self.memo.next = next;
         verdict
     }
 

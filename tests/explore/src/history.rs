@@ -22,11 +22,11 @@ pub struct History {
     pub(crate) fenced: Vec<LogPosition>,
 }
 
-/// An entry that was found committed.
+/// An entry that is known to be committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct Committed {
     position: LogPosition,
-    /// The term of the first server that knew.
+    /// The term of the first server that knew of the commit.
     in_term: Term,
 }
 
@@ -70,14 +70,14 @@ impl History {
             .map_or(LogPosition::ZERO, |it| it.position)
     }
 
-    /// Looks at a server, and returns the history with what is new.
+    /// Checks a server, and returns the history with that server's new leadership and commits.
     pub fn observe(&self, server: &Server) -> Result<Self, Violation> {
         let mut history = self.clone();
         if let Some(node) = &server.node {
-            history.note_committed(node, server.commit_index())?;
+            history.record_committed(node, server.commit_index())?;
             // A server that is the only voter leads at once. Until its term is stored, no other server can know of it.
             if node.role().is_leader() && server.disk.current_term >= node.current_term() {
-                history.note_leader(node)?;
+                history.record_leader(node)?;
                 history.check_leader_completeness(node)?;
             }
         }
@@ -85,7 +85,7 @@ impl History {
     }
 
     /// Election Safety (§5.2): at most one leader in a term.
-    fn note_leader(&mut self, node: &Node) -> Verdict {
+    fn record_leader(&mut self, node: &Node) -> Verdict {
         let leader = *self.leaders.entry(node.current_term()).or_insert(node.id());
         if leader != node.id() {
             let (term, id) = (node.current_term(), node.id());
@@ -98,7 +98,7 @@ impl History {
     }
 
     /// State Machine Safety (§5.4.3): no two servers commit different entries at one index.
-    fn note_committed(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
+    fn record_committed(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
         let in_term = node.current_term();
         let first = node.log().snapshot_position().index.get().max(1);
         for index in (first..=commit_index.get()).map(LogIndex::new) {
@@ -132,7 +132,7 @@ impl History {
         Ok(())
     }
 
-    /// Leader Completeness (§5.4): what was committed in an earlier term is in the leader's log.
+    /// Leader Completeness (§5.4): a leader has all entries that were committed in earlier terms.
     fn check_leader_completeness(&self, node: &Node) -> Verdict {
         let log = node.log();
         let lacks = |entry: &&Committed| {

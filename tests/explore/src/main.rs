@@ -1,4 +1,4 @@
-//! Explores a cluster as far as one likes: `cargo xtask explore --help`.
+//! The command line of the explorer: `cargo xtask explore --help`.
 
 use std::fs;
 use std::io::{IsTerminal, Write, stderr};
@@ -13,8 +13,8 @@ use raftbare_explore::trace;
 
 /// Search all states that a small cluster can reach, nearest first, and check Raft's guarantees in each
 ///
-/// Messages can be lost and reordered; the options limit all other events. The search ends when there are no more
-/// states within these limits, or after `--states`. A violation is printed as a script with the shortest way to it.
+/// Messages can be lost and reordered; the options limit all other events. The search ends when there are no more states
+/// within these limits, or after `--states`. A violation is printed as a script with a shortest path to it.
 /// Exit codes: 0 no violation, 1 a violation, 2 wrong usage.
 #[derive(Debug, Parser)]
 #[command(name = "explore", bin_name = "cargo xtask explore")]
@@ -195,10 +195,10 @@ fn main() -> ExitCode {
         Ok(report) => {
             show(&report);
             let end = match report.is_complete {
-                true => "no other state within the bounds",
-                false => "there are more within the bounds",
+                true => "the search is complete within the bounds",
+                false => "the bounds have more states",
             };
-            println!("nothing is broken; {end}");
+            println!("no violation; {end}");
             ExitCode::SUCCESS
         }
         Err(found) => {

@@ -10,12 +10,13 @@ use raftbare_sim::server::Server;
 
 use crate::step::Local;
 
-/// A violation of this property.
+/// Returns a violation of this property.
 pub(crate) fn violation(property: &'static str, detail: String) -> Verdict {
     Err(Violation { property, detail })
 }
 
-/// Log Matching (§5.3): if two logs have an entry of one position, they are the same up to there, commands included.
+/// Log Matching (§5.3): if two logs have an entry with the same position, they are identical up to there, including
+/// commands.
 pub fn log_matching(one: &Server, other: &Server) -> Verdict {
     let (Some(a), Some(b)) = (&one.node, &other.node) else {
         return Ok(());
@@ -45,7 +46,7 @@ pub fn log_matching(one: &Server, other: &Server) -> Verdict {
     Ok(())
 }
 
-/// State Machine Safety (§5.4.3), seen from the state machines: after the same index they are equal.
+/// State Machine Safety (§5.4.3): two state machines with the same applied index are equal.
 pub fn states_match(one: &Server, other: &Server) -> Verdict {
     let (a, b) = (one.state, other.state);
     if a.applied == b.applied && a.digest != b.digest {
@@ -60,7 +61,7 @@ pub fn states_match(one: &Server, other: &Server) -> Verdict {
     Ok(())
 }
 
-/// Leader Append-Only (§5.3): as long as it leads a term, a leader keeps what is in its log.
+/// Leader Append-Only (§5.3): during its term, a leader removes no entry from its log.
 pub fn leader_append_only(before: &Node, after: &Node) -> Verdict {
     let leads_on = before.role().is_leader()
         && after.role().is_leader()
@@ -91,7 +92,7 @@ pub fn acknowledged_is_stored(leader: &Local, follower: &Local) -> Verdict {
     if node.has_lost_tail(id) {
         return violation(
             "Stored stays",
-            format!("{id} has not lost anything, as {node} believes"),
+            format!("{id} has lost no data, but {node} rejects it"),
         );
     }
     let term = node.log().entries().get_term(index);
@@ -136,7 +137,7 @@ pub fn committed_is_stored(
     Ok(())
 }
 
-/// As long as it leads a term, a leader does not count a follower again that it has refused (thesis §3.8).
+/// During its term, a leader never again counts a follower that it has rejected for lost data (thesis §3.8).
 pub fn refused_stays_refused(before: &Node, after: &Node) -> Verdict {
     let leads_on = after.role().is_leader() && before.current_term() == after.current_term();
     let counts_again = |&peer: &NodeId| {
@@ -152,7 +153,7 @@ pub fn refused_stays_refused(before: &Node, after: &Node) -> Verdict {
     }
 }
 
-/// Within one life, term, commit index and state never go back.
+/// Between two restarts, the term, the commit index and the applied index never decrease.
 pub fn never_back(before: &Server, after: &Server) -> Verdict {
     if let (Some(old), Some(new)) = (&before.node, &after.node)
         && new.current_term() < old.current_term()
@@ -176,7 +177,7 @@ pub fn never_back(before: &Server, after: &Server) -> Verdict {
     Ok(())
 }
 
-/// Over all lives, the stored term never goes back.
+/// The stored term never decreases, even across restarts.
 pub fn stored_term_never_back(before: &Disk, after: &Disk) -> Verdict {
     if after.current_term < before.current_term {
         let (from, to) = (before.current_term, after.current_term);
@@ -185,7 +186,7 @@ pub fn stored_term_never_back(before: &Disk, after: &Disk) -> Verdict {
     Ok(())
 }
 
-/// One vote per term (§5.2): within a term a vote is changed only for the one who turns out to lead it.
+/// One vote per term (§5.2): within a term, a vote changes only to the established leader of that term.
 pub fn one_vote_per_term(before: &Node, after: &Node, input: Option<&Message>) -> Verdict {
     let is_kept = before.current_term() != after.current_term()
         || before.voted_for().is_none()
@@ -201,7 +202,7 @@ pub fn one_vote_per_term(before: &Node, after: &Node, input: Option<&Message>) -
     Ok(())
 }
 
-/// Persist before send (figure 2): what a message promises is on the disk. `before` is the node before the input.
+/// Persist before send (figure 2): the data that a message promises is durable. `before` is the node before the input.
 pub fn persist_before_send(
     before: &Node,
     server: &Server,
@@ -238,8 +239,8 @@ pub fn persist_before_send(
     Ok(())
 }
 
-/// A vote that waited to be sent while the leader of its term became known: the stored vote names that one, by
-/// [`one_vote_per_term`], and nobody else can win.
+/// Returns whether this vote was still unsent when the leader of its term became known. By [`one_vote_per_term`], the
+/// stored vote then names that leader, and no other candidate can win.
 fn is_vote_of_known_leader(before: &Node, server: &Server, to: NodeId, term: Term) -> bool {
     let waited = before
         .actions()

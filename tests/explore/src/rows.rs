@@ -1,19 +1,19 @@
-//! Rows of numbers, each kept once, in little memory: pairs of numbers get a number, pairs of these again, up to one
-//! for the whole row. Rows that are alike share what is alike.
+//! Tree compression for rows of numbers: each pair of numbers is interned, then each pair of those, up to one number for
+//! the whole row. Similar rows share their equal subtrees.
 
 use foldhash::fast::FixedState;
 use indexmap::IndexSet;
 
-/// A table of rows of the same length, numbered in the order in which they came.
+/// A set of rows of the same length, numbered in the order of insertion.
 #[derive(Debug)]
 pub struct Rows {
-    /// The tables of pairs, from the numbers of a row up to the one for whole rows.
+    /// The tables of pairs, by level, from the leaves to the root.
     levels: Vec<Vec<IndexSet<(u32, u32), FixedState>>>,
     width: usize,
 }
 
 impl Rows {
-    /// For rows of `width` numbers, at least 2.
+    /// Creates a set for rows of `width` numbers. `width` must be at least 2.
     #[must_use]
     pub fn new(width: usize) -> Self {
         let mut levels = Vec::new();
@@ -25,7 +25,7 @@ impl Rows {
         Self { levels, width }
     }
 
-    /// How many rows there are.
+    /// Returns the number of rows.
     #[must_use]
     pub fn len(&self) -> usize {
         self.levels.last().map_or(0, |tables| tables[0].len())
@@ -37,11 +37,11 @@ impl Rows {
         self.len() == 0
     }
 
-    /// The number of a row, and whether it is new. `row` is overwritten.
+    /// Inserts a row. Returns its number, and whether it is new. Overwrites `row`.
     ///
     /// # Panics
     ///
-    /// If there are more than 2^32 of anything.
+    /// If a table has more than 2^32 elements.
     pub fn insert(&mut self, row: &mut [u32]) -> (u32, bool) {
         assert_eq!(row.len(), self.width);
         let mut is_new = false;
@@ -60,7 +60,7 @@ impl Rows {
         (row[0], is_new)
     }
 
-    /// Writes the row of this number to `row`.
+    /// Writes the row with this number to `row`.
     ///
     /// # Panics
     ///
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_of_every_width_come_back_as_they_were() {
+    fn rows_of_every_width_round_trip() {
         for width in 2..=12 {
             let mut rows = Rows::new(width);
             let row = |number: u32| -> Vec<u32> {

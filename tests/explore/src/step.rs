@@ -1,4 +1,4 @@
-//! One input of one server, and all that may come of it.
+//! One input of one server, and all its possible outcomes.
 
 use raftbare::{
     ClusterConfig, LogIndex, LogPosition, Message, MessageKind, Node, NodeId, NodeOptions,
@@ -21,13 +21,13 @@ pub(crate) const FENCED: LogIndex = LogIndex::new(u32::MAX as u64);
 /// A server, with the read that one of its clients waits for.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Local {
-    /// In memory and on disk.
+    /// The server, in memory and on disk.
     pub server: Server,
     /// The newest read that is neither answered nor lost.
     pub read: Option<Read>,
-    /// Whether its disk has lost entries that it had.
+    /// Whether the disk has lost stored entries.
     pub has_forgotten: bool,
-    /// Its part in a cluster with a witness.
+    /// The server's role in a cluster with a witness.
     pub part: Option<Part>,
 }
 
@@ -54,15 +54,15 @@ pub enum Input {
     Snapshot,
     /// A leadership transfer starts, or is aborted.
     Transfer(Option<NodeId>),
-    /// A client begins a read, which must see all up to this index.
+    /// A client begins a read, which must include all entries up to this index.
     Read(LogIndex),
     /// A message arrives, with this number of its entries.
     Receive(Payload, Option<usize>),
     /// Its disk makes this number of pending writes, and reports them together.
     Write(usize),
-    /// Its disk reports once more what it has written last.
+    /// Its disk repeats the reports of its last writes.
     Report,
-    /// Nothing, but the actions that wait are executed.
+    /// No input: the server only executes its pending actions.
     Take,
 }
 
@@ -73,7 +73,7 @@ pub enum After {
     Taken,
     /// It executes this number of actions, and the others stay pending.
     Waits(u8),
-    /// It executes this number of actions, crashes then or within the next one, and starts again.
+    /// It executes this number of actions, crashes then or during the next action, and restarts.
     Crashed(u8),
 }
 
@@ -91,12 +91,12 @@ pub struct Outcome {
     pub sent: Sent,
     /// Its state before it crashed, if it did, after its last action.
     pub crashed: Option<Local>,
-    /// Whether all properties hold that a server can break alone.
+    /// Whether all properties hold that concern only this server.
     pub verdict: Verdict,
 }
 
 impl Local {
-    /// A server that comes back from its disk, or is started for the first time, with nothing left to do.
+    /// Starts a server from its disk, or for the first time, and executes all its actions.
     #[must_use]
     pub fn start(mut server: Server, options: NodeOptions) -> Self {
         server.restart();
@@ -135,7 +135,7 @@ impl Local {
             return voter.outcomes(self, input, crash);
         }
         let mut run = Run::new(self, crash, waits);
-        if let Err(violation) = run.give(input) {
+        if let Err(violation) = run.handle_input(input) {
             run.end(After::Taken, Err(violation));
         } else {
             let verdict = run.execute_all();
@@ -147,14 +147,14 @@ impl Local {
     }
 }
 
-/// A step that is under way.
+/// A step in progress.
 struct Run<'a> {
     before: &'a Local,
     local: Local,
     sent: Sent,
     crash: Crash,
     waits: bool,
-    /// Actions that are executed.
+    /// The number of executed actions.
     taken: u8,
     /// The state of the server at that time, if it can crash.
     after_action: Option<Local>,
@@ -175,8 +175,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn give(&mut self, input: &Input) -> Verdict {
-        let is_taken = self.local.give_beside_node(input);
+    fn handle_input(&mut self, input: &Input) -> Verdict {
+        let is_taken = self.local.handle_witness_input(input);
         let server = &mut self.local.server;
         match input {
             _ if is_taken => {}
@@ -225,8 +225,8 @@ impl<'a> Run<'a> {
         self.check()
     }
 
-    /// Executes all actions. Between any two of them the others may wait, or the server may crash; within a write it
-    /// may crash, too.
+    /// Executes all actions. Between any two actions, the rest can stay pending, or the server can crash. It can also crash
+    /// during a write.
     fn execute_all(&mut self) -> Verdict {
         loop {
             self.after_action = (self.crash != Crash::Never).then(|| self.local.clone());
@@ -264,7 +264,7 @@ impl<'a> Run<'a> {
                 _ => {}
             }
             if self.before.server.flaw != Some(Flaw::CountsStaleReplies) {
-                // Nobody else looks at it.
+                // Only that bug reads the field, so keeping it constant avoids needless states.
                 self.local.server.newest_seqno = self.before.server.newest_seqno;
             }
             self.check()?;
@@ -283,7 +283,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Applies what is committed, and checks what a server can break alone.
+    /// Applies the committed entries, and checks the properties that concern only this server.
     fn check(&mut self) -> Verdict {
         let Local { server, read, .. } = &mut self.local;
         while server.apply_next().map_err(|what| Violation {
@@ -314,8 +314,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// The server crashes here, with `written` entries of the current write on its disk, and starts again. An
-    /// asynchronous disk may have made any number of the pending writes, and a part of the next.
+    /// The server crashes here, with `written` entries of the current write on its disk, and restarts. An asynchronous disk
+    /// can have completed any number of the pending writes, and a part of the next write.
     fn may_crash(&mut self, written: usize) {
         if self.crash == Crash::Never {
             return;
@@ -342,7 +342,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// A server that has crashed starts again.
+    /// Restarts a server that has crashed.
     fn restart(&mut self, server: Server, forgets: bool) {
         let mut local = Local::start(server, *self.local.node().options());
         local.has_forgotten = self.before.has_forgotten || forgets;

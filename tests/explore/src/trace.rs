@@ -1,4 +1,4 @@
-//! The way to a state, as a script of the simulator: to be read, and to be played as `tests/scenarios/*.txt` are.
+//! Prints the path to a state as a script of the simulator, which you can read, or play like `tests/scenarios/*.txt`.
 
 use raftbare::{Message, NodeId};
 use raftbare_sim::disk::Disk;
@@ -9,7 +9,7 @@ use crate::bounds::Bounds;
 use crate::explorer::Move;
 use crate::step::{After, Input, Local};
 
-/// The script of a way from the start of the bounds. Messages arrive by `inject`, each as it is.
+/// Returns the script of a path from the initial state. Each message is delivered with `inject`.
 #[must_use]
 pub fn script(bounds: &Bounds, path: &[Move]) -> String {
     let mut lines = Vec::new();
@@ -25,7 +25,7 @@ pub fn script(bounds: &Bounds, path: &[Move]) -> String {
         });
     }
     lines.extend(options(bounds));
-    // From here on actions are executed where the script says so.
+    // From here on, actions are executed only where the script says so.
     lines.push("manual *".to_string());
     for step in path {
         lines.extend(input(step));
@@ -85,7 +85,7 @@ fn input(step: &Move) -> Vec<String> {
     vec![line]
 }
 
-/// The options that a script can give.
+/// The options that a script can set.
 fn options(bounds: &Bounds) -> Option<String> {
     let options = bounds.node_options();
     let stable = options.stable_leadership;
@@ -121,7 +121,7 @@ fn write(server: &Server, count: usize) -> Vec<String> {
         .collect()
 }
 
-/// A call with only this number of its entries.
+/// Truncates a call to this number of entries.
 fn shortened(message: &Message, cut: Option<usize>) -> Message {
     let mut message = message.clone();
     if let (Message::AppendEntriesCall { entries, .. }, Some(len)) = (&mut message, cut) {
@@ -136,7 +136,7 @@ fn end(step: &Move) -> Vec<String> {
     match step.after {
         After::Taken => vec![format!("take {id}")],
         After::Waits(count) => take(count).into_iter().collect(),
-        // Its disk is said in full: the crash may have been in the middle of a write.
+        // The script spells out the whole disk, because the crash can have torn a write.
         After::Crashed(count) => {
             let crash = [
                 format!("crash {id}"),

@@ -1,5 +1,4 @@
-//! Disks that take their time, and disks that forget, explored to the end of small bounds; and the mistakes that are made
-//! with them.
+//! Exhaustive searches with asynchronous storage and with disks that lose data, and the deliberate bugs of such storage.
 
 use raftbare_explore::bounds::{Bounds, disks};
 use raftbare_explore::explorer::Explorer;
@@ -16,7 +15,7 @@ fn base() -> Bounds {
     }
 }
 
-/// Explores all of these to their end. Returns how many states there are.
+/// Searches each of these bounds exhaustively. Returns the total number of states.
 fn explore(all: impl IntoIterator<Item = Bounds>) -> usize {
     let mut states = 0;
     for bounds in all {
@@ -32,16 +31,16 @@ fn explore(all: impl IntoIterator<Item = Bounds>) -> usize {
     states
 }
 
-/// A change to the voters 1 and 2 is under way: 3 does not know of it yet, and all have a say in it.
+/// A change to the voters 1 and 2 is in progress: server 3 does not know of it yet, and all three are voters.
 const JOINT: &str = "restart 1,2 t1 vote 1 snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{1,2})]\n\
                      restart 3 t1 vote 1 snapshot {1,2,3} log 0/0[term(1)]";
 
-/// Server 3 has an entry that the others have not, and that the next leader overwrites.
+/// Server 3 has an entry that the others lack, and that the next leader overwrites.
 const CONFLICT: &str = "restart 1,2 t2 vote - snapshot {1,2,3} log 0/0[term(1)]\n\
                         restart 3 t2 vote 3 snapshot {1,2,3} log 0/0[term(1) term(2)]";
 
 #[test]
-fn thesis_10_2_1_no_state_with_disks_that_take_their_time_breaks_a_guarantee() {
+fn thesis_10_2_1_no_state_with_async_storage_breaks_a_guarantee() {
     let states = explore([
         Bounds {
             max_term: 2,
@@ -79,7 +78,7 @@ fn thesis_10_2_1_no_state_with_disks_that_take_their_time_breaks_a_guarantee() {
 }
 
 #[test]
-fn thesis_3_8_no_state_with_disks_that_forget_breaks_a_guarantee_of_their_leader() {
+fn thesis_3_8_no_state_with_lost_data_breaks_a_guarantee_of_their_leader() {
     let forgets = Bounds {
         crashes: 1,
         forgets: true,
@@ -101,7 +100,7 @@ fn thesis_3_8_no_state_with_disks_that_forget_breaks_a_guarantee_of_their_leader
     assert!(states >= 300_000, "{states}");
 }
 
-/// The smallest bounds that the mistake lies in.
+/// The smallest bounds in which the bug shows.
 fn bounds(flaw: AsyncStorageFlaw) -> Bounds {
     let base = Bounds {
         async_storage_flaw: Some(flaw),
@@ -123,7 +122,7 @@ fn bounds(flaw: AsyncStorageFlaw) -> Bounds {
 }
 
 #[test]
-fn thesis_10_2_1_every_mistake_in_a_report_is_found() {
+fn thesis_10_2_1_every_bug_of_async_storage_is_found() {
     for &flaw in AsyncStorageFlaw::ALL {
         let bounds = bounds(flaw);
         let found = Explorer::new(bounds.clone()).run(400_000, |_| {});
@@ -133,7 +132,7 @@ fn thesis_10_2_1_every_mistake_in_a_report_is_found() {
             "{flaw:?}: {} in {steps} steps, {states} states",
             found.violation
         );
-        // It is the flaw that was found: without it nothing as near is broken.
+        // The bug is the cause: without it, no violation is found this early.
         let correct = Bounds {
             async_storage_flaw: None,
             ..bounds

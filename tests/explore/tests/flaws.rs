@@ -1,4 +1,4 @@
-//! Every known mistake that lies within small bounds is found by exploring them, by a shortest path.
+//! The explorer finds each deliberate bug that shows within small bounds, with a shortest path.
 
 use raftbare::NodeId;
 use raftbare_explore::bounds::{Bounds, disks};
@@ -7,7 +7,7 @@ use raftbare_sim::flaw::Flaw;
 
 const STATES: usize = 400_000;
 
-/// The smallest bounds that the mistake lies in, or why it lies in none.
+/// The smallest bounds in which the bug shows, or the reason why there are none.
 fn bounds(flaw: Flaw) -> Result<Bounds, &'static str> {
     let base = Bounds {
         flaw: Some(flaw),
@@ -61,7 +61,7 @@ fn bounds(flaw: Flaw) -> Result<Bounds, &'static str> {
             max_term: 1,
             ..base
         },
-        // The new configuration is on its way.
+        // The new configuration is being replicated.
         Flaw::ElectsByOldVotersOnly => Bounds {
             disks: from(
                 "restart 4 t1 vote 1 snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{4}) config({4})]\n\
@@ -98,7 +98,7 @@ fn bounds(flaw: Flaw) -> Result<Bounds, &'static str> {
             ..base
         },
         Flaw::RestartForgetsConfig | Flaw::FollowersSleep | Flaw::NeverSendsSnapshots => {
-            return Err("it breaks no guarantee, the cluster only comes to a standstill");
+            return Err("it violates only liveness");
         }
     })
 }
@@ -126,7 +126,7 @@ fn every_flaw_within_small_bounds_is_found() {
         let (states, time) = (report.states, report.time.as_millis());
         let property = found.violation.property;
         println!("{rule:<9} {property:<35} {steps:>5} {states:>7} {time:>5}  {how}");
-        // It is the flaw that was found: without it nothing as near is broken.
+        // The bug is the cause: without it, no violation is found this early.
         let correct = Bounds {
             flaw: None,
             ..bounds

@@ -1,4 +1,4 @@
-//! Each property, on a state in which it does not hold.
+//! Tests each property on a state that violates it.
 
 use raftbare::{
     LogEntry, LogIndex, LogPosition, Message, MessageHeader, MessageSeqNo, Node, NodeId,
@@ -147,7 +147,7 @@ fn leader_append_only() {
 }
 
 #[test]
-fn nothing_goes_back() {
+fn terms_and_indexes_never_decrease() {
     let [one, two] = [leader(1, 2, "0/0[]"), leader(1, 3, "0/0[]")];
     assert_eq!(
         property(properties::never_back(&two, &one)),
@@ -190,7 +190,7 @@ fn one_vote_per_term() {
         commit_index: LogIndex::ZERO,
         entries: raftbare::LogEntries::new(LogPosition::ZERO),
     };
-    // Server 3 leads this term: the vote is its own now.
+    // Server 3 leads this term, so the vote can change to it.
     assert_eq!(
         properties::one_vote_per_term(node(&two), node(&three), Some(&call)),
         Ok(())
@@ -267,7 +267,7 @@ fn counting_and_refusing() -> [Local; 2] {
 }
 
 #[test]
-fn what_is_acknowledged_is_stored_and_only_who_forgets_is_refused() {
+fn acknowledged_entries_are_stored_and_only_lost_data_is_refused() {
     let [counting, refusing] = counting_and_refusing();
     let followers = |log: &str| {
         let all = format!("restart 1,2 t2 vote 1 snapshot {{1,2,3}} log {log}");
@@ -332,9 +332,9 @@ fn what_is_committed_is_stored_by_a_majority() {
     }
 }
 
-/// A command that arrives with a call is the server's, as the simulator delivers it.
+/// A server stores the commands that arrive with a call, as in the simulator.
 #[test]
-fn a_message_arrives_with_its_commands_and_may_be_cut() {
+fn a_message_arrives_with_its_commands_and_may_be_truncated() {
     let local = Local::start(server("0/0[]"), Default::default());
     let mut entries = raftbare::LogEntries::new(LogPosition::ZERO);
     entries.push(LogEntry::Term(Term::new(3)));

@@ -1,4 +1,4 @@
-//! The steps that lead out of a state.
+//! The transitions from a state.
 
 use raftbare::{LogIndex, Message, Node, NodeId};
 use raftbare_sim::checker::Violation;
@@ -10,7 +10,7 @@ use crate::budget::{Budget, Trouble};
 use crate::step::{After, FENCED, Input, Local, Outcome};
 use crate::witness::{Elector, Part, WITNESS};
 
-/// An input as numbers.
+/// An interned input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Key {
     Timeout,
@@ -18,12 +18,12 @@ pub(super) enum Key {
     StepDown,
     ResetWitnesses,
     Limit(Option<u8>),
-    /// By the server at this place.
+    /// A dismissal by the server with this index.
     Dismiss(u8),
     Propose,
     Config,
     Snapshot,
-    /// To the server at this place, or to none.
+    /// A transfer to the server with this index, or an abort.
     Transfer(Option<u8>),
     Read(u32),
     /// Receive this message with this number of its entries, or with [`Key::WHOLE`].
@@ -37,7 +37,7 @@ pub(super) enum Key {
 impl Key {
     pub(super) const WHOLE: u8 = u8::MAX;
 
-    /// The event that it takes from the bounds.
+    /// The event that this input consumes from the budget.
     const fn cost(self) -> Option<Trouble> {
         match self {
             Self::Timeout | Self::Stall => Some(Trouble::Timeout),
@@ -69,18 +69,18 @@ impl After {
     }
 }
 
-/// The remaining budget after an event that may cost.
+/// Returns the remaining budget after an optional event.
 fn pay(budget: Budget, cost: Option<Trouble>) -> Option<Budget> {
     cost.map_or(Some(budget), |trouble| budget.less(trouble))
 }
 
-/// An outcome as numbers: what it sends, with the places of the receivers.
+/// An interned outcome. Its messages have the indexes of their receivers.
 #[derive(Debug)]
-pub(super) struct Numbers {
+pub(super) struct InternedOutcome {
     pub(super) after: After,
     local: u32,
     sent: Box<[(u8, u32)]>,
-    /// Its state before it crashed.
+    /// The server's state before the crash.
     crashed: Option<u32>,
     pub(super) violation: Option<Violation>,
 }
@@ -105,7 +105,7 @@ pub(super) struct Facts {
     pub(super) elector: u32,
 }
 
-/// A step as numbers.
+/// An interned step.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Label {
     pub(super) place: usize,
@@ -118,20 +118,20 @@ pub(super) struct Label {
 /// A step of the cluster.
 #[derive(Debug, Clone)]
 pub struct Move {
-    /// The server before.
+    /// The server before the step.
     pub before: Local,
     /// The input of the step.
     pub input: Input,
-    /// How far it got.
+    /// How far the server has executed its actions.
     pub after: After,
-    /// Its state after the step, or up to a violation.
+    /// The server after the step, or at the violation.
     pub local: Local,
-    /// Whether the message that arrived is still under way.
+    /// Whether the delivered message also stays in flight.
     pub is_duplicate: bool,
 }
 
 impl Explorer {
-    /// The number of a local state.
+    /// Interns a local state.
     pub(super) fn number_of(&mut self, local: Local) -> u32 {
         let (number, is_new) = self.locals.insert_full(local);
         if is_new {
@@ -139,9 +139,9 @@ impl Explorer {
             let elector = local
                 .part
                 .as_ref()
-                .map(|_| self.memory.electors.insert_full(Elector::of(local)).0);
+                .map(|_| self.memo.electors.insert_full(Elector::of(local)).0);
             let facts = self.facts_of(local, elector.map_or(0, number_from));
-            self.memory.facts.push(facts);
+            self.memo.facts.push(facts);
         }
         number_from(number)
     }
@@ -188,9 +188,9 @@ impl Explorer {
         }
     }
 
-    /// The inputs of the server at this place.
+    /// Returns the possible inputs of the server with this index.
     fn inputs(&self, row: &Row, place: usize, budget: Budget) -> Vec<Key> {
-        let facts = self.memory.facts[row[2 * place] as usize];
+        let facts = self.memo.facts[row[2 * place] as usize];
         let (history, id) = (self.history(row), NodeId::new(place as u64 + 1));
         let mut keys = Vec::new();
         let read_bound = match history.recovering {
@@ -199,7 +199,7 @@ impl Explorer {
             None => history.commit_index(),
         };
         if self.bounds.recovers && id == WITNESS && history.recovering.is_none() {
-            let may_recover = |&it: &usize| self.memory.facts[row[2 * it] as usize].may_recover;
+            let may_recover = |&it: &usize| self.memo.facts[row[2 * it] as usize].may_recover;
             let servers = (0..self.bounds.disks.len()).filter(may_recover);
             keys.extend(servers.map(|it| Key::Dismiss(it as u8)));
         }
@@ -271,9 +271,9 @@ impl Explorer {
         }
     }
 
-    /// The outcomes of an input: where in the list they are.
+    /// Returns the outcomes of an input, as a range of the memoized outcomes.
     pub(super) fn outcomes(&mut self, local: u32, key: Key) -> std::ops::Range<usize> {
-        if let Some(&(start, end)) = self.memory.steps.get(&(local, key)) {
+        if let Some(&(start, end)) = self.memo.steps.get(&(local, key)) {
             return start as usize..end as usize;
         }
         let input = self.input(local, key);
@@ -282,18 +282,18 @@ impl Explorer {
             _ => self.bounds.crash(),
         };
         let waits = self.bounds.waits > 0;
-        let start = self.memory.outcomes.len();
+        let start = self.memo.outcomes.len();
         for outcome in self.locals[local as usize].outcomes_within(&input, crash, waits) {
-            let numbers = self.numbers_of(outcome);
-            self.memory.outcomes.push(numbers);
+            let numbers = self.intern_outcome(outcome);
+            self.memo.outcomes.push(numbers);
         }
-        let end = self.memory.outcomes.len();
+        let end = self.memo.outcomes.len();
         let range = (number_from(start), number_from(end));
-        self.memory.steps.insert((local, key), range);
+        self.memo.steps.insert((local, key), range);
         start..end
     }
 
-    fn numbers_of(&mut self, outcome: Outcome) -> Numbers {
+    fn intern_outcome(&mut self, outcome: Outcome) -> InternedOutcome {
         let mut sent = Vec::new();
         for (to, payload) in outcome.sent {
             let place = to.get().wrapping_sub(1);
@@ -302,7 +302,7 @@ impl Explorer {
                 sent.push((place as u8, number_from(payload)));
             }
         }
-        Numbers {
+        InternedOutcome {
             after: outcome.after,
             local: self.number_of(outcome.local),
             sent: sent.into(),
@@ -311,8 +311,8 @@ impl Explorer {
         }
     }
 
-    /// Every step from a state, and the state that it leads to; or the first that breaks something. A step that does
-    /// nothing but lose a message, or a part of the budget, is left out: what can happen after it can happen without.
+    /// Finds each step from a state with its successor, or the first step that violates a property. Omits steps that only
+    /// lose a message or a part of the budget, because everything that can follow such a step can also happen without it.
     pub(super) fn moves(
         &mut self,
         row: &Row,
@@ -326,7 +326,7 @@ impl Explorer {
                     continue;
                 };
                 for outcome in self.outcomes(before, key) {
-                    let numbers = &self.memory.outcomes[outcome];
+                    let numbers = &self.memo.outcomes[outcome];
                     let Some(budget) = pay(budget, numbers.after.cost()) else {
                         continue;
                     };
@@ -363,7 +363,7 @@ impl Explorer {
         let Some(limit) = self.bounds.delayed else {
             return each(row);
         };
-        let sent = &self.memory.outcomes[outcome].sent;
+        let sent = &self.memo.outcomes[outcome].sent;
         let mut delayed = Vec::new();
         for place in 0..self.bounds.disks.len() {
             let inbox = self.inboxes[row[2 * place + 1] as usize].iter();
@@ -404,20 +404,20 @@ impl Explorer {
         if let (Key::Receive(payload, _), false) = (label.key, label.is_duplicate) {
             next[2 * place + 1] = self.without(next[2 * place + 1], payload);
         }
-        let local = self.memory.outcomes[label.outcome].local;
+        let local = self.memo.outcomes[label.outcome].local;
         next[2 * place] = local;
         next[2 * place + 1] = self.alive(local, next[2 * place + 1]);
-        for at in 0..self.memory.outcomes[label.outcome].sent.len() {
-            let (to, payload) = self.memory.outcomes[label.outcome].sent[at];
+        for at in 0..self.memo.outcomes[label.outcome].sent.len() {
+            let (to, payload) = self.memo.outcomes[label.outcome].sent[at];
             let to = 2 * usize::from(to);
             next[to + 1] = self.with(next[to + 1], payload);
             next[to + 1] = self.alive(next[to], next[to + 1]);
         }
         next[width - 1] = budget.bits();
         if self.bounds.has_witness {
-            self.note_step(&mut next, label);
+            self.record_step(&mut next, label);
         }
-        if let Some(crashed) = self.memory.outcomes[label.outcome].crashed {
+        if let Some(crashed) = self.memo.outcomes[label.outcome].crashed {
             self.observe(&mut next, place, crashed)?;
         }
         if local != label.before {
@@ -426,9 +426,9 @@ impl Explorer {
         Ok(next)
     }
 
-    /// A step in full.
+    /// Expands an interned step.
     pub(super) fn describe(&self, label: Label) -> Move {
-        let outcome = &self.memory.outcomes[label.outcome];
+        let outcome = &self.memo.outcomes[label.outcome];
         Move {
             before: self.locals[label.before as usize].clone(),
             input: self.input(label.before, label.key),
@@ -439,7 +439,7 @@ impl Explorer {
     }
 }
 
-/// The number of something in a table.
+/// Converts an index in a table to its number.
 pub(super) fn number_from(index: usize) -> u32 {
     u32::try_from(index).expect("fewer than 2^32 of anything")
 }

@@ -1,4 +1,4 @@
-//! The search's memory of messages in flight, of histories, and of pairs of servers.
+//! Memoized operations on inboxes, histories, and pairs of servers.
 
 use raftbare_sim::checker::Violation;
 
@@ -9,9 +9,9 @@ use crate::step::{Local, is_dead};
 use crate::witness::Voter;
 
 impl Explorer {
-    /// The set of messages with one more.
+    /// Returns the inbox with one more message.
     pub(super) fn with(&mut self, inbox: u32, payload: u32) -> u32 {
-        if let Some(&known) = self.memory.with.get(&(inbox, payload)) {
+        if let Some(&known) = self.memo.with.get(&(inbox, payload)) {
             return known;
         }
         let mut messages = self.inboxes[inbox as usize].to_vec();
@@ -19,25 +19,25 @@ impl Explorer {
             messages.insert(place, payload);
         }
         let number = self.number_of_inbox(messages);
-        self.memory.with.insert((inbox, payload), number);
+        self.memo.with.insert((inbox, payload), number);
         number
     }
 
-    /// The set of messages without one of them.
+    /// Returns the inbox without this message.
     pub(super) fn without(&mut self, inbox: u32, payload: u32) -> u32 {
-        if let Some(&known) = self.memory.without.get(&(inbox, payload)) {
+        if let Some(&known) = self.memo.without.get(&(inbox, payload)) {
             return known;
         }
         let mut messages = self.inboxes[inbox as usize].to_vec();
         messages.retain(|&it| it != payload);
         let number = self.number_of_inbox(messages);
-        self.memory.without.insert((inbox, payload), number);
+        self.memo.without.insert((inbox, payload), number);
         number
     }
 
-    /// The messages of the set that still mean something to this local state, and to what may become of it.
+    /// Returns the messages of the inbox that can still affect this local state or its successors.
     pub(super) fn alive(&mut self, local: u32, inbox: u32) -> u32 {
-        if let Some(&known) = self.memory.alive.get(&(local, inbox)) {
+        if let Some(&known) = self.memo.alive.get(&(local, inbox)) {
             return known;
         }
         let state = &self.locals[local as usize];
@@ -47,7 +47,7 @@ impl Explorer {
             !is_dead(&state.server, payload) && !state.is_past(payload)
         });
         let number = self.number_of_inbox(messages);
-        self.memory.alive.insert((local, inbox), number);
+        self.memo.alive.insert((local, inbox), number);
         number
     }
 
@@ -55,8 +55,7 @@ impl Explorer {
         number_from(self.inboxes.insert_full(messages.into()).0)
     }
 
-    /// Adds news of the server at `place`, which is now `local`, to the history of a state, and checks it against the
-    /// other servers.
+    /// Adds the new state `local` of the server at `place` to the history, and checks that state against the other servers.
     pub(super) fn observe(
         &mut self,
         row: &mut Row,
@@ -71,10 +70,10 @@ impl Explorer {
         }
         for other in (0..self.bounds.disks.len()).filter(|&other| other != place) {
             if row[at] != before {
-                // Newly committed entries bind servers that already lead.
+                // Existing leaders must also have the newly committed entries.
                 row[at] = self.history_with(row[at], row[2 * other])?;
             }
-            self.check_fitting(local, row[2 * other])?;
+            self.check_pair(local, row[2 * other])?;
         }
         match self.bounds.has_witness {
             true => self.check_elections(row),
@@ -83,17 +82,17 @@ impl Explorer {
     }
 
     fn history_with(&mut self, history: u32, local: u32) -> Result<u32, Violation> {
-        if let Some(&known) = self.memory.histories.get(&(history, local)) {
+        if let Some(&known) = self.memo.histories.get(&(history, local)) {
             return Ok(known);
         }
         let server = &self.locals[local as usize].server;
         let next = self.histories[history as usize].observe(server)?;
         let number = number_from(self.histories.insert_full(next).0);
-        self.memory.histories.insert((history, local), number);
+        self.memo.histories.insert((history, local), number);
         Ok(number)
     }
 
-    /// Checks what `local` was the first to find committed, if it has.
+    /// Checks the entries that `local` is the first to commit, if there are any.
     fn check_committed(&mut self, row: &mut Row, before: u32, local: u32) -> Result<(), Violation> {
         let index = |history: u32| self.histories[history as usize].commit_index();
         let newest = index(row[self.width() - 2]);
@@ -102,10 +101,10 @@ impl Explorer {
         }
         let locals = row[..self.width() - 2].iter().step_by(2);
         let node = self.locals[local as usize].node();
-        // The position of a witness stands for a log that is unknown if it is from an earlier term.
+        // If the position of a witness is from an earlier term, the log that it represents is unknown.
         let is_stale = |it: &Voter| it.position().term < node.current_term();
         let locals = locals.map(|&local| &self.locals[local as usize]);
-        // A witness that lets a leader go on alone stands for that leader's disk.
+        // A witness with a grant represents the disk of the leader that has the grant.
         let disk_of = |local| {
             let alone = Local::voter(local).and_then(Voter::alone);
             let leader = locals.clone().find(|it| Some(it.server.id) == alone);
@@ -120,14 +119,14 @@ impl Explorer {
             let disks = current.map(|it| (it.server.id, &it.server.disk));
             let is_under_grant =
                 properties::committed_is_stored(node, newest, &disks.collect()).is_err();
-            self.note_commit(row, local, newest, is_under_grant);
+            self.record_commit(row, local, newest, is_under_grant);
         }
         Ok(())
     }
 
-    fn check_fitting(&mut self, one: u32, other: u32) -> Result<(), Violation> {
+    fn check_pair(&mut self, one: u32, other: u32) -> Result<(), Violation> {
         let pair = (one.min(other), one.max(other));
-        if !self.memory.fitting.contains(&pair) {
+        if !self.memo.checked_pairs.contains(&pair) {
             let [one, other] = [one, other].map(|local| &self.locals[local as usize]);
             if one.voter().is_none() && other.voter().is_none() {
                 properties::log_matching(&one.server, &other.server)?;
@@ -141,7 +140,7 @@ impl Explorer {
                     .voter()
                     .map_or(Ok(()), |it| it.check_counted(leader.node()))?;
             }
-            self.memory.fitting.insert(pair);
+            self.memo.checked_pairs.insert(pair);
         }
         Ok(())
     }

@@ -19,7 +19,7 @@ impl Explorer {
             assert!(self.opening.len() < MAX_STEPS, "{opening:?} is not reached");
             let before = row[2 * place];
             let mut outcomes = self.outcomes(before, key);
-            let outcome = outcomes.find(|&it| self.memory.outcomes[it].after == After::Taken);
+            let outcome = outcomes.find(|&it| self.memo.outcomes[it].after == After::Taken);
             let outcome = outcome.expect("each input can be handled to its end");
             let label = Label {
                 place,
@@ -29,7 +29,7 @@ impl Explorer {
                 is_duplicate: false,
             };
             self.opening.push(self.describe(label));
-            if let Some(violation) = &self.memory.outcomes[outcome].violation {
+            if let Some(violation) = &self.memo.outcomes[outcome].violation {
                 return Err(violation.clone());
             }
             row = self.follow(&row, label, budget)?;

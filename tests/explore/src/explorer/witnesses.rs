@@ -15,12 +15,12 @@ impl Explorer {
         let (count, history) = (self.bounds.disks.len(), row[self.width() - 2]);
         let mut key = [history; Bounds::MAX_SERVERS + 1];
         for place in 0..count {
-            key[place] = self.memory.facts[row[2 * place] as usize].elector;
+            key[place] = self.memo.facts[row[2 * place] as usize].elector;
         }
-        if !self.memory.elections.contains(&key) {
+        if !self.memo.elections.contains(&key) {
             let members = key[..count].iter();
             let members: Vec<_> = members
-                .map(|&it| &self.memory.electors[it as usize])
+                .map(|&it| &self.memo.electors[it as usize])
                 .collect();
             let committed = self.histories[history as usize].last_committed();
             witness::guards_commits(&members, committed)?;
@@ -28,13 +28,13 @@ impl Explorer {
             if self.bounds.checks_takeover() {
                 witness::allows_takeover(&members)?;
             }
-            self.memory.elections.insert(key);
+            self.memo.elections.insert(key);
         }
         Ok(())
     }
 
-    /// Notes dismissals, the requests of clients after a dismissal, and grants. `row` is the state after the step.
-    pub(super) fn note_step(&mut self, row: &mut Row, label: Label) {
+    /// Records dismissals, the requests of clients after a dismissal, and grants. `row` is the state after the step.
+    pub(super) fn record_step(&mut self, row: &mut Row, label: Label) {
         let alone = |local: u32| self.locals[local as usize].voter().and_then(Voter::alone);
         let node = self.locals[label.before as usize].node();
         let is_dismissed = self.history(row).recovering.is_some();
@@ -66,8 +66,8 @@ impl Explorer {
         }
     }
 
-    /// Notes that `local` is the first to commit the entry at `index`.
-    pub(super) fn note_commit(
+    /// Records that `local` is the first to commit the entry at `index`.
+    pub(super) fn record_commit(
         &mut self,
         row: &mut Row,
         local: u32,

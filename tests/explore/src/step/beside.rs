@@ -44,7 +44,7 @@ impl Local {
     }
 
     /// Handles an input that concerns the witness. Returns `false` if the node must still get the input.
-    pub(super) fn give_beside_node(&mut self, input: &Input) -> bool {
+    pub(super) fn handle_witness_input(&mut self, input: &Input) -> bool {
         let (Some(Part::Server(leading)), Some(node)) = (&mut self.part, &mut self.server.node)
         else {
             return false;

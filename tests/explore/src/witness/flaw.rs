@@ -1,6 +1,6 @@
 //! Deliberate bugs around a witness, which the explorer must find.
 
-/// A bug in the program around the real `Witness` or `Witnesses`.
+/// A bug in the runtime around the real `Witness` or `Witnesses`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum WitnessFlaw {
     /// Each call has the newest stored position, even while the other server keeps up.
@@ -11,13 +11,13 @@ pub enum WitnessFlaw {
     VotesBeforeStoring,
     /// The witness acknowledges a position, and then stores it.
     AcknowledgesBeforeStoring,
-    /// The witness writes two places in turn, and cannot read the newer one after a crash.
+    /// The witness alternates between two slots, and cannot read the newer record after a crash.
     LosesNewestRecord,
-    /// The witness lets a leader go on alone, but stores only the position.
+    /// The witness gives a grant, but stores only the position.
     ForgetsGrant,
     /// The leader ends a grant at the position where it began.
     EndsGrantAtItsStart,
-    /// Under a grant, the leader takes any reply for the answer to its newest call.
+    /// Under a grant, the leader takes any reply for the reply to its newest call.
     CountsOldReply,
     /// Under a grant, the leader counts the witness without a reply, as release 0.1.4 does for writes.
     GrantOutlivesRecover,

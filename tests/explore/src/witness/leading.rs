@@ -27,15 +27,15 @@ pub struct Leading {
     /// The newest call to the other server, until that server has answered it with the end of the log.
     unanswered: Option<MessageSeqNo>,
     is_late: bool,
-    /// The position of the newest request to go on alone, if a flaw needs it.
+    /// The position of the newest request for a grant, if a flaw needs it.
     request: Option<LogPosition>,
     /// One for each of [`WITNESSES`].
     evidence: [Evidence; 2],
-    /// The newest end of the log while the other server was late. It outlasts crashes.
+    /// The newest end of the log while the other server was late. It survives crashes.
     pub(crate) excused: LogPosition,
 }
 
-/// The things that the messages between a leader and one witness prove in this term.
+/// The facts that the messages between a leader and one witness prove in this term.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Evidence {
     /// The first call with each new end of the disk, from the first request for a grant.
@@ -62,7 +62,7 @@ fn place_of(witness: NodeId) -> usize {
 }
 
 fn new_witnesses() -> Witnesses {
-    // The least patience, so that the witness steps in within the bounds.
+    // The minimum patience, so that the leader uses the witness within the bounds.
     let mut witnesses = Witnesses::with_patience(1);
     witnesses.set(WITNESSES);
     witnesses
@@ -115,10 +115,11 @@ impl Leading {
         self.witnesses.note_timeout(node);
     }
 
-    /// Takes a message of the witness, or looks at one of the other server. Returns whether it has taken the message.
+    /// Consumes a message of the witness, or inspects a message of the other server. Returns whether it has consumed the
+    /// message.
     pub(crate) fn takes(&mut self, node: &mut Node, message: &Message) -> bool {
         if WITNESSES.contains(&message.from()) {
-            let reply = self.note_reply(node, message.clone());
+            let reply = self.record_reply(node, message.clone());
             self.witnesses.handle_reply(node, reply);
         } else if let Message::AppendEntriesReply {
             header,
@@ -133,8 +134,8 @@ impl Leading {
         WITNESSES.contains(&message.from())
     }
 
-    /// Notes what a reply of the witness proves. Returns the reply as a faulty leader sees it.
-    fn note_reply(&mut self, node: &Node, mut reply: Message) -> Message {
+    /// Records what a reply of the witness proves. Returns the reply as a faulty leader sees it.
+    fn record_reply(&mut self, node: &Node, mut reply: Message) -> Message {
         if let Message::AppendEntriesReply {
             header,
             last_position,
@@ -160,7 +161,7 @@ impl Leading {
         reply
     }
 
-    /// Looks at a message of the node. Returns whether it is sent.
+    /// Inspects a message of the node. Returns whether the message is sent.
     pub(crate) fn sends(&mut self, to: NodeId, payload: &Payload) -> bool {
         match payload {
             Payload::Raft(message, _) if WITNESSES.contains(&to) => {
@@ -192,14 +193,14 @@ impl Leading {
         }
         let mut sent = Sent::new();
         while let Some((to, mut call)) = self.witnesses.next_call(node) {
-            self.note_call(node, disk, to, &mut call)?;
+            self.check_call(node, disk, to, &mut call)?;
             sent.push((to, Payload::Raft(call, Vec::new())));
         }
         Ok(sent)
     }
 
     /// Checks a call to a witness, after a faulty leader has changed it.
-    fn note_call(
+    fn check_call(
         &mut self,
         node: &mut Node,
         disk: &Disk,

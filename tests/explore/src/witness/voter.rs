@@ -13,8 +13,8 @@ use crate::step::{After, Input, Local, Outcome, Sent};
 
 /// The witness, in memory and in its store.
 ///
-/// Its timer fires after each message, and takes nothing from the bounds. That hides no state: while the timer runs, the
-/// witness only ignores vote requests, which is the same as their loss.
+/// Its timer fires after each message, and does not count against the bounds. That hides no state: while the timer runs,
+/// the witness only ignores vote requests, which is the same as their loss.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Voter {
     witness: Witness,
@@ -46,7 +46,7 @@ impl Voter {
         self.stored.last_position
     }
 
-    /// The leader that it lets go on alone.
+    /// The leader that has its grant.
     #[must_use]
     pub fn alone(&self) -> Option<NodeId> {
         self.stored.alone

@@ -1,4 +1,4 @@
-//! Correct clusters, explored to the end of small bounds; and whether the explorer itself can be trusted.
+//! Exhaustive searches of correct clusters within small bounds, and tests of the explorer itself.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ fn ids(ids: &[u64]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId::new).collect()
 }
 
-/// A million states and more, to the end of bounds that have each kind of trouble in them.
+/// More than a million states, in bounds that together have each kind of event.
 #[test]
 fn no_state_of_small_clusters_breaks_a_guarantee() {
     let base = Bounds {
@@ -78,9 +78,9 @@ fn no_state_of_small_clusters_breaks_a_guarantee() {
     assert!(states >= 1_500_000, "{states}");
 }
 
-/// A way that the explorer has found is played by the simulator, and leads to the same states.
+/// The simulator plays a path that the explorer has found, and reaches the same states.
 #[test]
-fn every_way_can_be_played_as_a_script() {
+fn every_path_can_be_played_as_a_script() {
     let mut kinds = BTreeMap::new();
     let base = Bounds {
         max_term: 2,

@@ -1,4 +1,4 @@
-//! Two servers and a witness, explored to the end of small bounds; and the mistakes that are made with a witness.
+//! Exhaustive searches of two servers and a witness within small bounds, and the deliberate bugs around a witness.
 //!
 //! These searches start with new nodes and delay any number of messages. `grant.rs` has those that commit under a grant.
 
@@ -95,7 +95,7 @@ fn every_flaw_is_found_as_the_harm_that_it_does() {
             found.violation
         );
         assert_eq!(found.violation.property, property, "{flaw:?}");
-        // It is the flaw that was found: without it nothing as near is broken.
+        // The bug is the cause: without it, no violation is found this early.
         let verdict = Explorer::new(correct.clone()).run(states, |_| {});
         assert!(verdict.is_ok(), "{flaw:?}: {verdict:?}");
     }
