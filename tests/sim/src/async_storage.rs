@@ -1,4 +1,4 @@
-//! A server whose node goes on while its disk is at work (thesis §10.2.1): [`AsyncStorageServer`].
+//! A server whose node continues while its disk writes (thesis §10.2.1): [`AsyncStorageServer`].
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -17,13 +17,13 @@ use crate::state::State;
 use crate::violation::Violation;
 use crate::write::Report;
 
-/// The simulator's server on a disk that takes its time: what the node asks to be stored waits in a queue, and is
-/// reported some time after it was written, alone or together with what was written after it, once or twice.
+/// The simulator's server with an asynchronous disk. Writes wait in a queue. Each write is reported some time after it
+/// completes, alone or together with later writes, once or twice.
 #[derive(Debug, Clone)]
 pub struct AsyncStorageServer {
     server: Server,
     options: NodeOptions,
-    /// The chances of this disk.
+    /// The source of randomness of this disk.
     random: Random,
     is_working: bool,
     /// Something was stored that the checker has not seen.
@@ -35,7 +35,7 @@ pub struct AsyncStorageServer {
 }
 
 impl AsyncStorageServer {
-    /// A server that was never started before, with these options: without that of its storage its disk is at once.
+    /// Creates a new server. Unless the options enable asynchronous storage, its disk is synchronous.
     #[must_use]
     pub fn new(
         id: NodeId,
@@ -58,16 +58,16 @@ impl AsyncStorageServer {
         this
     }
 
-    /// The server, with what is on the disk, and what is on its way there.
+    /// The server, with its durable data and its pending writes.
     #[must_use]
     pub fn server(&self) -> &Server {
         &self.server
     }
 
-    /// The disk has written the first of what waits, or more of it at once.
+    /// Completes the oldest pending write, or several at once.
     fn finish_writes(&mut self) -> Result<(), &'static str> {
         if self.random.chance(100) {
-            // Once more what was reported last, while something newer is under way.
+            // Repeats the last report while a newer write is pending.
             let newest: Vec<_> = self.server.newest_reports().collect();
             newest.into_iter().for_each(|it| self.server.report(it));
         }
@@ -83,8 +83,8 @@ impl AsyncStorageServer {
             };
             self.has_stored = true;
             match write.report() {
-                // Before a snapshot all is reported: the node sees them in the order of the disk.
-                None => self.tell(mem::take(&mut last)),
+                // All earlier writes are reported before a snapshot, so the node sees them in the order of the disk.
+                None => self.report(mem::take(&mut last)),
                 Some(report @ Report::HardState(..)) => last.0 = Some(report),
                 Some(report @ Report::Log(_)) => {
                     last.1 = Some(report);
@@ -94,12 +94,12 @@ impl AsyncStorageServer {
                 }
             }
         }
-        self.tell(last);
+        self.report(last);
         Ok(())
     }
 
-    /// Reports the last of each kind, which stands for all before; in any order, once or twice.
-    fn tell(&mut self, (hard_state, log): (Option<Report>, Option<Report>)) {
+    /// Reports the last write of each kind, which covers all earlier writes. The reports come in any order, once or twice.
+    fn report(&mut self, (hard_state, log): (Option<Report>, Option<Report>)) {
         let mut reports = [hard_state, log];
         if self.random.chance(500) {
             reports.reverse();
@@ -112,7 +112,7 @@ impl AsyncStorageServer {
     }
 }
 
-/// A world of such servers; those of every other seed have stable leadership.
+/// A simulation with such servers. With every other seed, they have stable leadership.
 #[must_use]
 pub fn world(
     seed: u64,
@@ -153,7 +153,7 @@ impl Integration for AsyncStorageServer {
     }
 
     fn set_node_options(&mut self, options: NodeOptions) {
-        // Which disk it has is not for others to say.
+        // The kind of storage belongs to the server, so the caller cannot change it.
         let asynchronous_storage = self.options.asynchronous_storage;
         self.options = options;
         self.options.asynchronous_storage = asynchronous_storage;

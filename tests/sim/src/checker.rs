@@ -1,7 +1,7 @@
-//! Raft's guarantees (figure 3), and what an integration must keep, checked after every step.
+//! Checks Raft's guarantees (figure 3) and the obligations of an integration after every step.
 //!
-//! The checker sees servers and messages from outside, remembers what was true, and compares. It costs what
-//! has changed, not what there is. The rules of the paper are those of [`raftbare_rules::rules`].
+//! The checker observes servers and messages from outside, and compares them with the history. It is incremental, so its
+//! cost depends only on what has changed. The rules of the paper are those of [`raftbare_rules::rules`].
 //!
 //! A [`Violation`] has the name of its property:
 //!
@@ -51,11 +51,11 @@ struct Content {
     command: Option<u64>,
 }
 
-/// An entry that was found committed.
+/// An entry that is known to be committed.
 #[derive(Debug, Clone)]
 struct Committed {
     position: LogPosition,
-    /// The term of the server that was first to know.
+    /// The term of the first server that knew of the commit.
     in_term: Term,
 }
 
@@ -76,7 +76,7 @@ struct Seen {
 
 impl Seen {
     /// Remembers the log on which a new vote is based. That log can change before the vote is sent.
-    fn note_vote(&mut self, node: &Node) {
+    fn record_vote(&mut self, node: &Node) {
         let (term, end) = (node.current_term(), node.log().last_position());
         let before = self.end.replace(end);
         if let Some(candidate) = node.voted_for()
@@ -89,7 +89,7 @@ impl Seen {
     }
 }
 
-/// Remembers what was true.
+/// Keeps the history of a run, and checks each step against it.
 #[derive(Debug, Clone, Default)]
 pub struct Checker {
     leaders: BTreeMap<Term, NodeId>,
@@ -108,7 +108,7 @@ pub struct Checker {
     seen: BTreeMap<NodeId, Seen>,
     /// The commands as clients have proposed them.
     proposed: BTreeMap<LogPosition, u64>,
-    /// Positions that a server has called rejected.
+    /// Positions that a server has reported as rejected.
     rejected: BTreeMap<LogIndex, Vec<Term>>,
 }
 
@@ -123,15 +123,15 @@ impl Checker {
         LogIndex::new(self.begun_after + self.committed.len() as u64)
     }
 
-    /// Takes for granted that everything up to `index` is committed: a history begins with a snapshot there.
-    /// To be called before anything else is found committed; later it changes nothing.
+    /// Assumes that all entries up to `index` are committed, for a history that begins with a snapshot there. Call this
+    /// before the first commit is observed. A later call has no effect.
     pub fn begin_after(&mut self, index: LogIndex) {
         if self.committed.is_empty() {
             self.begun_after = self.begun_after.max(index.get());
         }
     }
 
-    /// The entry that was found committed at `index`.
+    /// The committed entry at `index`, if it is known.
     fn committed_at(&self, index: LogIndex) -> Option<&Committed> {
         let place = index.get().checked_sub(self.begun_after)?;
         self.committed.get(place.checked_sub(1)? as usize)
@@ -154,7 +154,7 @@ impl Checker {
         self.check_leader(node, || server.durable().current_term)
     }
 
-    /// A server has crashed: what it knew in this life counts no more.
+    /// Records that a server has crashed, and forgets its volatile state.
     pub fn note_crash(&mut self, id: NodeId) {
         let seen = self.seen.entry(id).or_default();
         *seen = Seen {
@@ -163,7 +163,7 @@ impl Checker {
         };
     }
 
-    /// Term and commit index of one life never go back.
+    /// Between two restarts, the term and the commit index never decrease.
     fn check_never_back(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
         let seen = self.seen.entry(node.id()).or_default();
         let term = node.current_term();
@@ -171,7 +171,7 @@ impl Checker {
         let before = seen.commit_index.unwrap_or(commit_index);
         rules::commit_never_goes_back(before, commit_index, node)?;
         seen.current_term = Some(term);
-        seen.note_vote(node);
+        seen.record_vote(node);
         Ok(())
     }
 
@@ -206,11 +206,11 @@ impl Checker {
                     self.commit_index() + LogIndex::new(1)
                 ),
             ),
-            None => self.note_committed(node, position),
+            None => self.record_committed(node, position),
         }
     }
 
-    /// State Machine Safety, seen from the state machines: after the same index, all have the same state.
+    /// State Machine Safety: all state machines with the same applied index are equal.
     pub fn check_applied(&mut self, id: NodeId, state: State) -> Verdict {
         let Some(before) = (state.applied.get() as usize).checked_sub(1) else {
             return Ok(());
@@ -231,8 +231,8 @@ impl Checker {
         }
     }
 
-    /// Notes a new committed entry, which all later leaders must have.
-    fn note_committed(&mut self, node: &Node, position: LogPosition) -> Verdict {
+    /// Records a new committed entry, which all later leaders must have.
+    fn record_committed(&mut self, node: &Node, position: LogPosition) -> Verdict {
         if self
             .rejected
             .get(&position.index)
@@ -291,8 +291,8 @@ impl Checker {
         })
     }
 
-    /// Log Matching: two logs with the same position are identical up to it (§5.3). Checked where entries
-    /// are stored, each against the first of its position and by way of its predecessor.
+    /// Log Matching: two logs with the same position are identical up to it (§5.3). Each stored entry, with the term of its
+    /// predecessor, is compared with the first entry that was stored at that position.
     pub fn check_stored(
         &mut self,
         entries: &LogEntries,
@@ -347,7 +347,7 @@ impl Checker {
         )
     }
 
-    /// The stored term never goes back, over all lives.
+    /// The stored term never decreases, even across restarts.
     pub fn check_disk(&mut self, id: NodeId, durable: &Durable<'_>) -> Verdict {
         let seen = self.seen.entry(id).or_default();
         if seen
@@ -363,7 +363,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Reads are linearizable (§8): a read sees all that anybody knew to be committed when it began.
+    /// Reads are linearizable (§8): a read includes all entries that any server knew to be committed when it began.
     pub fn check_read(id: NodeId, bound: LogIndex, status: ReadStatus) -> Verdict {
         match status {
             ReadStatus::Ready(index) if index < bound => violation(

@@ -131,7 +131,7 @@ impl CrashFile {
 mod tests {
     use super::*;
 
-    /// The file after a failure of the power, for many seeds.
+    /// The file after a power failure, for many seeds.
     fn after(file: &CrashFile) -> impl Iterator<Item = Vec<u8>> {
         (0..200).map(|seed| {
             let mut file = file.clone();
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_synced_stays() {
+    fn synced_data_survives() {
         let mut file = CrashFile::default();
         file.append(b"abcdef");
         file.truncate(4);
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_synced_is_lost_or_torn_or_there() {
+    fn unsynced_data_is_lost_torn_or_complete() {
         let mut file = CrashFile::default();
         file.append(b"ab");
         file.sync();

@@ -8,7 +8,7 @@ use raftbare::{ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, 
 use crate::integration::Durable;
 use crate::state::State;
 
-/// The commands of a log by index, each with the term of its entry: two entries of one index are different.
+/// The commands of a log by index, each with its term, because entries with the same index can differ.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
 pub struct Commands(BTreeMap<LogIndex, (Term, u64)>);
 
@@ -20,13 +20,13 @@ impl Commands {
         (*term == position.term).then_some(*command)
     }
 
-    /// The command of the entry at `index`, of whatever term.
+    /// The command of the entry at `index`, regardless of its term.
     #[must_use]
     pub fn get_by_index(&self, index: LogIndex) -> Option<u64> {
         self.0.get(&index).map(|&(_, command)| command)
     }
 
-    /// Keeps a command for the entry at `position`, in place of one of another term.
+    /// Stores the command for the entry at `position`, and replaces a command of another term.
     pub fn insert(&mut self, position: LogPosition, command: u64) {
         self.0.insert(position.index, (position.term, command));
     }
@@ -65,7 +65,7 @@ pub struct Snapshot {
     pub state: State,
 }
 
-/// Durable storage. Every write is durable when it returns; what a crash loses is what was not written yet.
+/// Durable storage. Every write is durable when it returns, so a crash loses only the writes that were not made yet.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Disk {
     /// Written by the last `SaveCurrentTerm`.
@@ -97,11 +97,11 @@ impl Default for Disk {
 }
 
 impl Disk {
-    /// Executes `AppendLogEntries`: drops what lies after the start of `entries`, then appends the first
-    /// `keep` of them. Fewer than all are what a crash in the middle leaves.
+    /// Executes `AppendLogEntries`: truncates the log at the start of `entries`, then appends the first `keep` entries. A
+    /// smaller `keep` simulates a crash during the write.
     ///
-    /// Says what is wrong if the append would leave a gap, follows another entry than it should, or needs a
-    /// command that is not in `commands`.
+    /// Fails if the append would leave a gap, does not match the preceding entry, or needs a command that is not in
+    /// `commands`.
     pub fn append(
         &mut self,
         entries: &LogEntries,
@@ -127,8 +127,7 @@ impl Disk {
         Ok(())
     }
 
-    /// As [`append`](Self::append) by somebody who does not drop what was stored after the start of `entries`
-    /// and beyond their end.
+    /// Like [`append`](Self::append), with a bug: stored entries beyond the end of `entries` are not truncated.
     pub(crate) fn append_keeping_tail(
         &mut self,
         entries: &LogEntries,
@@ -150,7 +149,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Puts a snapshot in the place of all up to its position. The entries after it stay if the log contains it.
+    /// Replaces the log up to the snapshot's position with the snapshot. Later entries stay if the log contains that
+    /// position.
     pub fn install(&mut self, snapshot: Snapshot) {
         let position = snapshot.position;
         match self.entries.since(position) {

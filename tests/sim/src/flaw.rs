@@ -47,7 +47,7 @@ flaws! {
     SendsBeforeStoring: "figure 2", "messages leave before the entries that they acknowledge are stored";
     AppendKeepsTail: "§5.3", "an append does not drop what was stored after its start";
     AppendNotSynced: "figure 2", "what was appended last is not synced, and a crash loses it";
-    ComesBackEmpty: "figure 2", "a server comes back under its old name with an empty disk";
+    ComesBackEmpty: "figure 2", "a server comes back with its old node ID with an empty disk";
     RestartForgetsConfig: "§6, §7", "a restart takes the entries and forgets the snapshot's configuration";
     ComparesOnlyIndexes: "§5.4.1", "a vote is given to the longer log, whatever its last term";
     CommitsOldTerms: "§5.4.2", "entries of older terms are committed by counting (figure 8)";
@@ -59,15 +59,15 @@ flaws! {
     TakesOlderSnapshots: "§7", "the state is replaced by any snapshot that comes, an older one too";
     SnapshotWithLatestConfig: "§6, §7", "a snapshot is stored with the latest configuration, not with the one there";
     CommandsByIndex: "§5.3", "commands are kept by index alone: an overwritten entry gets another's";
-    CutsTheWrongCommands: "§5.3", "a call is cut at its end, and its commands at their beginning";
+    CutsTheWrongCommands: "§5.3", "a call is truncated at its end, and its commands at their beginning";
     ReadsAtOnce: "§8", "a leader answers reads from its own state at once";
     ReadsBeforeOwnTerm: "§8", "a read does not wait for an entry of the leader's own term";
     FollowersSleep: "§5.2", "followers do not restart their timers when they must";
-    NeverSendsSnapshots: "§7", "nobody sends snapshots";
+    NeverSendsSnapshots: "§7", "no server sends snapshots";
 }
 
 impl Flaw {
-    /// Returns whether a program with this bug skips the action.
+    /// Returns whether a runtime with this bug skips the action.
     #[must_use]
     pub fn skips(self, role: Role, action: &Action) -> bool {
         match self {
@@ -81,7 +81,7 @@ impl Flaw {
         }
     }
 
-    /// The next action, in the order of a program with this bug.
+    /// The next action, in the order of a runtime with this bug.
     pub fn next_action(self, actions: &mut Actions) -> Option<Action> {
         if self == Self::SendsBeforeStoring
             && let Some((to, message)) = actions.send_messages.pop_first()
@@ -150,7 +150,7 @@ impl Flaw {
         }
     }
 
-    /// The index up to which a program with this bug considers entries committed.
+    /// The commit index, according to a runtime with this bug.
     #[must_use]
     pub fn commit_index(self, node: &Node) -> LogIndex {
         let known = node.commit_index();
@@ -170,7 +170,7 @@ impl Flaw {
         }
     }
 
-    /// The status of a read, according to a program with this bug.
+    /// The status of a read, according to a runtime with this bug.
     #[must_use]
     pub fn read_status(self, node: &Node, read: &Read) -> ReadStatus {
         let status = node.read_status(read.token);

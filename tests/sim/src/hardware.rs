@@ -1,6 +1,6 @@
 //! [`Hardware`]: links with limited bandwidth, and long-lasting faults.
 
-/// The hardware of a simulated world. By default, packets of any length take the same time, and every fault ends soon.
+/// The hardware of a simulation. By default, packets of any length take the same time, and every fault ends soon.
 ///
 /// ```
 /// use raftbare_sim::hardware::Hardware;

@@ -129,8 +129,8 @@ pub trait Integration {
     /// The content of a packet.
     fn content(packet: &Self::Packet) -> Content<'_>;
 
-    /// Returns the length of a packet in bytes, for worlds in which [links have a
-    /// width](crate::hardware::Hardware::bytes_per_s). By default 0: such a packet needs no room on a link.
+    /// Returns the length of a packet in bytes, for [links with limited bandwidth](crate::hardware::Hardware::bytes_per_s).
+    /// The default is 0: such a packet uses no bandwidth.
     fn packet_len(_packet: &Self::Packet) -> usize {
         0
     }
@@ -143,7 +143,7 @@ pub trait Integration {
     /// Takes a snapshot of the current state. Does nothing if you do not support snapshots.
     fn take_snapshot(&mut self) {}
 
-    /// Shortens the call in a packet to its first `len` entries, as for a small datagram. If you do not support this,
+    /// Truncates the call in a packet to its first `len` entries, as for a small datagram. If you do not support this,
     /// leave the packet unchanged.
     fn cut(&self, _packet: &mut Self::Packet, _len: usize) {}
 
@@ -207,7 +207,7 @@ pub enum Effect<P> {
     Failed(Violation),
 }
 
-/// Whether a disk is still at work when a machine has nothing else to do.
+/// Whether a disk is still busy when a machine has nothing else to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DiskWork {
     /// No: all data is stored.
@@ -215,7 +215,7 @@ pub enum DiskWork {
     /// The work has just begun, and takes this number of microseconds. Inputs or a crash can come meanwhile. Return
     /// this once, and then [`GoesOn`](Self::GoesOn).
     Begins(u64),
-    /// It is still at work.
+    /// The disk is still busy.
     GoesOn,
 }
 

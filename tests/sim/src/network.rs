@@ -10,11 +10,11 @@ use crate::random::Random;
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct Network {
     cut: BTreeSet<(NodeId, NodeId)>,
-    /// Those that have carried something, where links have a width.
+    /// The links that have carried a packet, if the bandwidth is limited.
     links: BTreeMap<(NodeId, NodeId), Link>,
 }
 
-/// A link with a width, in one direction. Times are in microseconds.
+/// One direction of a link with limited bandwidth. Times are in microseconds.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Link {
     /// When the last packet will have left.
@@ -42,7 +42,7 @@ impl Link {
 }
 
 impl Network {
-    /// Whether a message gets through.
+    /// Returns whether a message from `from` reaches `to`.
     #[must_use]
     pub fn connects(&self, from: NodeId, to: NodeId) -> bool {
         !self.cut.contains(&(from, to))
@@ -58,12 +58,12 @@ impl Network {
         self.cut.insert((from, to));
     }
 
-    /// Mends all links.
+    /// Repairs all links.
     pub fn heal(&mut self) {
         self.cut.clear();
     }
 
-    /// Cuts links by chance: one server off, a split in two, a bridge between two halves, or single links in
+    /// Creates a random partition: one isolated server, two halves, two halves with a bridge, or single links that fail in
     /// one direction.
     pub fn cut_by_chance(&mut self, servers: &[NodeId], random: &mut Random) {
         let Some(&one) = random.pick(servers) else {

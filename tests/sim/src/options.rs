@@ -4,38 +4,38 @@ use raftbare::{NodeOptions, StableLeadership};
 
 use crate::random::Random;
 
-/// Probabilities (parts of a thousand), numbers and times (microseconds) of a simulated world.
+/// The probabilities (per mille), counts and times (microseconds) of a simulation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
-    /// How many servers there are, members or not.
+    /// The number of servers, including those that are not members.
     pub servers: u64,
-    /// How many of them found the cluster.
+    /// The number of voters in the initial cluster.
     pub voters: u64,
-    /// A message is lost.
+    /// The probability that a message is lost.
     pub loss: u64,
-    /// A message comes twice.
+    /// The probability that a message is duplicated.
     pub duplication: u64,
-    /// The entries of a call are cut.
+    /// The probability that the entries of a call are truncated.
     pub truncation: u64,
-    /// A message takes up to this long.
+    /// The maximum latency of a message.
     pub delay_us: u64,
-    /// A message takes up to a hundred times as long, and others overtake it.
+    /// The probability that a message takes up to a hundred times as long, so that others overtake it.
     pub straggling: u64,
-    /// A caller gives further inputs before it takes all actions.
+    /// The probability that a node gets further inputs before all its actions are executed.
     pub partial_drain: u64,
-    /// A server crashes before one of the actions it takes.
+    /// The probability that a server crashes before an action.
     pub crash_in_drain: u64,
-    /// The mean time between two faults of the world; 0 for none.
+    /// The mean time between two faults; 0 for none.
     pub fault_every_us: u64,
     /// The mean time between two inputs of clients; 0 for none.
     pub client_every_us: u64,
-    /// Commands in a burst of a client, at most.
+    /// The maximum number of commands in a burst of a client.
     pub burst: u64,
-    /// Faults may change the membership.
+    /// Whether faults include membership changes.
     pub membership: bool,
-    /// Faults may take snapshots.
+    /// Whether faults include snapshots.
     pub snapshots: bool,
-    /// Chance that a fault starts or aborts a leadership transfer.
+    /// The probability that a fault starts or aborts a leadership transfer.
     pub transfers: u64,
 }
 
@@ -44,7 +44,7 @@ impl Options {
     pub const HEARTBEAT_US: u64 = 50_000;
     /// The shortest election timeout of a follower; the longest is twice that.
     pub const ELECTION_TIMEOUT_US: u64 = 300_000;
-    /// How long a healed cluster may take to agree: ten of the longest election timeouts.
+    /// How long a healed cluster may take to converge: ten of the longest election timeouts.
     pub const LIVE_WITHIN_US: u64 = 10 * 2 * Self::ELECTION_TIMEOUT_US;
 
     /// The names of the faults that can be switched off.

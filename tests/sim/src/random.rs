@@ -1,4 +1,4 @@
-//! The one source of chance: a seeded generator of pseudo-random numbers.
+//! The only source of randomness: a seeded generator of pseudo-random numbers.
 
 /// A generator with a state of 64 bits. The same seed gives the same numbers, on every machine.
 ///
@@ -20,19 +20,19 @@ impl Random {
         mix(self.0)
     }
 
-    /// A number from 0 to `end`, without `end`; 0 if `end` is 0.
+    /// A number in `0..end`; 0 if `end` is 0.
     pub fn below(&mut self, end: u64) -> u64 {
         // The upper half of the product: no division, and no bias that matters here.
         let product = u128::from(self.next_u64()) * u128::from(end);
         (product >> 64) as u64
     }
 
-    /// A number from `start` to `end`, both included.
+    /// A number in `start..=end`.
     pub fn between(&mut self, start: u64, end: u64) -> u64 {
         start + self.below(end - start + 1)
     }
 
-    /// Whether an event of this probability, in parts of a thousand, comes true.
+    /// Returns `true` with this probability, in parts per thousand.
     pub fn chance(&mut self, per_mille: u64) -> bool {
         self.below(1_000) < per_mille
     }

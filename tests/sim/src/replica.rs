@@ -60,7 +60,7 @@ pub use disk::ReplicaDisk;
 pub use heavy::HeavyWorld;
 pub use manner::Manner;
 
-use clients::{Clients, Wrong};
+use clients::{Clients, RawViolation};
 use flaw::ReplicaFlaw;
 use given::Given;
 use snapshots::Taking;
@@ -72,14 +72,14 @@ use writing::Writing;
 pub struct ReplicaServer<P> {
     id: NodeId,
     manner: Manner,
-    /// The least length of a snapshot.
+    /// The minimum length of a snapshot.
     state_bytes: usize,
     random: Random,
     flaw: Option<ReplicaFlaw>,
     disk: ReplicaDisk,
     /// `None` while the server is down.
     replica: Option<Replica<P>>,
-    /// The batch that is out.
+    /// The batch that is being written.
     writing: Option<Writing<P>>,
     taking: Option<Taking>,
     /// The next effects to return.
@@ -90,11 +90,11 @@ pub struct ReplicaServer<P> {
     state: State,
     clients: Clients,
     watch: Watch,
-    /// The disk without the last batch, where that is not synced.
+    /// The disk without the last batch, if that batch is not synced.
     unsynced: Option<Box<ReplicaDisk>>,
     /// All outputs of the last batch were taken.
     takes_all: bool,
-    /// There is no batch, and nothing to take one for.
+    /// There is no batch, and no reason to take one.
     is_idle: bool,
     /// The disk has failed.
     has_ended: bool,
@@ -163,8 +163,8 @@ impl<P: Command> ReplicaServer<P> {
         &self.disk
     }
 
-    /// Notes what is wrong, unless something was before.
-    fn fail(&mut self, (property, detail): Wrong) {
+    /// Records a violation, unless there is an earlier one.
+    fn fail(&mut self, (property, detail): RawViolation) {
         let id = self.id;
         self.violation.get_or_insert_with(|| Violation {
             property,
@@ -173,18 +173,18 @@ impl<P: Command> ReplicaServer<P> {
     }
 }
 
-/// How often something has come up at a server, over all its lives.
+/// Counts of events at a server, across all restarts.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct Seen {
     /// Proposals that were reported as committed.
     pub committed: u64,
     /// Proposals that were reported as rejected.
     pub rejected: u64,
-    /// Proposals of which nobody knows, as a snapshot stands for their place.
+    /// Proposals whose outcome is unknown, because a snapshot has replaced their entries.
     pub unknown: u64,
-    /// Proposals that were refused since too many entries were not committed, or too many waited.
+    /// Proposals that were refused because too many entries were uncommitted, or too many proposals were pending.
     pub refused: u64,
-    /// Calls that were as long as they may be.
+    /// Calls of the maximum length.
     pub full_calls: u64,
     /// Calls with entries from before the snapshot.
     pub kept_calls: u64,
@@ -203,7 +203,7 @@ pub struct Seen {
     pub loaded: u64,
     /// Steps of the disk that took time.
     pub slow_steps: u64,
-    /// Outputs that came out while a batch was on its way to the disk.
+    /// Outputs that were returned while a batch was being written.
     pub meanwhile: u64,
     /// Batches that were interrupted by a crash.
     pub interrupted: u64,
@@ -211,7 +211,7 @@ pub struct Seen {
     pub failed: u64,
 }
 
-/// A world of this seed with replicas of this manner in it.
+/// A simulation with this seed, whose replicas behave as `manner` says.
 #[must_use]
 pub fn world<P: Command>(
     seed: u64,

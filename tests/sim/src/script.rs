@@ -133,7 +133,7 @@ pub use recorded::{Did, Recorded};
 pub use verb::{Fact, Ids, Links, Messages, Stored, Verb, Which};
 pub use world::World;
 
-/// A verb that cannot be done, a guarantee or an expectation that does not hold.
+/// A verb that cannot be executed, or a violated guarantee or expectation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     /// The number of the line, from 1.
@@ -168,7 +168,7 @@ pub struct Script {
 }
 
 impl Script {
-    /// Reads a script, with or without what has happened in it. [`read`] has the text of a file.
+    /// Parses a script, with or without its output. [`read`] returns the text of a file.
     pub fn parse(text: &str) -> Result<Self, Error> {
         let mut lines = Vec::new();
         for (index, text) in text::lines(text).enumerate() {
@@ -186,7 +186,7 @@ impl Script {
         Ok(Self { lines })
     }
 
-    /// The lines but those that tell what has happened.
+    /// The lines, without the output.
     #[must_use]
     pub fn lines(&self) -> &[Line] {
         &self.lines

@@ -1,4 +1,4 @@
-//! One server: a node, its disk, and the integration around it, as the crate's documentation demands it.
+//! One server: a node, its disk, and a runtime that follows the crate's documentation.
 
 use alloc::vec::Vec;
 
@@ -24,7 +24,7 @@ use writes::Writes;
 /// A server of the simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Server {
-    /// The identifier of its node.
+    /// The node ID.
     pub id: NodeId,
     /// The running node; `None` while the server is down.
     pub node: Option<Node>,
@@ -34,9 +34,9 @@ pub struct Server {
     pub commands: Commands,
     /// The state machine, in memory.
     pub state: State,
-    /// The number of the newest call that was sent.
+    /// The sequence number of the newest call that was sent.
     pub newest_seqno: MessageSeqNo,
-    /// The mistake that is made here.
+    /// The deliberate bug of this server.
     pub flaw: Option<Flaw>,
     /// The entries that are being appended.
     appending: Option<LogEntries>,
@@ -77,7 +77,7 @@ impl Server {
         }
     }
 
-    /// Comes back from nothing but the disk.
+    /// Restarts from the disk alone.
     pub fn restart(&mut self) {
         let disk = &self.disk;
         self.node = Some(Node::restart(
@@ -117,7 +117,7 @@ impl Server {
         self.disk.append(entries, &self.commands, keep)
     }
 
-    /// Up to where entries are committed, as far as this server knows.
+    /// The commit index, as far as this server knows.
     #[must_use]
     pub fn commit_index(&self) -> LogIndex {
         match (&self.node, self.flaw) {
@@ -128,7 +128,7 @@ impl Server {
         }
     }
 
-    /// How far a read is.
+    /// The status of a read.
     #[must_use]
     pub fn read_status(&self, read: &Read) -> ReadStatus {
         let Some(node) = &self.node else {
@@ -159,8 +159,7 @@ impl Server {
             .collect()
     }
 
-    /// Gives a message to the node. The commands are kept under the positions of the entries that it has
-    /// taken into its log.
+    /// Passes a message to the node. Keeps the commands of the entries that the node has appended to its log, by position.
     pub fn receive(&mut self, mut message: Message, commands: &[u64]) {
         let Some(node) = &mut self.node else { return };
         if let Some(flaw) = self.flaw {
@@ -187,7 +186,7 @@ impl Server {
             .iter_with_positions()
             .filter(|(_, entry)| *entry == LogEntry::Command);
         for ((position, _), &command) in of_entries.zip(commands) {
-            // A program that stores commands by index alone keeps the first one.
+            // A runtime that stores commands by index alone keeps the first one.
             let is_kept_by_index = self.flaw == Some(Flaw::CommandsByIndex)
                 && self.commands.get_by_index(position.index).is_some();
             let is_taken = position.index > node.log().snapshot_position().index
@@ -199,7 +198,7 @@ impl Server {
         }
     }
 
-    /// Takes a snapshot that the leader has sent.
+    /// Receives a snapshot from the leader.
     pub fn receive_snapshot(&mut self, snapshot: Snapshot) {
         match self.has_async_storage() {
             true => self.begin_snapshot(snapshot),
@@ -207,7 +206,7 @@ impl Server {
         }
     }
 
-    /// Puts a snapshot to the disk. It counts as stored when the node has accepted it.
+    /// Writes a snapshot to the disk. It counts as stored when the node has accepted it.
     fn install(&mut self, snapshot: Snapshot) {
         let Some(node) = &mut self.node else { return };
         if !node.handle_snapshot_installed(snapshot.position, snapshot.config.clone()) {
@@ -253,7 +252,7 @@ impl Server {
         }
     }
 
-    /// Drops the commands that the snapshot stands for, once no message that waits needs them.
+    /// Drops the commands that the snapshot covers, once no pending message needs them.
     pub fn drop_compacted_commands(&mut self) {
         if let Some(node) = &self.node
             && node.actions().is_empty()
@@ -263,8 +262,7 @@ impl Server {
         }
     }
 
-    /// Applies the next committed entry; says whether there was one, or what is wrong if it or its command is
-    /// missing.
+    /// Applies the next committed entry. Returns whether there was one, or an error if the entry or its command is missing.
     pub fn apply_next(&mut self) -> Result<bool, &'static str> {
         let Some(node) = &self.node else {
             return Ok(false);

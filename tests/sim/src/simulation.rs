@@ -72,7 +72,7 @@ struct Machine {
     timer: u64,
     /// Number of power failures.
     crashes: u64,
-    /// Microseconds of its clock in a thousand real ones.
+    /// The rate of its clock, in microseconds per thousand real microseconds.
     clock_rate: u64,
     /// Until this time it does nothing, as under SIGSTOP.
     paused_until: u64,
@@ -162,7 +162,7 @@ impl<I: Integration> Simulation<I> {
             hardware: Hardware::default(),
             node_options: None,
         };
-        this.found_cluster();
+        this.bootstrap();
         this.schedule(0, Event::Drain { server: ids[0] });
         this.schedule_next_client();
         this.schedule_next_fault();
@@ -201,19 +201,19 @@ impl<I: Integration> Simulation<I> {
         self.counts
     }
 
-    /// The options of this world.
+    /// The options of this simulation.
     #[must_use]
     pub fn options(&self) -> &Options {
         &self.options
     }
 
-    /// The servers, in the order of their identifiers.
+    /// The servers, in the order of their node IDs.
     #[must_use]
     pub fn servers(&self) -> &[I] {
         &self.servers
     }
 
-    /// The next event in words, with its time.
+    /// Describes the next event, with its time.
     #[must_use]
     pub fn next_event(&self) -> Option<String> {
         let Reverse(next) = self.events.peek()?;
@@ -251,8 +251,8 @@ impl<I: Integration> Simulation<I> {
         }
     }
 
-    /// Server 1 founds the cluster; again, if a crash has made it forget.
-    fn found_cluster(&mut self) {
+    /// Server 1 bootstraps the cluster. It does so again if a crash has lost the initial configuration.
+    fn bootstrap(&mut self) {
         let voters: Vec<NodeId> = (1..=self.options.voters).map(NodeId::new).collect();
         self.servers[0].create_cluster(&voters);
     }
@@ -275,7 +275,7 @@ impl<I: Integration> Simulation<I> {
         (1..=self.options.servers).map(NodeId::new).collect()
     }
 
-    /// The running nodes, in the order of their identifiers.
+    /// The running nodes, in the order of their node IDs.
     fn nodes(&self) -> impl Iterator<Item = &Node> {
         self.servers.iter().filter_map(Integration::node)
     }
@@ -284,7 +284,7 @@ impl<I: Integration> Simulation<I> {
         &mut self.servers[Self::index_of(id)]
     }
 
-    /// Puts off an event of a server that is paused.
+    /// Postpones an event of a paused server.
     fn postpone(&mut self, id: NodeId, event: Event<I::Packet>) -> bool {
         let until = self.machines[Self::index_of(id)].paused_until;
         let is_paused = until > self.now;
@@ -340,7 +340,10 @@ impl<I: Integration> Simulation<I> {
             return;
         }
         server.lose_power(&mut self.random);
-        assert!(server.node().is_none(), "{id}: no power, and still a node");
+        assert!(
+            server.node().is_none(),
+            "{id}: `node` must return `None` after `lose_power`"
+        );
         let machine = &mut self.machines[Self::index_of(id)];
         machine.timer += 1;
         machine.crashes += 1;
@@ -357,16 +360,19 @@ impl<I: Integration> Simulation<I> {
         }
         let server = &mut self.servers[Self::index_of(id)];
         server.restart();
-        assert!(server.node().is_some(), "{id}: restarted, and no node");
+        assert!(
+            server.node().is_some(),
+            "{id}: `node` must return a node after `restart`"
+        );
         if let Some(options) = self.node_options {
             server.set_node_options(options);
         }
-        self.found_cluster();
+        self.bootstrap();
         self.schedule_next_reset(id);
         self.follow_input(id)
     }
 
-    /// Applies what is committed on one server, and checks it.
+    /// Applies the committed entries on one server, and checks the server.
     fn check(&mut self, id: NodeId) -> Verdict {
         let server = &mut self.servers[Self::index_of(id)];
         let led = self.checker.leaders_seen();

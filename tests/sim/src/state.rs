@@ -4,7 +4,7 @@ use raftbare::LogIndex;
 
 use crate::random::mix;
 
-/// A state machine that remembers, in one number, every command that was applied and their order.
+/// A state machine whose state is a hash of all applied commands, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct State {
     /// The index of the last entry that was applied.
@@ -23,7 +23,7 @@ impl Default for State {
 }
 
 impl State {
-    /// Applies the entry after the last one; entries that are no commands change the index only.
+    /// Applies the next entry. An entry that is not a command changes only the index.
     pub fn apply(&mut self, index: LogIndex, command: Option<u64>) {
         debug_assert_eq!(index, self.applied + LogIndex::new(1));
         self.applied = index;

@@ -1,4 +1,4 @@
-//! The hash of a run: two runs with the same hash have done the same, on whatever machine.
+//! The hash of a run: two runs with the same hash had the same events, on any machine.
 
 use alloc::vec::Vec;
 use core::fmt::{self, Display, Write};
@@ -30,9 +30,9 @@ impl Write for TraceHash {
 }
 
 impl TraceHash {
-    /// Takes a value, by its text.
+    /// Hashes the text of a value.
     pub fn note(&mut self, value: &impl Display) {
-        // A hash takes all text.
+        // Writing to a hash cannot fail.
         let _ = writeln!(self, "{value}");
     }
 
@@ -43,8 +43,7 @@ impl TraceHash {
     }
 }
 
-/// A simulation with the hash of all that has happened in it: of each event with its time, and of the servers at the
-/// end.
+/// A simulation with a hash of its run: of each event with its time, and of the final state of the servers.
 #[derive(Debug, Clone)]
 pub struct Traced<I: Integration = Server> {
     /// The simulation.
@@ -53,7 +52,7 @@ pub struct Traced<I: Integration = Server> {
 }
 
 impl<I: Integration> Traced<I> {
-    /// Begins with a simulation in which nothing has happened yet.
+    /// Wraps a simulation that has not run yet.
     #[must_use]
     pub fn new(simulation: Simulation<I>) -> Self {
         Self {
@@ -70,7 +69,7 @@ impl<I: Integration> Traced<I> {
         self.simulation.step()
     }
 
-    /// Notes something that is done to the simulation from outside.
+    /// Adds an outside intervention to the hash.
     pub fn note(&mut self, what: &impl Display) {
         self.events.note(what);
     }
@@ -95,7 +94,7 @@ impl<I: Integration> Traced<I> {
 pub struct Trace {
     /// Numbers of events.
     pub counts: Counts,
-    /// The hash of it.
+    /// The hash of the run.
     pub hash: u64,
 }
 
@@ -144,7 +143,7 @@ fn run<I: Integration>(simulation: Simulation<I>, steps: u64) -> Result<Trace, V
     })
 }
 
-/// Three servers; messages get lost, come twice, and overtake each other; servers crash and come back.
+/// Three servers that crash and restart, with messages that are lost, duplicated and reordered.
 fn trouble() -> Options {
     Options {
         servers: 3,

@@ -11,7 +11,7 @@ use crate::violation::{Verdict, Violation};
 /// Entries that a leader has sent to one follower in one term.
 #[derive(Debug, Clone)]
 struct Sent {
-    /// Numbers of calls, rising, each with the index at which it and those before it end.
+    /// The sequence numbers of the calls, in ascending order, each with the highest index that was sent up to that call.
     calls: Vec<(MessageSeqNo, LogIndex)>,
     /// The highest index that was sent.
     last_index: LogIndex,
@@ -32,7 +32,7 @@ impl Sent {
 pub struct Traffic(BTreeMap<(NodeId, NodeId), (Term, Sent)>);
 
 impl Traffic {
-    /// A call leaves. Entries that were sent before may go again only after a reply has shown a loss.
+    /// Checks an outgoing call. Entries may be sent again only after a reply has shown a loss.
     pub fn check_call(&mut self, to: NodeId, message: &Message) -> Verdict {
         let Message::AppendEntriesCall {
             header, entries, ..
@@ -66,7 +66,7 @@ impl Traffic {
         Ok(())
     }
 
-    /// A reply arrives at a leader: it may show a loss.
+    /// Records a reply that arrives at a leader, and that can show a loss.
     pub fn note_reply(&mut self, leader: &Node, message: &Message) {
         let Message::AppendEntriesReply {
             header,

@@ -13,7 +13,8 @@ pub enum Write {
     HardState(Term, Option<NodeId>),
     /// The entries, with the commands among them.
     Append(LogEntries, Commands),
-    /// A snapshot. The node takes it over when it is written, so that none is on the disk that it does not know of.
+    /// A snapshot. The node installs it as soon as it is written, so the disk never has a snapshot that the node does not
+    /// know.
     Snapshot(Snapshot),
 }
 
@@ -27,17 +28,17 @@ pub enum Report {
 }
 
 impl Write {
-    /// Brings it to the disk.
+    /// Performs the write.
     ///
     /// # Errors
     ///
-    /// If it does not fit what is stored.
+    /// If the write does not match the stored data.
     pub fn make(self, disk: &mut Disk) -> Result<(), &'static str> {
         match self {
             Self::HardState(term, vote) => (disk.current_term, disk.voted_for) = (term, vote),
             Self::Append(entries, commands) => {
                 let stored = disk.snapshot.position;
-                // Behind a snapshot that has come meanwhile: only what goes on from it.
+                // A snapshot has arrived meanwhile, so only the entries that follow the snapshot are written.
                 let rest = match entries.prev_position().index < stored.index {
                     true => entries.since(stored),
                     false => Some(entries),

@@ -26,7 +26,7 @@ impl Checker {
         }
     }
 
-    /// The events of a node must be true: disks lose nothing that was stored.
+    /// The events of a node must be true. These disks lose no stored data, so a report of lost data is a violation.
     pub fn check_event(&self, id: NodeId, event: Event) -> Verdict {
         match event {
             Event::ConfigCommitted(position)
@@ -61,15 +61,15 @@ impl Checker {
                 violation(
                     "Committed is final",
                     format!(
-                        "{id} says so of {position}, {:?} is",
+                        "{id} reports {position} as committed, but {:?} is committed",
                         committed(position.index)
                     ),
                 )
             }
-            Answer::Rejected(position) if !self.is_out_of_the_question(position) => violation(
+            Answer::Rejected(position) if !self.can_never_commit(position) => violation(
                 "Rejected is final",
                 format!(
-                    "{id} says so of {position}, {:?} is committed",
+                    "{id} reports {position} as rejected, but {:?} is committed",
                     committed(position.index)
                 ),
             ),
@@ -78,9 +78,9 @@ impl Checker {
         }
     }
 
-    /// Whether the entry at this position will never be committed: another one is in its place, or (§5.4.2) one of a
-    /// later term before it.
-    fn is_out_of_the_question(&self, position: LogPosition) -> bool {
+    /// Returns whether the entry at this position can never be committed: another entry is committed at its index, or an
+    /// entry of a later term is committed before it (§5.4.2).
+    fn can_never_commit(&self, position: LogPosition) -> bool {
         match self.committed_at(position.index) {
             Some(known) => known.position != position,
             None => {

@@ -1,4 +1,4 @@
-//! The part of the checker that looks at what leaves: votes, and other promises.
+//! The part of the checker that inspects outgoing messages: votes and acknowledgements.
 
 use raftbare::{Message, MessageKind, NodeId, Term};
 use raftbare_rules::rules::{self, Stored};
@@ -7,8 +7,8 @@ use super::{Checker, Verdict};
 use crate::integration::Durable;
 
 impl Checker {
-    /// Checks a message that leaves: its promises are on the sender's disk (figure 2), and a vote is the only one of its term
-    /// (§5.2) and goes to a log that is up-to-date (§5.4.1).
+    /// Checks an outgoing message: the data that it promises is on the sender's disk (figure 2), and a vote is the only one
+    /// of its term (§5.2) and goes to a log that is up-to-date (§5.4.1).
     pub fn check_sent(
         &mut self,
         from: NodeId,
@@ -56,7 +56,7 @@ impl Checker {
         let vote = self.seen.get(&voter).and_then(|seen| seen.vote);
         let vote = vote.filter(|it| (it.0, it.1) == (term, candidate));
         match (vote, self.candidates.get(&(term, candidate))) {
-            // A follower also takes the leader of its term as its vote, without a look at the logs.
+            // A follower also records the leader of its term as its vote, without comparing the logs.
             _ if self.leaders.get(&term) == Some(&candidate) => Ok(()),
             (Some((_, _, own)), Some(&last)) => {
                 rules::election_restriction(term, (voter, own), (candidate, last))

@@ -7,14 +7,14 @@ use raftbare::codec;
 use raftbare::replica::{Batch, Change, Replica};
 
 use super::Command;
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::disk::StoredRecord;
 
-/// The records of a batch, as bytes and as what is read in these.
+/// The records of a batch, encoded and decoded again.
 pub(super) fn records_of<P: Command>(
     batch: &Batch<P>,
     replica: &Replica<P>,
-) -> Result<Vec<StoredRecord>, Wrong> {
+) -> Result<Vec<StoredRecord>, RawViolation> {
     let mut records: Vec<StoredRecord> = Vec::new();
     for record in batch.records() {
         let payload = record.payload();
@@ -57,11 +57,11 @@ pub(super) fn records_of<P: Command>(
     Ok(records)
 }
 
-/// Compares the changes of a table with the parts of the batch. Returns the row for what is not in the log.
+/// Compares the changes of a table with the parts of the batch. Returns the row for the data outside the log.
 pub(super) fn state_row<P: Command>(
     batch: &Batch<P>,
     records: &[StoredRecord],
-) -> Result<Option<Vec<u8>>, Wrong> {
+) -> Result<Option<Vec<u8>>, RawViolation> {
     let (mut row, mut removed, mut put) = (None, Vec::new(), Vec::new());
     for change in batch.changes() {
         match change {

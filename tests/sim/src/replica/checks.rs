@@ -6,7 +6,7 @@ use alloc::format;
 use raftbare::replica::{Replica, Snapshot};
 use raftbare::{LogEntry, LogIndex, LogPosition, Term};
 
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::disk::ReplicaDisk;
 use super::{Command, ReplicaServer};
 
@@ -28,7 +28,7 @@ impl<P: Command> ReplicaServer<P> {
         }
     }
 
-    /// Looks at the payloads at the end of the log; at all of them when some were dropped, and now and then.
+    /// Checks the payloads at the end of the log. Checks all payloads after some were dropped, and periodically.
     pub(super) fn check_log(&mut self) {
         self.watch.occasions += 1;
         let Some(replica) = &self.replica else { return };
@@ -53,7 +53,7 @@ impl<P: Command> ReplicaServer<P> {
 
     /// Checks the log of a leader that could begin a snapshot and does not: the log must be short, or little of it
     /// applied. A follower that is being sent the last snapshot must not delay the next one until the log is full.
-    pub(super) fn check_log_is_cut(&self) -> Result<(), Wrong> {
+    pub(super) fn check_log_is_compacted(&self) -> Result<(), RawViolation> {
         let Some(replica) = self.replica.as_ref().filter(|_| self.leads().is_some()) else {
             return Ok(());
         };
@@ -83,8 +83,8 @@ impl<P: Command> ReplicaServer<P> {
     }
 }
 
-/// The log starts at or before the snapshot, which is of applied entries; and these are committed.
-fn indexes_are_in_order<P: Command>(replica: &Replica<P>) -> Result<(), Wrong> {
+/// Checks that log start <= snapshot index <= applied index <= commit index.
+fn indexes_are_in_order<P: Command>(replica: &Replica<P>) -> Result<(), RawViolation> {
     let node = replica.node();
     let indexes = [
         node.log_start().index,
@@ -101,12 +101,12 @@ fn indexes_are_in_order<P: Command>(replica: &Replica<P>) -> Result<(), Wrong> {
     }
 }
 
-/// Each command that was `applied` and is kept before the snapshot has its payload, and all of them together cost no
-/// more than they may.
+/// Checks that each `applied` command that is kept before the snapshot has its payload, and that their total size is within
+/// the limit.
 fn kept_is_right<P: Command>(
     replica: &Replica<P>,
     applied: &BTreeMap<LogPosition, u64>,
-) -> Result<(), Wrong> {
+) -> Result<(), RawViolation> {
     let node = replica.node();
     let (start, snapshot) = (node.log_start(), node.log().snapshot_position());
     let entries = snapshot.index.get() - start.index.get();
@@ -129,13 +129,13 @@ fn kept_is_right<P: Command>(
     }
 }
 
-/// Behind `first`, there is a payload for each command in the log after the snapshot, that which is stored, and
-/// none for anything else.
+/// Checks that after `first`, each command in the log after the snapshot has the stored payload, and that no other entry
+/// has a payload.
 fn payloads_are_right<P: Command>(
     replica: &Replica<P>,
     disk: &ReplicaDisk,
     first: u64,
-) -> Result<(), Wrong> {
+) -> Result<(), RawViolation> {
     let log = replica.node().log();
     let (base, last) = (log.snapshot_position(), log.last_position());
     let start = replica.node().log_start();
@@ -161,7 +161,7 @@ fn payloads_are_right<P: Command>(
             Some(None) => false,
             Some(command) => is_command && (stored.is_none() || stored == command),
         };
-        // Another entry of this index is another entry.
+        // The same index with another term is a different entry.
         let other = LogPosition {
             term: term + Term::new(1),
             index,

@@ -1,4 +1,4 @@
-//! The clients of one server, and whether each gets the one right answer.
+//! The clients of one server. Checks that each client gets exactly one answer, and the right one.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -8,45 +8,49 @@ use raftbare::replica::{ReadTicket, Ticket};
 use raftbare::{LogIndex, LogPosition, Term};
 
 /// A violation: the property, and a description.
-pub(super) type Wrong = (&'static str, String);
+pub(super) type RawViolation = (&'static str, String);
 
 const ONE_END: &str = "A ticket gets one end, the right one";
 
 /// Clients that wait at a server, until its next restart.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
-    /// The commands under their tickets; `None` for configurations.
+    /// The commands by ticket; `None` for configurations.
     proposals: BTreeMap<Ticket, Option<u64>>,
     /// For each read, the index that it must include, and the term in which it began.
     reads: BTreeMap<ReadTicket, (LogIndex, Term)>,
 }
 
-fn wrong(detail: String) -> Result<(), Wrong> {
+fn wrong(detail: String) -> Result<(), RawViolation> {
     Err((ONE_END, detail))
 }
 
 impl Clients {
-    pub(super) fn propose(&mut self, ticket: Ticket, command: Option<u64>) -> Result<(), Wrong> {
+    pub(super) fn propose(
+        &mut self,
+        ticket: Ticket,
+        command: Option<u64>,
+    ) -> Result<(), RawViolation> {
         match self.proposals.insert(ticket, command) {
             None => Ok(()),
-            Some(_) => wrong(format!("{ticket:?} is given out twice")),
+            Some(_) => wrong(format!("{ticket:?} is issued twice")),
         }
     }
 
-    /// How many indexes are waited for, and how many of these for configurations.
+    /// Returns the number of indexes with pending proposals, and how many of those are for configurations.
     pub(super) fn waiting(&self) -> (usize, usize) {
         let indexes = self.proposals.keys().map(|it| it.position().index);
         let configs = self.proposals.values().filter(|it| it.is_none());
         (indexes.collect::<BTreeSet<_>>().len(), configs.count())
     }
 
-    /// The entry at `position` was given out to be applied.
+    /// The replica has returned the entry at `position` to be applied.
     pub(super) fn applied(
         &mut self,
         position: LogPosition,
         command: Option<u64>,
         ticket: Option<Ticket>,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), RawViolation> {
         match ticket {
             Some(ticket) if ticket.position() != position => {
                 wrong(format!("{ticket:?} at the entry {position}"))
@@ -64,15 +68,19 @@ impl Clients {
         }
     }
 
-    pub(super) fn rejected(&mut self, ticket: Ticket) -> Result<(), Wrong> {
+    pub(super) fn rejected(&mut self, ticket: Ticket) -> Result<(), RawViolation> {
         match self.proposals.remove(&ticket) {
             Some(_) => Ok(()),
-            None => wrong(format!("{ticket:?} is rejected, and does not wait")),
+            None => wrong(format!("{ticket:?} is rejected, but is not pending")),
         }
     }
 
-    /// A snapshot at `snapshot` stands for the place of the proposal; or too many wait for the same index.
-    pub(super) fn unknown(&mut self, ticket: Ticket, snapshot: LogIndex) -> Result<(), Wrong> {
+    /// The snapshot at `snapshot` has replaced the entry of the proposal, or too many proposals wait for the same index.
+    pub(super) fn unknown(
+        &mut self,
+        ticket: Ticket,
+        snapshot: LogIndex,
+    ) -> Result<(), RawViolation> {
         let index = ticket.position().index;
         let same = |it: &&Ticket| it.position().index == index;
         let is_crowd = self.proposals.keys().filter(same).count() > 4;
@@ -84,8 +92,8 @@ impl Clients {
         }
     }
 
-    /// All answers were returned, and all commands up to `applied`.
-    pub(super) fn check_idle(&self, applied: LogIndex) -> Result<(), Wrong> {
+    /// Checks that no proposal up to `applied` still waits for its answer.
+    pub(super) fn check_idle(&self, applied: LogIndex) -> Result<(), RawViolation> {
         match self.proposals.first_key_value() {
             Some((ticket, _)) if ticket.position().index <= applied => wrong(format!(
                 "{ticket:?} has no answer, but {applied} is applied"
@@ -99,10 +107,10 @@ impl Clients {
         ticket: ReadTicket,
         bound: LogIndex,
         term: Term,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), RawViolation> {
         match self.reads.insert(ticket, (bound, term)) {
             None => Ok(()),
-            Some(_) => wrong(format!("{ticket:?} is given out twice")),
+            Some(_) => wrong(format!("{ticket:?} is issued twice")),
         }
     }
 
@@ -111,10 +119,10 @@ impl Clients {
     }
 
     /// Returns the index that the read must include.
-    pub(super) fn read_ready(&mut self, ticket: ReadTicket) -> Result<LogIndex, Wrong> {
+    pub(super) fn read_ready(&mut self, ticket: ReadTicket) -> Result<LogIndex, RawViolation> {
         match self.reads.remove(&ticket) {
             Some((bound, _)) => Ok(bound),
-            None => Err((ONE_END, format!("{ticket:?} is ready, and does not wait"))),
+            None => Err((ONE_END, format!("{ticket:?} is ready, but is not pending"))),
         }
     }
 
@@ -123,13 +131,13 @@ impl Clients {
         &mut self,
         ticket: ReadTicket,
         leads: Option<Term>,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), RawViolation> {
         match self.reads.remove(&ticket) {
             Some((_, term)) if leads == Some(term) => {
                 wrong(format!("{ticket:?} is lost, and term {term} goes on"))
             }
             Some(_) => Ok(()),
-            None => wrong(format!("{ticket:?} is lost, and does not wait")),
+            None => wrong(format!("{ticket:?} is lost, but is not pending")),
         }
     }
 }

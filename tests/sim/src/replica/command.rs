@@ -1,4 +1,4 @@
-//! The commands of clients, numbers, as payloads.
+//! Encodes the commands of clients, which are integers, as payloads.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -8,12 +8,12 @@ use raftbare::replica::Payload;
 
 use crate::random::mix;
 
-/// A payload that a command is made into. Equal commands are equal payloads.
+/// A payload that encodes a command. Equal commands have equal payloads.
 pub trait Command: Payload + Debug {
     /// The payload of this command.
     fn of(command: u64) -> Self;
 
-    /// The command of these bytes; `None` if they are of none.
+    /// Decodes a command. Returns `None` if the bytes are not a valid command.
     fn read(bytes: &[u8]) -> Option<u64> {
         let (number, _) = bytes.split_first_chunk()?;
         let command = u64::from_le_bytes(*number);
@@ -21,14 +21,14 @@ pub trait Command: Payload + Debug {
     }
 }
 
-/// All of one length.
+/// Payloads of a fixed length.
 impl Command for [u8; 8] {
     fn of(command: u64) -> Self {
         command.to_le_bytes()
     }
 }
 
-/// Of 8 to 263 bytes.
+/// Payloads of 8 to 263 bytes.
 impl Command for Box<[u8]> {
     fn of(command: u64) -> Self {
         let mut bytes = command.to_le_bytes().to_vec();
@@ -37,7 +37,7 @@ impl Command for Box<[u8]> {
     }
 }
 
-/// Of 8 to 11 bytes.
+/// Payloads of 8 to 11 bytes.
 impl Command for Vec<u8> {
     fn of(command: u64) -> Self {
         let mut bytes = command.to_le_bytes().to_vec();

@@ -19,7 +19,7 @@ pub(super) struct File {
     pub(super) bytes: Vec<u8>,
 }
 
-/// A record as it was written, and what it says.
+/// An encoded record, with its decoded content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct StoredRecord {
     pub(super) bytes: Vec<u8>,
@@ -29,15 +29,15 @@ pub(super) struct StoredRecord {
     pub(super) command: Option<u64>,
 }
 
-/// One thing that is written at once, or not.
+/// One write to the disk.
 #[derive(Debug, Clone)]
 pub(super) enum Step {
     HardState(Term, Option<NodeId>),
-    /// The row with all that is not in the log, of a table.
+    /// In a table: the row with all data outside the log.
     StateRow(Vec<u8>),
-    /// These bytes from this one on; from 0 on, of a new file.
+    /// Writes these bytes at this offset. The offset 0 begins a new file.
     Chunk(Snapshot, u64, Vec<u8>),
-    /// From now on this is the snapshot.
+    /// Makes this the current snapshot.
     Mark(Snapshot),
     DropThrough(LogIndex),
     TruncateFrom(LogIndex),
@@ -55,12 +55,12 @@ pub struct ReplicaDisk {
     /// The encoded mark of the snapshot.
     mark: Option<Vec<u8>>,
     pub(super) snapshot: Option<File>,
-    /// A snapshot that comes from the leader.
+    /// A snapshot that is being received from the leader.
     pub(super) incoming: Option<File>,
-    /// The bytes of an own snapshot that is not finished.
+    /// The bytes of a snapshot that this server is still taking.
     pub(super) own: Option<(LogPosition, Vec<u8>)>,
     records: BTreeMap<LogIndex, StoredRecord>,
-    /// The stored state, and how far it is said to be.
+    /// The stored state, with the applied index that is stored for it.
     pub(super) state: (LogIndex, State),
     /// Term, vote and log as a restart would find them.
     ballot: (Term, Option<NodeId>),
@@ -130,19 +130,19 @@ impl ReplicaDisk {
     }
 
     /// Removes data that does not survive a restart: it is unknown how much of an unfinished snapshot is stored.
-    pub(super) fn tidy_up(&mut self) {
+    pub(super) fn drop_unfinished_snapshots(&mut self) {
         self.incoming = None;
         self.own = None;
     }
 
-    /// Whether a chunk of this snapshot at this byte begins a file, or goes on with the one that is there.
+    /// Returns whether a chunk of this snapshot at this offset begins a file, or continues the existing file.
     pub(super) fn takes_chunk(&self, snapshot: &Snapshot, offset: u64) -> bool {
         let incoming = self.incoming.as_ref();
         let goes_on = |file: &File| file.snapshot == *snapshot && file.bytes.len() as u64 == offset;
         offset == 0 || incoming.is_some_and(goes_on)
     }
 
-    /// The file with the bytes of this snapshot: that of the stored one.
+    /// Returns the bytes of this snapshot, if it is the stored snapshot.
     pub(super) fn bytes_of(&self, snapshot: &Snapshot) -> Option<&[u8]> {
         let file = self.snapshot.as_ref()?;
         (file.snapshot == *snapshot).then_some(&file.bytes)
@@ -172,8 +172,8 @@ impl ReplicaDisk {
         }
     }
 
-    /// The power fails in the middle of a step. Records are written from the first to the last, and dropped
-    /// towards where they are read from.
+    /// Simulates a power failure during a step. Records are written from the first to the last. They are dropped from the
+    /// outside in, so the remaining records have no gap.
     pub(super) fn perform_part(&mut self, step: Step, random: &mut Random) {
         let first = self.records.keys().next().copied();
         let last = self.records.keys().next_back().copied();
@@ -209,7 +209,8 @@ impl ReplicaDisk {
         }
     }
 
-    /// The bytes are those of the incoming file, if that is all of this snapshot, or those of the own one.
+    /// Makes this the current snapshot. Its bytes are the incoming file, if that has the whole snapshot, or else this
+    /// server's own snapshot.
     fn mark(&mut self, snapshot: Snapshot) {
         let mut mark = Vec::new();
         snapshot.encode(&mut mark).expect("a vector has room");
@@ -235,8 +236,8 @@ impl ReplicaDisk {
         }
     }
 
-    /// The log as a restart would find it: from the snapshot on, as far as the records follow each other; and
-    /// nothing, if they do not follow the snapshot: then they are of an older log.
+    /// Reads the log as a restart would: from the snapshot on, as far as the records are contiguous. Records that do not
+    /// follow the snapshot belong to an older log, and are ignored.
     fn read_log(&mut self) {
         let base = self.snapshot.as_ref();
         let base = base.map_or(LogPosition::ZERO, |file| file.snapshot.position());

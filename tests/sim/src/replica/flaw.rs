@@ -1,4 +1,4 @@
-//! Mistakes that users of a replica can still make: its types do not prevent them.
+//! Bugs that users of a replica can still have, because its types do not prevent them.
 
 use alloc::vec::Vec;
 
@@ -7,10 +7,10 @@ use raftbare::LogIndex;
 use super::disk::{ReplicaDisk, Step};
 use super::manner::Manner;
 
-/// Makes the list of mistakes: a name, and what is done wrong.
+/// Defines the bugs: name and description.
 macro_rules! flaws {
     ($($name:ident: $how:literal;)*) => {
-        /// A mistake in the use of a [`Replica`](raftbare::replica::Replica).
+        /// A bug in the use of a [`Replica`](raftbare::replica::Replica).
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
         pub enum ReplicaFlaw {
             $(#[doc = concat!("Wrong: ", $how, ".")] $name,)*
@@ -39,24 +39,24 @@ flaws! {
     TruncatesLast: "the new records are written before the old ones are dropped";
     LosesRecordsAbove: "a snapshot drops the records above it, and keeps those below";
     TornRecordKept: "half a record is left by a crash, and taken for a whole one";
-    ComesBackEmpty: "a replica is started again under its old name with an empty store";
+    ComesBackEmpty: "a replica is started again with its old node ID with an empty store";
     ChunkNotStored: "the mark of a snapshot is stored, and its chunks are not";
     ChunkAfterMark: "the mark of a snapshot is stored before its last chunk";
-    ChunksNeverAnew: "a chunk at offset 0 is written behind what is there";
+    ChunksNeverAnew: "a chunk at offset 0 is appended to the existing file";
     ChunksOfTwoSnapshots: "the chunks of two snapshots are joined in one file";
     ChunksSentOnce: "a chunk that was sent before is not sent again";
     EntriesSentOnce: "entries that were sent before are not sent again";
     SnapshotsWait: "no snapshot is taken while one is being sent";
     SnapshotOfLaterState: "a snapshot is written of a later state than that of its position";
     LoadIgnored: "a snapshot is not loaded";
-    AppliedWithoutState: "how far the state is, is stored without the state";
-    StateWithoutApplied: "the state is stored without how far it is";
+    AppliedWithoutState: "the applied index is stored without the state";
+    StateWithoutApplied: "the state is stored without its applied index";
     ReadsAtOnce: "reads are answered from the present state at once";
     TimerIgnored: "the timer is not set when that is asked for";
 }
 
 impl ReplicaFlaw {
-    /// Makes the world one in which the flaw can show.
+    /// Adjusts the simulation so that the bug can show.
     pub(super) fn prepare(self, manner: &mut Manner) {
         match self {
             Self::FailureIgnored => manner.failure = 20,
@@ -74,7 +74,7 @@ impl ReplicaFlaw {
         }
     }
 
-    /// Changes the steps of a batch, with this on the disk.
+    /// Changes the steps of a batch, given the current disk.
     pub(super) fn alter(self, steps: &mut Vec<Step>, disk: &ReplicaDisk) {
         match self {
             Self::HardStateNotStored => steps.retain(|it| !matches!(it, Step::HardState(..))),
@@ -102,7 +102,7 @@ impl ReplicaFlaw {
     }
 
     fn alter_one(self, step: &mut Step, disk: &ReplicaDisk) {
-        // The stored state, and how far it is said to be.
+        // The stored state, with the applied index that is stored for it.
         let before = disk.state;
         match (self, &mut *step) {
             (Self::ChunksOfTwoSnapshots, Step::Chunk(snapshot, 0, bytes)) => {

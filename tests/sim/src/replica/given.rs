@@ -12,20 +12,20 @@ use crate::state::State;
 #[derive(Debug)]
 pub(super) enum Given {
     SetTimer,
-    /// The bytes of an envelope, and its message if it is one.
+    /// The bytes of an envelope, and its message if it has one.
     Send(NodeId, Vec<u8>, Option<Message>),
     SendChunk(NodeId, ChunkToSend),
     Load(Snapshot),
     /// The state that a snapshot contains.
     Loaded(State),
-    /// `None` in place of a command: the payload is of none.
+    /// The command is `None` if the payload is not a valid command.
     Apply(LogPosition, Option<u64>, Option<Ticket>),
     Config(LogPosition, Option<Ticket>),
     Rejected(Ticket),
     Unknown(Ticket),
     ReadReady(ReadTicket),
     ReadLost(ReadTicket),
-    /// So far all was given out.
+    /// All outputs up to this index were returned.
     Through(LogIndex),
 }
 

@@ -1,4 +1,4 @@
-//! Worlds that are heavy for replicas: [`HeavyWorld`].
+//! Simulations that stress replicas: [`HeavyWorld`].
 
 use raftbare::replica::ReplicaOptions;
 
@@ -9,7 +9,7 @@ use crate::options::Options;
 use crate::random::{Random, mix};
 use crate::simulation::Simulation;
 
-/// A world with long snapshots on narrow links, disks that are slow for a while, and servers in a reset loop.
+/// A simulation with large snapshots on slow links, disks that are temporarily slow, and servers in a reset loop.
 ///
 /// ```
 /// use raftbare_sim::replica::HeavyWorld;
@@ -22,11 +22,11 @@ use crate::simulation::Simulation;
 pub struct HeavyWorld {
     /// The faults, and how often they occur.
     pub options: Options,
-    /// How fast its links are, and which faults last.
+    /// The bandwidth of the links, and the long-lasting faults.
     pub hardware: Hardware,
     /// How its replicas and their disks behave.
     pub manner: Manner,
-    /// The least length of a snapshot.
+    /// The minimum length of a snapshot.
     pub state_bytes: usize,
 }
 
@@ -54,7 +54,7 @@ impl HeavyWorld {
         }
     }
 
-    /// Starts the world. The same seed is the same run.
+    /// Starts the simulation. The same seed gives the same run.
     #[must_use]
     pub fn start<P: Command>(
         &self,
@@ -67,8 +67,8 @@ impl HeavyWorld {
         world
     }
 
-    /// Returns the time in which the cluster must agree after all faults have ended. It is longer than for others,
-    /// because a snapshot may come first.
+    /// Returns the time in which the cluster must converge after all faults have ended. It is longer than in other
+    /// simulations, because a snapshot transfer can come first.
     #[must_use]
     pub fn live_within_us(&self) -> u64 {
         let transfer_us = self.state_bytes as u64 * 1_000_000 / self.hardware.bytes_per_s.max(1);
@@ -102,7 +102,7 @@ fn manner(seed: u64, bytes_per_s: u64, random: &mut Random) -> Manner {
     options.limits.bytes = options.limits.bytes.max(options.chunk_bytes + 1_000);
     options.snapshot_after = random.between(10, 200);
     if random.chance(500) {
-        // The leader must repeat a lost chunk, as the transfer never ends and begins again.
+        // The leader must repeat a lost chunk, because the transfer never times out and restarts.
         options.transfer_timeouts = u32::MAX;
     }
     if random.chance(300) {

@@ -20,7 +20,7 @@ use crate::state::State;
 impl<P: Command> Integration for ReplicaServer<P> {
     type Packet = Vec<u8>;
 
-    // A round trip for two or three entries, where the bounds are low and the disk is slow.
+    // A round trip for two or three entries, if the limits are low and the disk is slow.
     const CATCH_UP_US: u64 = 25_000;
 
     fn node(&self) -> Option<&Node> {
@@ -36,7 +36,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
     fn handle_timeout(&mut self) {
         if let Some(replica) = &mut self.replica {
             replica.handle_timeout();
-            self.watch.transfers.note_timeout();
+            self.watch.transfers.record_timeout();
         }
     }
 
@@ -48,13 +48,15 @@ impl<P: Command> Integration for ReplicaServer<P> {
             Part::damage(&mut packet);
         }
         if let Ok((message, _)) = decode_envelope(&packet, &Limits::default()) {
-            self.seen.withheld += u64::from(self.watch.note_arrival(&message));
+            self.seen.withheld += u64::from(self.watch.record_arrival(&message));
         } else if let Some(part) = Part::read(&packet)
             && let Some((checksum, stored)) = part.reply
             && part.term == replica.node().current_term()
         {
             let snapshot = (part.position, checksum);
-            self.watch.transfers.note_reply(part.from, snapshot, stored);
+            self.watch
+                .transfers
+                .record_reply(part.from, snapshot, stored);
         }
         if let Err(error) = replica.receive(&packet) {
             self.fail(("An envelope can be read", format!("{error}: {packet:?}")));
@@ -94,12 +96,12 @@ impl<P: Command> Integration for ReplicaServer<P> {
                 self.flaw == Some(ReplicaFlaw::TimerIgnored) && effect == Effect::SetTimer;
             return Some(if is_skipped { Effect::Done } else { effect });
         }
-        self.go_on_with_snapshot();
+        self.continue_snapshot();
         if self.writing.is_some() {
             if !self.has_ended && self.take_outputs_meanwhile() {
                 return Some(Effect::Done);
             }
-            return self.go_on_writing();
+            return self.continue_writing();
         }
         self.begin_due_snapshot();
         let effect = self.begin_writing();
@@ -154,7 +156,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
 
     fn lose_power(&mut self, random: &mut Random) {
         self.interrupt_writing(random);
-        self.disk.tidy_up();
+        self.disk.drop_unfinished_snapshots();
         self.replica = None;
         self.taking = None;
         self.effects.clear();
@@ -234,7 +236,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
 
     fn take_snapshot(&mut self) {
         self.begin_snapshot();
-        self.go_on_with_snapshot();
+        self.continue_snapshot();
     }
 
     fn commit_index(&self) -> LogIndex {

@@ -1,33 +1,33 @@
-//! How replicas and their disks behave in a world.
+//! How replicas and their disks behave in a simulation.
 
 use raftbare::replica::ReplicaOptions;
 
 use crate::random::{Random, mix};
 
-/// The bounds of the replicas of a cluster, and what their disks and users are like. Probabilities are parts of a
-/// thousand, times microseconds.
+/// The limits of the replicas of a cluster, and the behavior of their disks and runtimes. Probabilities are in parts per
+/// thousand, and times in microseconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Manner {
-    /// The bounds. Small ones are reached in a simulated world.
+    /// The limits. They are small, so that a simulation reaches them.
     pub options: ReplicaOptions,
-    /// A batch is stored in one transaction. If not, step by step, as the documentation of
-    /// [`Batch`](raftbare::replica::Batch) demands.
+    /// Whether a batch is stored in one transaction. Otherwise it is stored step by step, as the documentation of
+    /// [`Batch`](raftbare::replica::Batch) requires.
     pub transactions: bool,
-    /// The store is a table, and takes the batch as [`changes`](raftbare::replica::Batch::changes) of it.
+    /// Whether the store is a table, which takes a batch as [`changes`](raftbare::replica::Batch::changes).
     pub is_table: bool,
-    /// A step of the disk takes time.
+    /// The probability that a step of the disk takes time.
     pub slow: u64,
-    /// A slow step takes up to this long.
+    /// The maximum duration of a slow step.
     pub disk_us: u64,
-    /// A batch fails, and nobody knows what of it is stored.
+    /// The probability that a batch fails, with an unknown part of it stored.
     pub failure: u64,
-    /// The state machine is stored too, with how far it is. If not, it begins from the snapshot in each life.
+    /// Whether the state machine is stored, with its applied index. Otherwise each restart begins from the snapshot.
     pub keeps_state: bool,
-    /// Not all outputs are taken.
+    /// The probability that only some outputs are taken.
     pub partial_outputs: u64,
-    /// A snapshot that was begun is finished at the next opportunity.
+    /// The probability that a snapshot in progress is finished at the next opportunity.
     pub finish: u64,
-    /// A chunk of a snapshot arrives damaged.
+    /// The probability that a chunk of a snapshot arrives corrupted.
     pub damage: u64,
     /// Frequency of faults that start or abort a leadership transfer.
     pub transfers: u64,
@@ -41,7 +41,7 @@ impl Manner {
         self.damage = 0;
     }
 
-    /// The manner that belongs to this seed.
+    /// The settings for this seed.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
         Self::drawn(&mut Random::new(mix(!seed)))
@@ -90,7 +90,7 @@ impl Manner {
                 .max_uncommitted
                 .saturating_add(random.between(1, 40));
         }
-        // Followers that are behind need a snapshot in some worlds, and only entries in others.
+        // Lagging followers need a snapshot in some simulations, and only entries in others.
         this.options.keep_bytes = match random.below(4) {
             0 => this.options.keep_bytes,
             1 => random.between(50, 2_000) as usize,

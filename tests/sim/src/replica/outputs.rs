@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use raftbare::replica::{ChunkToSend, Ticket};
 use raftbare::{LogIndex, LogPosition, Message, NodeId};
 
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::flaw::ReplicaFlaw;
 use super::given::Given;
 use super::part::Part;
@@ -14,7 +14,7 @@ use super::{Command, ReplicaServer};
 use crate::integration::{Answer, Effect};
 
 impl<P: Command> ReplicaServer<P> {
-    /// The batch is stored: gives it back, and takes what comes out, all or some.
+    /// Returns the stored batch to the replica, and takes all or some of the outputs.
     pub(super) fn take_outputs(&mut self) {
         let batch = self.writing.take().and_then(|writing| writing.batch);
         let (Some(batch), Some(replica)) = (batch, &mut self.replica) else {
@@ -29,7 +29,7 @@ impl<P: Command> ReplicaServer<P> {
         self.take_each(given, most == usize::MAX);
     }
 
-    /// Takes what comes out while a batch is on its way to the disk; says whether there was something.
+    /// Takes the outputs while a batch is being written. Returns whether there were any.
     pub(super) fn take_outputs_meanwhile(&mut self) -> bool {
         let Some(replica) = &mut self.replica else {
             return false;
@@ -40,8 +40,8 @@ impl<P: Command> ReplicaServer<P> {
         let given: Vec<_> = replica.outputs().map(Given::from_output).collect();
         let is_any = !given.is_empty();
         self.seen.meanwhile += given.len() as u64;
-        // Also if nothing comes out: the replica has looked who its followers are, and has passed entries that ask
-        // for nothing.
+        // This is needed even without outputs: the replica has updated its followers, and has passed entries that cause no
+        // output.
         self.take_each(given, is_any || self.takes_all);
         is_any
     }
@@ -53,7 +53,7 @@ impl<P: Command> ReplicaServer<P> {
         self.watch.retain(|id| config.contains(id));
         for next in given {
             if let Given::ReadReady(_) = next {
-                // Before a read, everything is given out.
+                // All entries were returned before a read.
                 self.given.push_back(Given::Through(applied));
             }
             if let Err(wrong) = self.take_output(next) {
@@ -61,7 +61,7 @@ impl<P: Command> ReplicaServer<P> {
             }
         }
         self.takes_all = is_all;
-        // Otherwise a snapshot that counts as applied may wait to be given out.
+        // Otherwise a snapshot that counts as applied may not have been returned yet.
         if is_all && !self.is_given_through(applied) {
             self.given.push_back(Given::Through(applied));
         }
@@ -74,7 +74,7 @@ impl<P: Command> ReplicaServer<P> {
         }
     }
 
-    fn take_output(&mut self, given: Given) -> Result<(), Wrong> {
+    fn take_output(&mut self, given: Given) -> Result<(), RawViolation> {
         match given {
             Given::SetTimer => self.effects.push_back(Effect::SetTimer),
             Given::Send(to, bytes, message) => {
@@ -102,7 +102,7 @@ impl<P: Command> ReplicaServer<P> {
                     self.effects.push_back(Effect::Send(to, bytes));
                 }
             }
-            // At once: with the next batch, a newer snapshot may take the place of this one.
+            // The snapshot is read at once, because the next batch can replace it with a newer one.
             Given::Load(snapshot) => {
                 let state = self.stored_state(&snapshot)?;
                 self.given.extend(state.map(Given::Loaded));
@@ -112,7 +112,12 @@ impl<P: Command> ReplicaServer<P> {
         Ok(())
     }
 
-    fn check_message(&mut self, to: NodeId, bytes: &[u8], message: &Message) -> Result<(), Wrong> {
+    fn check_message(
+        &mut self,
+        to: NodeId,
+        bytes: &[u8],
+        message: &Message,
+    ) -> Result<(), RawViolation> {
         let options = &self.manner.options;
         if let Message::AppendEntriesCall { entries, .. } = message {
             self.seen.full_calls += u64::from(entries.len() == options.max_call_entries);
@@ -124,7 +129,7 @@ impl<P: Command> ReplicaServer<P> {
     }
 
     /// If the reply to a chunk says that data is stored, it is stored or not needed.
-    fn check_chunk_reply(&self, bytes: &[u8]) -> Result<(), Wrong> {
+    fn check_chunk_reply(&self, bytes: &[u8]) -> Result<(), RawViolation> {
         let part = Part::read(bytes);
         let Some((part, (checksum, next_offset))) = part.and_then(|it| Some((it, it.reply?)))
         else {
@@ -143,7 +148,7 @@ impl<P: Command> ReplicaServer<P> {
         Err(("A chunk is stored before it is answered", detail))
     }
 
-    fn chunk_envelope(&self, chunk: &ChunkToSend) -> Result<Vec<u8>, Wrong> {
+    fn chunk_envelope(&self, chunk: &ChunkToSend) -> Result<Vec<u8>, RawViolation> {
         let Some(bytes) = self.disk.bytes_of(chunk.snapshot()) else {
             return Err((
                 "A chunk is one of the stored snapshot",
@@ -162,8 +167,8 @@ impl<P: Command> ReplicaServer<P> {
         Ok(envelope)
     }
 
-    /// Does the next of what was given out; says whether it has changed the state.
-    pub(super) fn take_given(&mut self) -> Result<bool, Wrong> {
+    /// Executes the next queued output. Returns whether that has changed the state.
+    pub(super) fn take_given(&mut self) -> Result<bool, RawViolation> {
         while let Some(next) = self.given.pop_front() {
             match next {
                 Given::Loaded(state) => {
@@ -180,12 +185,12 @@ impl<P: Command> ReplicaServer<P> {
                 Given::Apply(position, command, ticket) => {
                     self.apply(position.index, command)?;
                     self.watch.applied.extend(command.map(|it| (position, it)));
-                    self.note_decided(position, command, ticket)?;
+                    self.record_outcome(position, command, ticket)?;
                     return Ok(true);
                 }
                 Given::Config(position, ticket) => {
                     self.apply(position.index, None)?;
-                    self.note_decided(position, None, ticket)?;
+                    self.record_outcome(position, None, ticket)?;
                     return Ok(true);
                 }
                 Given::Through(index) => {
@@ -195,14 +200,14 @@ impl<P: Command> ReplicaServer<P> {
                         return Ok(true);
                     }
                 }
-                other => self.tell(&other)?,
+                other => self.respond(&other)?,
             }
         }
         Ok(false)
     }
 
-    /// Passes over an entry that is no command, if there is one before that at `index`.
-    fn passes_over(&mut self, index: LogIndex) -> Result<bool, Wrong> {
+    /// Applies an entry that is not a command, if there is one before `index`.
+    fn passes_over(&mut self, index: LogIndex) -> Result<bool, RawViolation> {
         let next = self.state.applied + LogIndex::new(1);
         if next < index {
             self.apply(next, None)?;
@@ -210,23 +215,23 @@ impl<P: Command> ReplicaServer<P> {
         Ok(next < index)
     }
 
-    /// The entry at `position` is applied: notes the answer for its client.
-    fn note_decided(
+    /// Records the answer for the client of the applied entry at `position`.
+    fn record_outcome(
         &mut self,
         position: LogPosition,
         command: Option<u64>,
         ticket: Option<Ticket>,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), RawViolation> {
         let answer = ticket.map(|_| Answer::Committed(position));
         self.seen.committed += u64::from(answer.is_some());
         self.answers.extend(answer);
         self.clients.applied(position, command, ticket)
     }
 
-    fn apply(&mut self, index: LogIndex, command: Option<u64>) -> Result<(), Wrong> {
+    fn apply(&mut self, index: LogIndex, command: Option<u64>) -> Result<(), RawViolation> {
         let applied = self.state.applied;
         if index != applied + LogIndex::new(1) {
-            let detail = format!("{index} is given out after {applied}");
+            let detail = format!("{index} is returned after {applied}");
             return Err(("A command is applied once, in its order", detail));
         }
         self.state.apply(index, command);
@@ -235,7 +240,7 @@ impl<P: Command> ReplicaServer<P> {
     }
 
     /// Returns the outcome of a proposal or read to its client.
-    fn tell(&mut self, given: &Given) -> Result<(), Wrong> {
+    fn respond(&mut self, given: &Given) -> Result<(), RawViolation> {
         let snapshot = self.replica.as_ref().and_then(|it| it.snapshot());
         let snapshot = snapshot.map_or(LogIndex::ZERO, |it| it.position().index);
         match *given {

@@ -18,7 +18,7 @@ pub(super) struct Part {
 }
 
 impl Part {
-    /// Reads the head of a chunk or of an answer; `None` if it is neither.
+    /// Reads the header of a chunk or of its reply. Returns `None` for any other packet.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let (&tag, mut rest) = bytes.split_first()?;
         let from = NodeId::new(number(&mut rest)?);
@@ -39,7 +39,7 @@ impl Part {
         })
     }
 
-    /// Damages the bytes of a chunk; says whether it is one.
+    /// Corrupts the bytes of a chunk. Returns whether the packet is a chunk.
     pub(super) fn damage(bytes: &mut [u8]) -> bool {
         let is_chunk = bytes.first() == Some(&CHUNK);
         if is_chunk && let Some(last) = bytes.last_mut() {

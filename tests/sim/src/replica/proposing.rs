@@ -5,7 +5,7 @@ use alloc::format;
 use raftbare::replica::{Refusal, Refused, Replica, Ticket};
 use raftbare::{ClusterConfig, LogEntry, LogIndex, LogPosition, Node, Term};
 
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::flaw::ReplicaFlaw;
 use super::{Command, ReplicaServer};
 use crate::integration::Answer;
@@ -17,8 +17,8 @@ impl<P: Command> ReplicaServer<P> {
         node.role().is_leader().then(|| node.current_term())
     }
 
-    /// Proposes a command. The position is invalid if it is refused, and nothing has happened.
-    pub(super) fn propose_to_replica(&mut self, command: u64) -> Result<LogPosition, Wrong> {
+    /// Proposes a command. If the replica refuses it, the position is invalid, and nothing changes.
+    pub(super) fn propose_to_replica(&mut self, command: u64) -> Result<LogPosition, RawViolation> {
         let Some(replica) = &mut self.replica else {
             return Ok(LogPosition::INVALID);
         };
@@ -39,7 +39,7 @@ impl<P: Command> ReplicaServer<P> {
         }
     }
 
-    /// How many entries are not committed, as the node knows.
+    /// Returns the number of uncommitted entries, as far as the node knows.
     fn uncommitted(&self) -> u64 {
         let node = self.replica.as_ref().map(Replica::node);
         node.map_or(0, |node| {
@@ -64,8 +64,8 @@ impl<P: Command> ReplicaServer<P> {
         entries.filter(|it| *it == LogEntry::Command).count() as u64
     }
 
-    /// After a command was taken, before its ticket is noted.
-    fn check_bounds(&self) -> Result<(), Wrong> {
+    /// Checks the limits after a command was accepted, before its ticket is recorded.
+    fn check_bounds(&self) -> Result<(), RawViolation> {
         let options = &self.manner.options;
         let uncommitted = self.uncommitted();
         let (waiting, configs) = self.clients.waiting();
@@ -82,7 +82,11 @@ impl<P: Command> ReplicaServer<P> {
         }
     }
 
-    fn check_refusal(&self, refused: &Refused<P>, command: u64) -> Result<LogPosition, Wrong> {
+    fn check_refusal(
+        &self,
+        refused: &Refused<P>,
+        command: u64,
+    ) -> Result<LogPosition, RawViolation> {
         let options = &self.manner.options;
         let is_right = match refused.reason {
             Refusal::NotLeader(_) => self.leads().is_none(),
@@ -124,7 +128,7 @@ impl<P: Command> ReplicaServer<P> {
         proposed.map_or(LogPosition::INVALID, Ticket::position)
     }
 
-    /// Begins a read, which must see all up to `bound`.
+    /// Begins a read, which must include all entries up to `bound`.
     pub(super) fn read_from_replica(&mut self, bound: LogIndex) {
         let Some(replica) = &mut self.replica else {
             return;

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use raftbare::LogIndex;
 use raftbare::replica::{NewSnapshot, Replica, Snapshot};
 
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::flaw::ReplicaFlaw;
 use super::{Command, ReplicaServer};
 use crate::random::mix;
@@ -18,7 +18,7 @@ pub(super) struct Taking {
     new: NewSnapshot,
 }
 
-/// The bytes of a state: some tens, and then a pattern up to this length. All of them depend on the state.
+/// Encodes a state: a few dozen bytes, and then a pattern up to this length. All bytes depend on the state.
 fn encode(state: State, len: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(len + 48);
     bytes.extend(state.applied.get().to_le_bytes());
@@ -32,7 +32,7 @@ fn encode(state: State, len: usize) -> Vec<u8> {
     bytes
 }
 
-/// The state of these bytes; `None` if they are of none.
+/// Decodes a state. Returns `None` if the bytes are not a valid state.
 fn decode(bytes: &[u8]) -> Option<State> {
     let (applied, rest) = bytes.split_first_chunk()?;
     let (digest, _) = rest.split_first_chunk()?;
@@ -52,7 +52,7 @@ impl<P: Command> ReplicaServer<P> {
             self.begin_snapshot();
         }
         if self.may_begin_snapshot()
-            && let Err(wrong) = self.check_log_is_cut()
+            && let Err(wrong) = self.check_log_is_compacted()
         {
             self.fail(wrong);
         }
@@ -66,12 +66,12 @@ impl<P: Command> ReplicaServer<P> {
         })
     }
 
-    /// Returns whether no snapshot is being taken, and all that was given out is applied to the state.
+    /// Returns whether no snapshot is being taken, and the state has applied all entries that the replica has returned.
     fn may_begin_snapshot(&self) -> bool {
         self.taking.is_none() && self.given.is_empty() && self.takes_all
     }
 
-    /// Begins a snapshot of the present state, if all that was given out is applied to it.
+    /// Begins a snapshot of the current state, if that has applied all entries that the replica has returned.
     pub(super) fn begin_snapshot(&mut self) {
         if !self.may_begin_snapshot() {
             return;
@@ -101,8 +101,8 @@ impl<P: Command> ReplicaServer<P> {
         self.disk.own = Some((new.position(), bytes));
     }
 
-    /// Finishes the snapshot that is being taken, soon; or gives it up.
-    pub(super) fn go_on_with_snapshot(&mut self) {
+    /// Eventually finishes or abandons the snapshot in progress.
+    pub(super) fn continue_snapshot(&mut self) {
         if self.taking.is_none() || !self.random.chance(self.manner.finish) {
             return;
         }
@@ -134,7 +134,7 @@ impl<P: Command> ReplicaServer<P> {
     }
 
     /// Returns the state that the stored snapshot contains.
-    pub(super) fn stored_state(&self, snapshot: &Snapshot) -> Result<Option<State>, Wrong> {
+    pub(super) fn stored_state(&self, snapshot: &Snapshot) -> Result<Option<State>, RawViolation> {
         if self.flaw == Some(ReplicaFlaw::LoadIgnored) {
             return Ok(None);
         }

@@ -6,7 +6,7 @@ use alloc::format;
 use raftbare::replica::{ChunkToSend, ReplicaOptions};
 use raftbare::{LogPosition, NodeId};
 
-use super::clients::Wrong;
+use super::clients::RawViolation;
 
 /// The snapshots that one server sends, by follower.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ struct Transfer {
 
 impl Transfers {
     /// The leader sends a heartbeat.
-    pub(super) fn note_timeout(&mut self) {
+    pub(super) fn record_timeout(&mut self) {
         for transfer in self.0.values_mut() {
             transfer.lately.rotate_right(1);
             transfer.lately[0] = 0;
@@ -33,7 +33,7 @@ impl Transfers {
     }
 
     /// A follower has stored this number of bytes of a snapshot.
-    pub(super) fn note_reply(&mut self, from: NodeId, snapshot: (LogPosition, u32), stored: u64) {
+    pub(super) fn record_reply(&mut self, from: NodeId, snapshot: (LogPosition, u32), stored: u64) {
         let transfer = self.0.get_mut(&from);
         if let Some(transfer) = transfer.filter(|it| it.snapshot == snapshot) {
             let newly = stored.saturating_sub(transfer.acknowledged);
@@ -48,13 +48,13 @@ impl Transfers {
         transfer.is_some_and(|it| it.snapshot == key(chunk) && chunk.offset() < it.sent)
     }
 
-    /// A chunk leaves. Returns whether others are in flight before it.
+    /// Checks an outgoing chunk. Returns whether earlier chunks are in flight.
     pub(super) fn check_sent(
         &mut self,
         options: &ReplicaOptions,
         to: NodeId,
         chunk: &ChunkToSend,
-    ) -> Result<bool, Wrong> {
+    ) -> Result<bool, RawViolation> {
         let new = || Transfer {
             snapshot: key(chunk),
             sent: 0,

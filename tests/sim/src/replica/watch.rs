@@ -1,4 +1,4 @@
-//! Whether what leaves a replica keeps within its bounds.
+//! Checks that the outgoing messages of a replica respect its limits.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -7,7 +7,7 @@ use raftbare::codec::decode_envelope;
 use raftbare::replica::ReplicaOptions;
 use raftbare::{LogIndex, LogPosition, Message, MessageSeqNo, NodeId, Term};
 
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::transfers::Transfers;
 
 /// Data that was sent to followers since the last restart of the server.
@@ -15,11 +15,11 @@ use super::transfers::Transfers;
 pub(super) struct Watch {
     calls: BTreeMap<NodeId, Calls>,
     pub(super) transfers: Transfers,
-    /// The last batch has left out an append that waited.
+    /// Whether the last batch has omitted a pending append.
     pub(super) left_out: bool,
     /// The commands that were applied and may still be kept.
     pub(super) applied: BTreeMap<LogPosition, u64>,
-    /// Counts occasions, for what is looked at now and then only.
+    /// A counter for the checks that run only periodically.
     pub(super) occasions: u64,
     /// The start of the log and the position of the snapshot at the last check of all payloads.
     pub(super) starts: Option<[LogPosition; 2]>,
@@ -29,13 +29,13 @@ pub(super) struct Watch {
 #[derive(Debug, Clone, Copy)]
 struct Calls {
     term: Term,
-    /// How many have left since the follower last answered.
+    /// The number of calls since the follower's last reply.
     unanswered: usize,
-    /// The number of the last one, and the index before its entries.
+    /// The sequence number of the last call, and the index before its entries.
     last: Option<(MessageSeqNo, LogIndex)>,
     /// The highest index that was sent.
     end: LogIndex,
-    /// The follower has answered the last one, and has taken none of its entries.
+    /// Whether the follower has replied to the last call, and has accepted none of its entries.
     is_refused: bool,
 }
 
@@ -54,7 +54,7 @@ impl Calls {
 impl Watch {
     /// An envelope has arrived. Returns whether it shows, not for the first time, that a follower has not taken the
     /// entries of the last call, and they were not sent again meanwhile.
-    pub(super) fn note_arrival(&mut self, message: &Message) -> bool {
+    pub(super) fn record_arrival(&mut self, message: &Message) -> bool {
         let Message::AppendEntriesReply {
             header,
             last_position,
@@ -70,7 +70,7 @@ impl Watch {
         core::mem::replace(&mut calls.is_refused, is_refused) && is_refused
     }
 
-    /// Forgets who is no member: if it comes back, it is a new follower.
+    /// Forgets the nodes that are not members. A node that returns is a new follower.
     pub(super) fn retain(&mut self, is_member: impl Fn(NodeId) -> bool) {
         self.calls.retain(|&id, _| is_member(id));
     }
@@ -90,14 +90,14 @@ impl Watch {
             if !entries.is_empty() && entries.prev_position().index < end)
     }
 
-    /// An envelope leaves.
+    /// Checks an outgoing envelope.
     pub(super) fn check_sent(
         &mut self,
         options: &ReplicaOptions,
         to: NodeId,
         bytes: &[u8],
         message: &Message,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), RawViolation> {
         let decoded = decode_envelope(bytes, &options.limits);
         let Some((_, payloads)) = decoded.ok().filter(|(found, _)| found == message) else {
             return Err(("An envelope can be read", format!("{message} is not")));
@@ -122,7 +122,7 @@ impl Watch {
         calls.last = Some((header.seqno, entries.prev_position().index));
         calls.end = calls.end.max(entries.last_position().index);
         calls.is_refused = false;
-        // One call more than may be under way: the answer to a reply.
+        // One call beyond the limit is allowed: the response to a reply.
         if calls.unanswered > options.max_calls_in_flight + 1 {
             let detail = format!(
                 "{} calls with entries, the last {message}",

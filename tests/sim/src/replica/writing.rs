@@ -1,4 +1,4 @@
-//! A batch on its way to the disk.
+//! Writes a batch to the disk.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -9,17 +9,17 @@ use raftbare::LogEntries;
 use raftbare::replica::{Batch, Replica};
 
 use super::batches::{records_of, state_row};
-use super::clients::Wrong;
+use super::clients::RawViolation;
 use super::disk::Step;
 use super::flaw::ReplicaFlaw;
 use super::{Command, ReplicaServer};
 use crate::integration::{DiskWork, Effect};
 use crate::random::Random;
 
-/// A batch that is out, and what of it is not stored yet.
+/// A batch that is being written, with its remaining steps.
 #[derive(Debug)]
 pub(super) struct Writing<P> {
-    /// `None` once it was given up.
+    /// `None` once the batch was abandoned.
     pub(super) batch: Option<Batch<P>>,
     pub(super) steps: VecDeque<Step>,
     pub(super) work: DiskWork,
@@ -27,7 +27,7 @@ pub(super) struct Writing<P> {
 
 impl<P: Command> ReplicaServer<P> {
     /// The steps to store a batch, in the order of the documentation.
-    fn plan(&self, batch: &Batch<P>, replica: &Replica<P>) -> Result<VecDeque<Step>, Wrong> {
+    fn plan(&self, batch: &Batch<P>, replica: &Replica<P>) -> Result<VecDeque<Step>, RawViolation> {
         let mut steps = Vec::new();
         if let Some(chunk) = batch.chunk() {
             if self.flaw.is_none() && !self.disk.takes_chunk(chunk.snapshot(), chunk.offset()) {
@@ -69,7 +69,7 @@ impl<P: Command> ReplicaServer<P> {
         Ok(steps.into())
     }
 
-    /// Takes the next batch, if there is one. Then there is nothing else that could be done at once.
+    /// Takes the next batch. `None` means that there is nothing to do at the moment.
     pub(super) fn begin_writing(&mut self) -> Option<Effect<Vec<u8>>> {
         let mut replica = self.replica.take()?;
         let batch = replica.next_batch();
@@ -79,7 +79,7 @@ impl<P: Command> ReplicaServer<P> {
         self.replica = Some(replica);
         match planned? {
             Ok(_) if starves => {
-                let detail = "two batches in a row go without it".into();
+                let detail = "two successive batches omit it".into();
                 self.fail(("An append does not wait for long", detail));
             }
             Ok(steps) => {
@@ -99,7 +99,7 @@ impl<P: Command> ReplicaServer<P> {
         Some(Effect::Done)
     }
 
-    /// The disk turns to the next step, or to a sync at the end: that may take time, or fail.
+    /// Begins the next step of the disk, or the final sync. Either can take time, or fail.
     fn begin_step(&mut self) {
         let Some(writing) = &mut self.writing else {
             return;
@@ -126,8 +126,8 @@ impl<P: Command> ReplicaServer<P> {
         }
     }
 
-    /// Does the next piece of the batch that is out.
-    pub(super) fn go_on_writing(&mut self) -> Option<Effect<Vec<u8>>> {
+    /// Continues to write the current batch.
+    pub(super) fn continue_writing(&mut self) -> Option<Effect<Vec<u8>>> {
         let writing = self.writing.as_mut()?;
         if self.has_ended || writing.work != DiskWork::None {
             return None;
@@ -146,7 +146,7 @@ impl<P: Command> ReplicaServer<P> {
         Some(Effect::Append(entries))
     }
 
-    /// The power fails while the disk is at work: some of the steps are done, and one perhaps in part.
+    /// Simulates a power failure during a batch: some steps are complete, and one can be torn.
     pub(super) fn interrupt_writing(&mut self, random: &mut Random) {
         let steps = self.writing.take().map(|writing| writing.steps);
         self.seen.interrupted += u64::from(steps.is_some());

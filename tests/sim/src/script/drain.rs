@@ -1,4 +1,4 @@
-//! How a script lets its servers execute actions, and what it checks.
+//! Executes and checks the actions of the servers in a script.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -41,7 +41,7 @@ impl World {
                     true => Ok(()),
                     false => Checker::check_drained(server),
                 };
-                return self.note_if_flawed(id, verdict);
+                return self.tolerate_if_flawed(id, verdict);
             };
             match action {
                 Some(action) if is_skipped => self.events.push(Event::Skipped(id, action)),
@@ -62,7 +62,7 @@ impl World {
             Effect::SetTimer | Effect::Done => Ok(()),
             Effect::Stored => {
                 let verdict = self.checker.check_disk(id, &server.durable());
-                self.note_if_flawed(id, verdict)
+                self.tolerate_if_flawed(id, verdict)
             }
             Effect::Append(entries) => {
                 self.checker
@@ -98,7 +98,7 @@ impl World {
             let verdict = self
                 .checker
                 .check_sent(from, to, &server.durable(), message);
-            self.note_if_flawed(from, verdict)?;
+            self.tolerate_if_flawed(from, verdict)?;
         }
         let mut record = |did| {
             let recorded = Recorded::on_the_way(did, from, to, &payload);
@@ -112,8 +112,8 @@ impl World {
         Ok(())
     }
 
-    /// If a server with a flaw violates a promise, this is noted, and the run continues until a guarantee is violated.
-    fn note_if_flawed(&mut self, id: NodeId, verdict: Verdict) -> Verdict {
+    /// If a server with a flaw violates a promise, this is recorded, and the run continues until a guarantee is violated.
+    fn tolerate_if_flawed(&mut self, id: NodeId, verdict: Verdict) -> Verdict {
         match verdict {
             Err(violation) if self.server(id)?.flaw.is_some() => {
                 if self.noted.insert(violation.property) {
@@ -152,7 +152,7 @@ impl World {
         self.crash(id)
     }
 
-    /// Applies what is committed on one server, and checks it.
+    /// Applies the committed entries on one server, and checks the server.
     pub(super) fn check(&mut self, id: NodeId) -> Verdict {
         let Some(server) = self.servers.get_mut(&id) else {
             return Ok(());

@@ -11,20 +11,20 @@ use super::mail::{Flying, Sent};
 use crate::violation::Violation;
 use crate::write::{Report, Write};
 
-/// Something that has happened, a line of text.
+/// One line of output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
-    /// A message arrives, or is what the verb says: lost, held, doubled, cut.
+    /// A message is delivered, or is lost, held, duplicated or truncated, as the verb says.
     Message(Flying),
-    /// A message arrives where no node runs.
+    /// A message arrives at a node that is down.
     Unheard(Flying),
     /// A node has executed these actions.
     Executed(NodeId, Vec<Action>),
-    /// A node leaves this action out, which is its flaw.
+    /// A node skips this action because of its flaw.
     Skipped(NodeId, Action),
-    /// These actions of a node wait.
+    /// The pending actions of a node.
     Pending(NodeId, Vec<Action>),
-    /// These writes of a node's disk wait.
+    /// The pending writes of a node's disk.
     Waiting(NodeId, Vec<Write>),
     /// The disk of a node has made these writes.
     Wrote(NodeId, Vec<Write>),

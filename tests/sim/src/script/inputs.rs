@@ -18,8 +18,8 @@ use crate::random::mix;
 use crate::server::{Payload, Server};
 use crate::state::State;
 
-/// The most proposals whose fate is asked for.
-const MOST_PROPOSED: usize = 64;
+/// The maximum number of proposals whose status is checked.
+const MAX_PROPOSED: usize = 64;
 
 impl World {
     pub(super) fn start(&mut self, id: NodeId) -> Verdict {
@@ -28,7 +28,7 @@ impl World {
         }
         let server = Server::new(id, None);
         self.servers.insert(id, server);
-        self.note_told(id);
+        self.update_printed(id);
         Ok(())
     }
 
@@ -82,7 +82,7 @@ impl World {
         server.restart();
         self.servers.insert(id, server);
         self.set_options(id);
-        self.note_told(id);
+        self.update_printed(id);
         self.follow_input(id)
     }
 
@@ -110,7 +110,7 @@ impl World {
                 .commands
                 .insert(position, command_at(position));
         }
-        let too_many = self.proposed.len().saturating_sub(MOST_PROPOSED);
+        let too_many = self.proposed.len().saturating_sub(MAX_PROPOSED);
         self.proposed.drain(..too_many);
         match positions[..] {
             [] => {}
@@ -136,7 +136,7 @@ impl World {
         self.follow_input(id)
     }
 
-    pub(super) fn tell_reads(&mut self, id: NodeId) -> Verdict {
+    pub(super) fn print_reads(&mut self, id: NodeId) -> Verdict {
         self.node(id)?;
         let reads = self.reads.get(&id).cloned().unwrap_or_default();
         let server = self.server(id)?;
@@ -228,8 +228,7 @@ impl World {
     }
 }
 
-/// The command of an entry. That it follows from the position makes those of disks, of injected messages and
-/// of clients the same.
+/// Returns the command of an entry. It depends only on the position, so disks, injected messages and clients agree on it.
 fn command_at(position: LogPosition) -> u64 {
     mix(position.term.get() ^ mix(position.index.get()))
 }

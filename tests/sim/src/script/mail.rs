@@ -9,10 +9,11 @@ use raftbare::{LogEntry, Message, NodeId};
 use super::verb::{Links, Messages, Which};
 use crate::server::Payload;
 
-/// A message or a snapshot on its way.
+/// A message or a snapshot in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Flying {
-    /// Its place among all that were ever in flight, from 1. A copy has its own; what a script injects has 0.
+    /// Its number among all messages that were ever in flight, from 1. A duplicate has its own number, and an injected
+    /// message has 0.
     pub number: u64,
     /// The sender.
     pub from: NodeId,
@@ -43,7 +44,7 @@ pub struct Sent {
     pub vote_replies: usize,
     /// AppendEntriesCalls.
     pub append_calls: usize,
-    /// The entries in these.
+    /// The entries in those calls.
     pub entries: usize,
     /// AppendEntriesReplies.
     pub append_replies: usize,
@@ -52,7 +53,7 @@ pub struct Sent {
 }
 
 impl Sent {
-    fn note(&mut self, payload: &Payload) {
+    fn record(&mut self, payload: &Payload) {
         match payload {
             Payload::Raft(Message::RequestVoteCall { .. }, _) => self.vote_calls += 1,
             Payload::Raft(Message::RequestVoteReply { .. }, _) => self.vote_replies += 1,
@@ -94,16 +95,16 @@ pub(super) struct Mail {
     /// Held, oldest first.
     pub(super) held: Vec<Flying>,
     cut: BTreeSet<(NodeId, NodeId)>,
-    /// The number of the newest.
+    /// The number of the newest message.
     newest: u64,
     sent: BTreeMap<(NodeId, NodeId), Sent>,
 }
 
 impl Mail {
-    /// Counts what is sent, and sends it if the link is not cut.
+    /// Counts a message, and sends it unless the link is cut.
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, payload: Payload) {
         let link = (from, to);
-        self.sent.entry(link).or_default().note(&payload);
+        self.sent.entry(link).or_default().record(&payload);
         if !self.cut.contains(&link) {
             self.newest += 1;
             self.flight.push(Flying {
@@ -115,7 +116,7 @@ impl Mail {
         }
     }
 
-    /// Whether what is sent over a link is lost.
+    /// Returns whether a link drops all messages.
     pub(super) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.cut.contains(&(from, to))
     }
@@ -140,7 +141,7 @@ impl Mail {
         released
     }
 
-    /// Doubles messages in flight. Returns them.
+    /// Duplicates messages in flight, and returns them.
     pub(super) fn duplicate(&mut self, messages: &Messages) -> Vec<Flying> {
         let mut copies = take_out(&mut self.flight.clone(), messages);
         for copy in &mut copies {
@@ -151,7 +152,7 @@ impl Mail {
         copies
     }
 
-    /// Cuts the entries of calls in flight, and the commands that go with them. Returns what remains.
+    /// Truncates the entries of calls in flight, with their commands. Returns the truncated calls.
     pub(super) fn truncate(&mut self, count: usize, messages: &Messages) -> Vec<Flying> {
         let mut cut = Vec::new();
         for index in picked(&self.flight, messages) {

@@ -14,8 +14,8 @@ use crate::write::Report;
 
 type Parsed<T> = Result<T, String>;
 
-/// More commands at once are more than anybody wants to see.
-const MOST_COMMANDS: u64 = 1_000;
+/// The maximum count in a line, which keeps the output readable.
+const MAX_COMMANDS: u64 = 1_000;
 
 /// The facts that [`fact`] reads.
 const FACTS: &str = "leader, follower, candidate, pre-candidate, down, t3, vote 1, commit 4, last 1/3, config {1,2}, \
@@ -125,7 +125,7 @@ fn some_ids(line: &mut Parser<'_>) -> Parsed<Ids> {
     Ok(Ids::These(ids))
 }
 
-/// The name of a mistake, or `-` for none.
+/// The name of a flaw, or `-` for none.
 fn flaw(line: &mut Parser<'_>) -> Parsed<Option<Flaw>> {
     if line.takes("-") {
         return Ok(None);
@@ -187,7 +187,7 @@ fn timeouts(line: &mut Parser<'_>) -> Parsed<u8> {
 fn count(line: &mut Parser<'_>) -> Parsed<u64> {
     let start = *line;
     match line.number()? {
-        count if count <= MOST_COMMANDS => Ok(count),
+        count if count <= MAX_COMMANDS => Ok(count),
         _ => start.fail("a number up to 1000"),
     }
 }

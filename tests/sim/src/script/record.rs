@@ -13,7 +13,7 @@ use super::verb::{Ids, Verb};
 use super::world::World;
 use super::{Failure, Script};
 
-/// How much later than the line before it a line is played, in microseconds, in a script that says no times.
+/// The time between two lines of a script without timestamps, in microseconds.
 const PACE_US: u64 = 20_000;
 
 impl World {
@@ -22,7 +22,7 @@ impl World {
         core::mem::take(&mut self.recorded)
     }
 
-    /// These messages are sent once more, or lost.
+    /// Records that these messages are duplicated or lost.
     pub(super) fn record_on_the_way(&mut self, did: Did, flying: &[Flying]) {
         let recorded = flying
             .iter()
@@ -111,7 +111,7 @@ fn time_of(line: &str) -> Option<u64> {
     line.strip_prefix("#: at ")?.parse().ok()
 }
 
-/// The lines of one step. Of each node that has changed, the last of them says how it is now.
+/// Records the lines of one step. The last line of each node that has changed shows its new state.
 fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String>) -> String {
     let recorded = world.take_recorded();
     let mut changed = BTreeMap::new();

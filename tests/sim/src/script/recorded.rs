@@ -12,13 +12,13 @@ use crate::server::Payload;
 /// The kinds of recorded events.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Did {
-    /// It begins to run, for the first time or after a crash.
+    /// The node starts, for the first time or after a crash.
     Start,
-    /// It stops, and forgets what is not on its disk.
+    /// The node crashes, and loses all data that is not durable.
     Crash,
     /// Its timer fires.
     Timeout,
-    /// A client or an operator asks it for something.
+    /// The node gets a request from a client or an operator.
     Propose,
     /// It sends a message.
     Send,
@@ -45,21 +45,21 @@ impl Display for Did {
     }
 }
 
-/// Something that a node did. Of a message that is lost on its way, `node` is the sender.
+/// An event at a node. For a message that is lost in flight, `node` is the sender.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recorded {
     /// The node.
     pub node: NodeId,
     /// The kind of event.
     pub did: Did,
-    /// Whom a message is for, where that is not `node`.
+    /// The receiver of a message, unless that is `node`.
     pub to: Option<NodeId>,
     /// The message, or a description of another event.
     pub text: String,
 }
 
 impl Recorded {
-    /// A message goes from its sender: it is sent, or it is lost.
+    /// An event at the sender: the message is sent, or lost in flight.
     pub(super) fn on_the_way(did: Did, from: NodeId, to: NodeId, payload: &Payload) -> Self {
         Self {
             node: from,
@@ -69,7 +69,7 @@ impl Recorded {
         }
     }
 
-    /// A message comes to its receiver: it arrives, or it is lost because no node runs there.
+    /// An event at the receiver: the message arrives, or is lost because the node is down.
     pub(super) fn at_the_end(did: Did, flying: &Flying) -> Self {
         Self {
             node: flying.to,

@@ -18,11 +18,11 @@ pub enum Verb {
     Start(Ids),
     /// `witness`
     Witness(Ids),
-    /// `restart`, from the own disk or from this one.
+    /// `restart`, from the node's own disk or from this one.
     Restart(Ids, Option<Stored>),
     /// `crash`
     Crash(Ids),
-    /// `create`, or `found`, as it was called before.
+    /// `create`, or its alias `found`.
     Create(NodeId, BTreeSet<NodeId>),
     /// `timeout`
     Timeout(Ids),
@@ -32,7 +32,7 @@ pub enum Verb {
     Config(NodeId, ClusterConfig),
     /// `heartbeat`
     Heartbeat(NodeId),
-    /// `transfer`, or the end of one.
+    /// `transfer`, or its abort.
     Transfer(NodeId, Option<NodeId>),
     /// `read`
     Read(NodeId),
@@ -74,7 +74,7 @@ pub enum Verb {
     Tear(NodeId, usize),
     /// `write`
     Write(Ids, usize),
-    /// `report`, of what was written last or of this.
+    /// `report`, of the latest writes or with this report.
     Report(Ids, Option<Report>),
     /// `flaw`
     Flaw(Ids, Option<Flaw>),
@@ -100,7 +100,7 @@ pub enum Ids {
 }
 
 impl Ids {
-    /// Whether this one is meant.
+    /// Returns whether this node is included.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {
         match self {
@@ -117,7 +117,7 @@ pub struct Links {
     pub from: Ids,
     /// The receivers.
     pub to: Ids,
-    /// Whether the other direction is meant too.
+    /// Whether the reverse direction is included.
     pub both_ways: bool,
 }
 
@@ -129,7 +129,7 @@ impl Links {
         both_ways: false,
     };
 
-    /// Whether this one is meant.
+    /// Returns whether this link is included.
     #[must_use]
     pub fn contains(&self, from: NodeId, to: NodeId) -> bool {
         (self.from.contains(from) && self.to.contains(to))
@@ -137,12 +137,12 @@ impl Links {
     }
 }
 
-/// Messages and snapshots on their way.
+/// A selection of messages and snapshots in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Messages {
     /// The links that they are on.
     pub links: Links,
-    /// Which of these.
+    /// The selection among the messages on those links.
     pub which: Which,
 }
 
@@ -153,7 +153,7 @@ pub enum Which {
     All,
     /// The message at this place: 1 is the oldest.
     Nth(usize),
-    /// Those of this number.
+    /// The messages with this sequence number.
     Number(MessageSeqNo),
 }
 
@@ -173,7 +173,7 @@ pub struct Stored {
 pub enum Fact {
     /// It is crashed.
     Down,
-    /// It asks whether it could be elected.
+    /// It is in a pre-vote.
     PreCandidate,
     /// Its role.
     Role(Role),
@@ -193,12 +193,12 @@ pub enum Fact {
     Like(NodeId),
     /// The status of the entry at this position.
     Status(LogPosition, CommitStatus),
-    /// It leads, and knows that this node has its log up to here.
+    /// It leads, and has this match index for this node.
     Match(NodeId, LogIndex),
-    /// Up to where its log is stored, as far as it knows.
+    /// The index up to which its log is durable, as far as it knows.
     Durable(LogIndex),
-    /// It leads, and has found that this node lost what it had acknowledged.
+    /// It leads, and has detected that this node has lost acknowledged entries.
     Lost(NodeId),
-    /// How far its newest read is.
+    /// The status of its newest read.
     Read(ReadStatus),
 }

@@ -19,7 +19,7 @@ impl World {
         self.witnessing.witnesses.contains_key(&id)
     }
 
-    /// Returns the leader that this witness lets go on alone.
+    /// Returns the leader that has the grant of this witness.
     #[must_use]
     pub fn alone(&self, witness: NodeId) -> Option<NodeId> {
         self.witnessing.alone.get(&witness).copied().flatten()

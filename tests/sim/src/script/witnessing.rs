@@ -10,7 +10,7 @@ use raftbare::witness::{Witness, Witnesses};
 pub(super) struct Witnessing {
     /// Each witness that was ever started; `None` while it is down.
     pub(super) witnesses: BTreeMap<NodeId, Option<Witness>>,
-    /// The leader in the record of each witness that lets one go on alone.
+    /// For each witness, the leader that has its grant.
     pub(super) alone: BTreeMap<NodeId, Option<NodeId>>,
     /// The view that each running server has of them.
     views: BTreeMap<NodeId, Witnesses>,

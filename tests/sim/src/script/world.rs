@@ -17,33 +17,33 @@ use crate::integration::{Integration, Read};
 use crate::server::Server;
 use crate::violation::{Verdict, Violation};
 
-/// Servers and a network to which only that happens what a script says.
+/// Servers and a network that do only what a script says.
 #[derive(Debug, Default, Clone)]
 pub struct World {
     pub(super) servers: BTreeMap<NodeId, Server>,
-    /// Whose actions wait for `take`.
+    /// The nodes whose actions wait for `take`.
     manual: BTreeSet<NodeId>,
     /// The options of nodes, which are set again after each restart.
     pub(super) options: BTreeMap<NodeId, NodeOptions>,
     pub(super) witnessing: Witnessing,
     pub(super) mail: Mail,
     pub(super) checker: Checker,
-    /// Reads of the present lives, oldest first.
+    /// The reads of each node since its last restart, oldest first.
     pub(super) reads: BTreeMap<NodeId, Vec<Read>>,
-    /// Proposals whose fate is still asked for.
+    /// The proposals whose status is still checked.
     pub(super) proposed: Vec<LogPosition>,
     /// The last printed state of each node.
     pub(super) told: BTreeMap<NodeId, (Role, Term, LogIndex)>,
     pub(super) events: Vec<Event>,
     /// The recorded events of this step.
     pub(super) recorded: Vec<Recorded>,
-    /// Which promises the flaws of servers have broken.
+    /// The promises that the flaws of servers have violated.
     pub(super) noted: BTreeSet<&'static str>,
-    /// A snapshot came from the script, so nobody knows what state its commands have led to.
+    /// Whether the script has supplied a snapshot. The state that its commands would have produced is unknown.
     pub(super) has_snapshot_of_script: bool,
 }
 
-/// A verb that cannot be done.
+/// Fails a verb that cannot be executed.
 pub(super) fn refuse<T>(what: String) -> Result<T, Violation> {
     Err(Violation {
         property: "The script can be played",
@@ -52,8 +52,8 @@ pub(super) fn refuse<T>(what: String) -> Result<T, Violation> {
 }
 
 impl World {
-    /// The most messages that may arrive before it is quiet.
-    const MOST_ARRIVALS: usize = 10_000;
+    /// The maximum number of deliveries in one `settle`.
+    const MAX_ARRIVALS: usize = 10_000;
 
     /// The servers that were ever started, and the [witnesses](Self::is_witness).
     pub fn servers(&self) -> impl Iterator<Item = &Server> {
@@ -72,13 +72,13 @@ impl World {
         &self.mail.held
     }
 
-    /// Whether what is sent over a link from now on is lost.
+    /// Returns whether a link drops all new messages.
     #[must_use]
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.mail.is_cut(from, to)
     }
 
-    /// Takes what has happened since this was last called.
+    /// Takes the events since the last call.
     pub fn take_events(&mut self) -> Vec<Event> {
         core::mem::take(&mut self.events)
     }
@@ -107,7 +107,7 @@ impl World {
             }
             Verb::Transfer(id, None) => self.ask(*id, Node::abort_transfer),
             Verb::Read(id) => self.read(*id),
-            Verb::Reads(id) => self.tell_reads(*id),
+            Verb::Reads(id) => self.print_reads(*id),
             Verb::Status(id, position) => {
                 let status = self.node(*id)?.get_commit_status(*position);
                 self.answer(*id, status.to_string());
@@ -143,7 +143,7 @@ impl World {
                 world.set_options(id);
                 Ok(())
             }),
-            Verb::Pending(id) => self.tell_pending(*id),
+            Verb::Pending(id) => self.print_pending(*id),
             Verb::Show(ids) => self.each(ids, Self::show),
             Verb::Expect(ids, facts) => self.each(ids, |world, id| world.expect(id, facts)),
             Verb::Settle(links) => self.settle(links),
@@ -151,7 +151,7 @@ impl World {
         }
     }
 
-    /// The verbs that touch nothing but messages.
+    /// Executes the verbs that affect only messages.
     fn step_network(&mut self, verb: &Verb) -> Verdict {
         let moved = match verb {
             Verb::Deliver(messages) => {
@@ -196,7 +196,7 @@ impl World {
         Ok(())
     }
 
-    /// These nodes, all of them if so said.
+    /// Resolves a list of node IDs, or `*`.
     pub(super) fn ids(&self, ids: &Ids) -> Vec<NodeId> {
         match ids {
             Ids::All => self.servers.keys().copied().collect(),
@@ -257,7 +257,7 @@ impl World {
     }
 
     /// Prints the pending actions and writes.
-    fn tell_pending(&mut self, id: NodeId) -> Verdict {
+    fn print_pending(&mut self, id: NodeId) -> Verdict {
         let actions = self.node(id)?.actions().clone().collect();
         self.events.push(Event::Pending(id, actions));
         let server = self.server(id)?;
@@ -273,7 +273,7 @@ impl World {
             links: links.clone(),
             which: Which::Nth(1),
         };
-        for _ in 0..Self::MOST_ARRIVALS {
+        for _ in 0..Self::MAX_ARRIVALS {
             let Some(flying) = self.mail.take(&next).pop() else {
                 return Ok(());
             };
@@ -281,7 +281,10 @@ impl World {
         }
         Err(Violation {
             property: "Quiet",
-            detail: format!("messages go on after {} of them", Self::MOST_ARRIVALS),
+            detail: format!(
+                "messages are still in flight after {} deliveries",
+                Self::MAX_ARRIVALS
+            ),
         })
     }
 
@@ -319,17 +322,17 @@ impl World {
 
     pub(super) fn follow_drain(&mut self, id: NodeId, limit: usize) -> Verdict {
         self.drain(id, limit)?;
-        if self.note_told(id)
+        if self.update_printed(id)
             && let Some(node) = &self.server(id)?.node
         {
             let line = node.to_string();
             self.events.push(Event::State(line));
         }
-        self.tell_events(id)
+        self.print_events(id)
     }
 
     /// Prints the events of a node, if its options enable them.
-    fn tell_events(&mut self, id: NodeId) -> Verdict {
+    fn print_events(&mut self, id: NodeId) -> Verdict {
         while let Some(event) = self.server(id)?.next_event() {
             self.events.push(Event::Told(id, event));
         }
@@ -337,7 +340,7 @@ impl World {
     }
 
     /// Returns whether role, term or commit index have changed since they were last printed.
-    pub(super) fn note_told(&mut self, id: NodeId) -> bool {
+    pub(super) fn update_printed(&mut self, id: NodeId) -> bool {
         let Some(node) = self
             .servers
             .get(&id)

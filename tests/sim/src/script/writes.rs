@@ -14,7 +14,7 @@ use crate::write::{Report, Write};
 impl World {
     /// The disk of a node makes `count` of the pending writes, without reporting them.
     pub(super) fn write(&mut self, id: NodeId, count: usize) -> Verdict {
-        self.late_node(id)?;
+        self.require_async_storage(id)?;
         let mut made = Vec::new();
         let verdict = self.write_some(id, count, &mut made);
         self.events.push(Event::Wrote(id, made));
@@ -39,9 +39,9 @@ impl World {
         Ok(())
     }
 
-    /// A report comes to a node, or those of what its disk has written last.
+    /// Delivers this report to a node, or else the reports of its latest writes.
     pub(super) fn report(&mut self, id: NodeId, report: Option<Report>) -> Verdict {
-        self.late_node(id)?;
+        self.require_async_storage(id)?;
         let server = self.server(id)?;
         let reports: Vec<_> = match report {
             Some(report) => [report].into(),
@@ -52,11 +52,11 @@ impl World {
         self.follow_input(id)
     }
 
-    fn late_node(&mut self, id: NodeId) -> Verdict {
+    fn require_async_storage(&mut self, id: NodeId) -> Verdict {
         self.node(id)?;
         match self.server(id)?.has_async_storage() {
             true => Ok(()),
-            false => refuse(format!("what node {id} takes is stored at once")),
+            false => refuse(format!("node {id} has no asynchronous storage")),
         }
     }
 }

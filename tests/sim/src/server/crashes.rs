@@ -12,7 +12,7 @@ impl Server {
             let Some(write) = self.writes.queue.pop_front() else {
                 break;
             };
-            // A write that does not fit would not be there: a disk that has failed.
+            // A write that does not match the stored data is dropped, as on a failed disk.
             let _ = write.make(&mut self.disk);
         }
         if let Some(keep) = within {
@@ -21,7 +21,7 @@ impl Server {
         self.crash();
     }
 
-    /// Each way in which [a crash](Self::crash_within_writes) may find the writes that wait.
+    /// Returns all points at which [a crash](Self::crash_within_writes) can interrupt the pending writes.
     pub fn crash_points(&self) -> impl Iterator<Item = (usize, Option<usize>)> {
         let within = |write: Option<&Write>| match write {
             Some(Write::Append(entries, _)) => entries.len(),
@@ -48,11 +48,11 @@ impl Server {
         server
     }
 
-    /// Of the append that waits first, the first `keep` entries are written.
+    /// Tears the oldest pending write, an append: only its first `keep` entries are stored.
     ///
     /// # Errors
     ///
-    /// If none waits first, or if it does not fit what is stored.
+    /// If that write is not an append, or does not match the stored data.
     pub fn tear_write(&mut self, keep: usize) -> Result<(), &'static str> {
         let Some(Write::Append(entries, commands)) = self.writes.queue.front() else {
             return Err("the write that waits first is no append");

@@ -1,4 +1,4 @@
-//! The simulator's own server as an [`Integration`]: what it makes of its node's actions.
+//! The simulator's own server as an [`Integration`]: executes the actions of its node.
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -17,7 +17,7 @@ use crate::state::State;
 use crate::violation::Violation;
 
 impl Integration for Server {
-    // In a box, as it is large and passes through many hands.
+    // Boxed, because a packet is large and is moved often.
     type Packet = Box<Payload>;
 
     fn node(&self) -> Option<&Node> {
@@ -134,7 +134,7 @@ impl Server {
         self.crash();
     }
 
-    /// Whether this action of the running node is left out.
+    /// Returns whether the server's flaw skips this action.
     #[must_use]
     pub fn skips(&self, action: &Action) -> bool {
         let (Some(node), Some(flaw)) = (&self.node, self.flaw) else {
@@ -192,7 +192,7 @@ impl Server {
         }
     }
 
-    /// Puts the commands of its entries to a message that leaves.
+    /// Attaches the commands of its entries to an outgoing message.
     fn wrap(
         &mut self,
         message: Message,

@@ -1,5 +1,5 @@
-//! The writes of a server whose node goes on while its disk is at work (thesis §10.2.1): they wait in a queue, are made
-//! in their order, and are reported. Which of this happens when is for whoever drives the server to say.
+//! The writes of a server with asynchronous storage (thesis §10.2.1): they wait in a queue, complete in order, and are
+//! reported. The caller decides when each of these happens.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -11,16 +11,16 @@ use crate::disk::{Commands, Snapshot};
 use crate::integration::Effect;
 use crate::write::{Report, Write};
 
-/// A mistake in reporting what is stored.
+/// A bug in asynchronous storage or in its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AsyncStorageFlaw {
     /// A write of the log is reported when it begins.
     LogReportedEarly,
     /// Term and vote are reported when their write begins.
     HardStateReportedEarly,
-    /// The newest of the writes that wait is made first.
+    /// The newest pending write completes first.
     WritesOutOfOrder,
-    /// Of a write only the index is known where it ends: the entry reported is the one that is there by then.
+    /// A write is tracked only by its last index, so the report names whichever entry is at that index by then.
     ReportedByIndex,
 }
 
@@ -34,7 +34,7 @@ impl AsyncStorageFlaw {
     ];
 }
 
-/// The writes that wait, and what was written.
+/// The pending and the completed writes.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Writes {
     /// Oldest first.
@@ -45,7 +45,7 @@ pub(super) struct Writes {
 }
 
 impl Writes {
-    /// Loses what waits.
+    /// Drops the pending writes.
     pub(super) fn crash(&mut self) {
         self.queue.clear();
         self.log_end = None;
@@ -53,21 +53,21 @@ impl Writes {
 }
 
 impl Server {
-    /// The same server with this mistake in its reports.
+    /// Returns the same server with this bug.
     #[must_use]
     pub fn with_async_storage_flaw(mut self, flaw: Option<AsyncStorageFlaw>) -> Self {
         self.writes.flaw = flaw;
         self
     }
 
-    /// Whether the node waits for reports of what is stored.
+    /// Returns whether the node waits for reports of its writes.
     #[must_use]
     pub fn has_async_storage(&self) -> bool {
         let node = self.node.as_ref();
         node.is_some_and(|node| node.options().asynchronous_storage)
     }
 
-    /// The writes that wait, oldest first.
+    /// The pending writes, oldest first.
     pub fn waiting_writes(&self) -> impl ExactSizeIterator<Item = &Write> {
         self.writes.queue.iter()
     }
@@ -125,7 +125,7 @@ impl Server {
         }
     }
 
-    /// The newest snapshot that is on the disk, or on its way there.
+    /// The newest snapshot that is stored or being written.
     #[must_use]
     pub fn newest_snapshot(&self) -> &Snapshot {
         let waiting = self.writes.queue.iter().rev();
@@ -151,11 +151,11 @@ impl Server {
         }
     }
 
-    /// The disk makes the oldest of the writes that wait, and reports nothing yet.
+    /// Completes the oldest pending write, without reporting it.
     ///
     /// # Errors
     ///
-    /// If it does not fit what is stored.
+    /// If the write does not match the stored data.
     pub fn write_next(&mut self) -> Result<Option<Write>, &'static str> {
         let next = match self.writes.flaw {
             Some(AsyncStorageFlaw::WritesOutOfOrder) => self.writes.queue.pop_back(),

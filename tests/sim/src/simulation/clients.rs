@@ -16,7 +16,7 @@ impl<I: Integration> Simulation<I> {
         }
     }
 
-    /// A client proposes commands or begins a read, at a server that believes to lead.
+    /// A client proposes commands or begins a read, at a server that considers itself the leader.
     pub(super) fn act_as_client(&mut self) -> Verdict {
         self.schedule_next_client();
         let awake = self

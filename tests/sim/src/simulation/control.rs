@@ -1,7 +1,7 @@
-//! A hand in the world: what is about to happen, and changes of it. For people who look on and try things out.
+//! Inspects and edits pending events, for interactive use.
 //!
-//! Nothing here draws a random number but what would follow from the same event anyway, so the same steps with the
-//! same interventions are the same run.
+//! These methods draw only the random numbers that the same event would draw anyway. So the same steps with the same
+//! interventions give the same run.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,20 +13,20 @@ use super::{Event, Scheduled, Simulation};
 use crate::integration::Integration;
 use crate::violation::{Verdict, Violation};
 
-/// Something that is about to happen.
+/// A pending event.
 #[derive(Debug, Clone)]
 pub struct Pending<'a, P> {
-    /// Names it, as long as it waits.
+    /// Identifies the event while it is pending.
     pub number: u64,
     /// When it happens, in microseconds.
     pub at_us: u64,
-    /// The server that it happens to, if it is one.
+    /// The server that the event concerns, if any.
     pub server: Option<NodeId>,
     /// The packet that arrives, if there is one.
     pub packet: Option<&'a P>,
-    /// Whether it is the end of the time that the server has asked for last.
+    /// Whether the event is the expiry of the server's current timer.
     pub is_timer: bool,
-    /// It in words.
+    /// A description of the event.
     pub text: String,
 }
 
@@ -53,7 +53,7 @@ impl<I: Integration> Simulation<I> {
         told.collect()
     }
 
-    /// Lets a pending event never happen. Says whether there is one of this number.
+    /// Cancels a pending event. Returns whether there is an event with this number.
     pub fn withdraw(&mut self, number: u64) -> bool {
         self.take_pending(number).is_some()
     }
@@ -71,7 +71,7 @@ impl<I: Integration> Simulation<I> {
         is_there
     }
 
-    /// Lets a pending packet arrive a second time, later. Returns whether there is a packet with this number.
+    /// Duplicates a pending packet, with a delay. Returns whether there is a packet with this number.
     pub fn repeat(&mut self, number: u64, by_us: u64) -> bool {
         let found = self
             .events
@@ -99,24 +99,24 @@ impl<I: Integration> Simulation<I> {
         taken.pop().map(|Reverse(scheduled)| scheduled)
     }
 
-    /// Takes the power of a server. It comes back by an event that is pending from now on.
+    /// Cuts the power of a server, and schedules its restart.
     pub fn crash_server(&mut self, id: NodeId) -> Verdict {
         self.crash(id);
         self.check(id)
     }
 
-    /// Lets a server that is down come back now.
+    /// Restarts a server that is down.
     pub fn restart_server(&mut self, id: NodeId) -> Verdict {
         self.restart(id)
     }
 
-    /// Lets the timer of a server fire now.
+    /// Fires the timer of a server now.
     pub fn fire_timer(&mut self, id: NodeId) -> Verdict {
         let timer = self.machines[Self::index_of(id)].timer;
         self.time_out(id, timer)
     }
 
-    /// A client proposes a command at this server. Says at which position; it is invalid if it is refused.
+    /// Proposes a command at this server. Returns its position, which is invalid if the server refuses it.
     pub fn propose_at(&mut self, id: NodeId) -> (LogPosition, Verdict) {
         let command = self.next_command;
         let position = self.servers[Self::index_of(id)].propose(command);
@@ -134,17 +134,17 @@ impl<I: Integration> Simulation<I> {
         Ok(is_begun)
     }
 
-    /// Loses what is sent from one server to another from now on.
+    /// Drops all packets from one server to another from now on.
     pub fn cut_link(&mut self, from: NodeId, to: NodeId) {
         self.network.cut(from, to);
     }
 
-    /// Mends all links.
+    /// Repairs all links.
     pub fn mend_links(&mut self) {
         self.network.heal();
     }
 
-    /// Whether what is sent from one server to another gets through.
+    /// Returns whether packets from one server reach another.
     #[must_use]
     pub fn is_linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.connects(from, to)
@@ -152,7 +152,7 @@ impl<I: Integration> Simulation<I> {
 }
 
 impl<P> Event<P> {
-    /// The server that it happens to.
+    /// The server that the event concerns.
     fn server(&self) -> Option<NodeId> {
         match *self {
             Self::Arrival { to: server, .. }

@@ -10,7 +10,7 @@ use crate::integration::{Content, DiskWork, Effect, Integration};
 use crate::options::Options;
 
 impl<I: Integration> Simulation<I> {
-    /// After every input: checks, and takes the actions, all or some.
+    /// After every input: checks the server, and executes all or some of its actions.
     pub(super) fn follow_input(&mut self, id: NodeId) -> Verdict {
         self.check(id)?;
         if self.random.chance(self.options.partial_drain) {
@@ -23,7 +23,7 @@ impl<I: Integration> Simulation<I> {
         }
     }
 
-    /// Follows up to `limit` effects in their order.
+    /// Executes up to `limit` effects in order.
     pub(super) fn drain(&mut self, id: NodeId, limit: usize) -> Verdict {
         for _ in 0..limit {
             if self.random.chance(self.options.crash_in_drain) {
@@ -39,7 +39,7 @@ impl<I: Integration> Simulation<I> {
         self.check(id)
     }
 
-    /// Nothing is left to do: all is stored, or the disk is at work, or it has failed.
+    /// Handles a server without further effects: everything is stored, or its disk is busy or has failed.
     fn rest(&mut self, id: NodeId) -> Verdict {
         if self.server_mut(id).has_ended() {
             self.crash(id);
@@ -67,7 +67,7 @@ impl<I: Integration> Simulation<I> {
         server.next_effect()
     }
 
-    /// Follows one effect. (The actions behind it are executed in one place only: by the integration.)
+    /// Executes one effect. Only the integration executes the underlying actions.
     fn follow(&mut self, id: NodeId, effect: Effect<I::Packet>) -> Verdict {
         let server = &self.servers[Self::index_of(id)];
         match effect {
@@ -119,7 +119,7 @@ impl<I: Integration> Simulation<I> {
         self.send(from, last, packet)
     }
 
-    /// Checks a packet that leaves, and gives it to the network.
+    /// Checks an outgoing packet, and passes it to the network.
     fn send(&mut self, from: NodeId, to: NodeId, mut packet: I::Packet) -> Verdict {
         let server = &self.servers[Self::index_of(from)];
         let mut is_call = false;
@@ -139,7 +139,7 @@ impl<I: Integration> Simulation<I> {
         Ok(())
     }
 
-    /// Lets the network have its way with a packet.
+    /// Applies the faults of the network to a packet.
     fn transmit(&mut self, from: NodeId, to: NodeId, packet: I::Packet) {
         self.counts.messages += 1;
         let is_known = (1..=self.options.servers).contains(&to.get());
@@ -152,7 +152,7 @@ impl<I: Integration> Simulation<I> {
         self.deliver(from, to, packet);
     }
 
-    /// Lets a packet arrive, as soon as its link allows.
+    /// Schedules the arrival of a packet, as soon as its link allows.
     fn deliver(&mut self, from: NodeId, to: NodeId, packet: I::Packet) {
         let delay = self.delay();
         let delay = match self.hardware.bytes_per_s {

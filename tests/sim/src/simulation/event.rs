@@ -8,29 +8,29 @@ use raftbare::NodeId;
 
 use crate::integration::{Content, Integration};
 
-/// Something that will happen. `P` is what travels between servers.
+/// A future event. `P` is the type of packets.
 #[derive(Debug, Clone)]
 pub(super) enum Event<P> {
     /// A message or snapshot arrives.
     Arrival { to: NodeId, packet: P },
-    /// The timer of this count fires.
+    /// The timer with this number fires.
     Timeout { server: NodeId, timer: u64 },
-    /// The caller gets round to the rest of the actions.
+    /// The server executes its remaining actions.
     Drain { server: NodeId },
     /// A disk has done its work, unless the power has failed since it began.
     DiskDone { server: NodeId, crashes: u64 },
-    /// A crashed server comes back.
+    /// A crashed server restarts.
     Restart { server: NodeId },
     /// A server in a reset loop fails again, unless the power has failed since it restarted.
     Reset { server: NodeId, crashes: u64 },
-    /// A client does something.
+    /// A client sends a request.
     Client,
-    /// Something goes wrong.
+    /// A random fault occurs.
     Fault,
 }
 
 impl<P> Event<P> {
-    /// The event in words.
+    /// Describes the event. Trace hashes include these texts.
     pub(super) fn describe<I: Integration<Packet = P>>(&self) -> String {
         match self {
             Self::Arrival { to, packet } => match I::content(packet) {

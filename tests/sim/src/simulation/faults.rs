@@ -17,7 +17,7 @@ impl<I: Integration> Simulation<I> {
         }
     }
 
-    /// Something goes wrong, or somebody changes the cluster.
+    /// Injects a random fault or operation.
     pub(super) fn act_as_fault(&mut self) -> Verdict {
         if self.options.fault_every_us == 0 {
             return Ok(());
@@ -57,7 +57,7 @@ impl<I: Integration> Simulation<I> {
             }
             16..=18 if self.options.membership => return self.change_membership(),
             _ => {
-                // Somebody calls for no reason.
+                // A spurious timeout.
                 self.server_mut(id).handle_timeout();
                 return self.follow_input(id);
             }
@@ -80,7 +80,7 @@ impl<I: Integration> Simulation<I> {
         self.follow_input(id)
     }
 
-    /// A leader is asked for another configuration.
+    /// Proposes a new configuration at a leader.
     fn change_membership(&mut self) -> Verdict {
         let leaders = self.nodes().filter(|node| node.role().is_leader());
         let leaders: Vec<NodeId> = leaders.map(Node::id).collect();

@@ -1,4 +1,4 @@
-//! The end of all trouble: does the cluster come to agree?
+//! Ends all faults, and checks convergence.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -31,8 +31,8 @@ impl<I: Integration> Simulation<I> {
         Ok(())
     }
 
-    /// As [`heal`](Self::heal), but for one server: it hears the others, and is heard, over one bridge only.
-    /// It goes on to call for votes, or to lead; either way new commands must be committed.
+    /// Like [`heal`](Self::heal), but one server stays connected to only one other server, the bridge. Whether that server
+    /// continues to campaign or to lead, the cluster must commit new commands.
     ///
     /// Returns whether there are suitable servers: a voter that the majority does not need, and another member.
     pub fn heal_around_one(&mut self) -> Result<bool, Violation> {
@@ -78,7 +78,7 @@ impl<I: Integration> Simulation<I> {
         })
     }
 
-    /// Runs a complete simulation: `steps` events with faults, then [`heal`](Self::heal). The cluster must agree within
+    /// Runs a complete simulation: `steps` events with faults, then [`heal`](Self::heal). The cluster must converge within
     /// the allowed time.
     pub fn run_and_heal(&mut self, steps: u64) -> Verdict {
         self.run(steps)?;
@@ -92,12 +92,12 @@ impl<I: Integration> Simulation<I> {
         self.run_until(limit_us, |this| this.checker.commit_index() >= goal)
     }
 
-    /// Runs until a new command is committed on a leader and all servers of its configuration have applied
-    /// all of its log, after [`heal`](Self::heal). Fails if that takes longer than `limit_us`, and
-    /// what it may take to bring everybody what it lacks.
+    /// Runs until a leader has committed a new command, and all servers of its configuration have applied its whole log.
+    /// Call this after [`heal`](Self::heal). Fails if that takes longer than `limit_us` plus the time that lagging servers
+    /// need to catch up.
     pub fn run_until_live(&mut self, limit_us: u64) -> Verdict {
         let goal = self.commit_goal();
-        let catch_up_us = self.most_lacking().saturating_mul(I::CATCH_UP_US);
+        let catch_up_us = self.max_lag().saturating_mul(I::CATCH_UP_US);
         self.run_until(limit_us.saturating_add(catch_up_us), |this| {
             if this.checker.commit_index() >= goal {
                 this.options.client_every_us = 0;
@@ -106,8 +106,8 @@ impl<I: Integration> Simulation<I> {
         })
     }
 
-    /// By how many entries the shortest log is behind the longest.
-    fn most_lacking(&self) -> u64 {
+    /// Returns the number of entries by which the shortest log lags behind the longest.
+    fn max_lag(&self) -> u64 {
         let ends = || {
             self.nodes()
                 .map(|node| node.log().last_position().index.get())
@@ -116,7 +116,8 @@ impl<I: Integration> Simulation<I> {
         longest.saturating_sub(ends().min().unwrap_or(0))
     }
 
-    /// Beyond what could have been committed unnoticed: the `Term` entry of a new leader, and a command.
+    /// Returns an index beyond those that can have been committed unnoticed: the `Term` entry of a new leader, and a
+    /// command.
     fn commit_goal(&self) -> LogIndex {
         self.checker.commit_index() + LogIndex::new(2)
     }
@@ -136,7 +137,7 @@ impl<I: Integration> Simulation<I> {
         let nodes: Vec<_> = nodes.collect();
         Err(Violation {
             property: "Liveness",
-            detail: format!("not there after {limit_us} us: {nodes:#?}"),
+            detail: format!("no convergence after {limit_us} us: {nodes:#?}"),
         })
     }
 

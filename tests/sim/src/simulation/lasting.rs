@@ -1,4 +1,4 @@
-//! Faults that last: slow disks, and servers that restart again and again.
+//! Long-lasting faults: slow disks, and servers in a reset loop.
 
 use raftbare::NodeId;
 
@@ -20,7 +20,7 @@ impl<I: Integration> Simulation<I> {
         self.crash_server(id)
     }
 
-    /// Returns how long the disk needs for a step that takes `time_us` in ordinary times.
+    /// Returns how long the disk needs for a step that normally takes `time_us`.
     pub(super) fn disk_time(&mut self, id: NodeId, time_us: u64) -> u64 {
         match self.machines[Self::index_of(id)].slow_disk_until > self.now {
             true => self.random.between(50_000, 400_000),
