@@ -28,7 +28,7 @@ fn a_created_cluster_starts_with_its_configuration_and_an_election() {
 }
 
 #[test]
-fn a_created_cluster_of_one_is_led_at_once() {
+fn a_new_single_node_cluster_has_a_leader_at_once() {
     let mut node = Node::start(id(1));
     assert_eq!(node.create_cluster(&ids(&[1])), at(0, 1));
     assert_actions(
@@ -45,7 +45,7 @@ fn a_created_cluster_of_one_is_led_at_once() {
 }
 
 #[test]
-fn whoever_creates_a_cluster_of_others_never_leads() {
+fn a_node_that_creates_a_cluster_of_others_never_leads() {
     let mut node = Node::start(id(1));
     assert_eq!(node.create_cluster(&ids(&[2, 3])), at(0, 1));
     assert_actions(
@@ -63,7 +63,7 @@ fn whoever_creates_a_cluster_of_others_never_leads() {
 }
 
 #[test]
-fn a_cluster_that_is_created_at_the_last_term_waits_for_ever() {
+fn a_cluster_that_is_created_at_the_last_term_waits_forever() {
     let mut node = Node::start(id(1));
     node.handle_message(raftbare_tests::values::refusal(2, u64::MAX, 1));
     drain(&mut node);
@@ -157,7 +157,7 @@ fn campaigns(node: &mut Node) -> bool {
 }
 
 #[test]
-fn thesis_4_2_2_voters_campaign_and_nobody_else() {
+fn thesis_4_2_2_only_voters_campaign() {
     assert!(campaigns(&mut follower(
         1,
         1,
@@ -226,7 +226,7 @@ fn section_6_the_own_vote_counts_only_where_the_candidate_is_a_voter() {
 }
 
 #[test]
-fn section_6_no_majority_of_nobody() {
+fn section_6_an_empty_set_of_voters_has_no_majority() {
     let mut node = follower(1, 1, None, "snapshot {1} log 0/0[term(1) config({})]");
     node.handle_election_timeout();
     assert_actions(

@@ -61,7 +61,7 @@ fn section_5_4_2_an_entry_of_an_older_term_is_not_committed_by_counting() {
 }
 
 #[test]
-fn thesis_10_2_1_a_leader_counts_itself_only_for_what_was_taken_to_be_stored() {
+fn thesis_10_2_1_a_leader_counts_itself_only_for_entries_whose_append_was_taken() {
     let mut node = leader(1, 3, "snapshot {1,2} log 0/0[term(1)]"); // ends at 3/2
     let position = node.propose_command();
     // A follower answers before the leader's own write: user code may send before it stores.
@@ -85,8 +85,7 @@ fn thesis_10_2_1_a_leader_counts_itself_only_for_what_was_taken_to_be_stored() {
 }
 
 #[test]
-fn thesis_10_2_1_an_entry_that_the_followers_alone_have_by_majority_is_committed_without_the_leader()
- {
+fn thesis_10_2_1_a_majority_of_followers_commits_without_the_leader() {
     let mut node = leader(1, 3, LOG);
     let position = node.propose_command();
     assert!(matches!(
@@ -100,7 +99,7 @@ fn thesis_10_2_1_an_entry_that_the_followers_alone_have_by_majority_is_committed
 }
 
 #[test]
-fn section_5_3_a_sole_voter_commits_what_is_taken_to_be_stored() {
+fn section_5_3_a_sole_voter_commits_when_the_append_is_taken() {
     let mut node = leader(1, 3, "snapshot {1} log 0/0[term(1)]");
     assert_eq!(node.commit_index(), index(2));
     let position = node.propose_command();
@@ -112,7 +111,7 @@ fn section_5_3_a_sole_voter_commits_what_is_taken_to_be_stored() {
 
 /// The calls that result from any next input include the entries that were committed by storing alone.
 #[test]
-fn section_5_3_every_input_takes_over_what_was_committed_meanwhile() {
+fn section_5_3_every_input_picks_up_a_pending_commit() {
     let inputs: [fn(&mut Node); 5] = [
         |node| assert!(node.heartbeat()),
         |node| assert_eq!(node.propose_command(), at(3, 4)),
@@ -140,7 +139,7 @@ fn section_5_3_every_input_takes_over_what_was_committed_meanwhile() {
 
 /// A sole voter's change is through when the appends are taken; each input goes on with it.
 #[test]
-fn section_6_every_input_goes_on_with_a_change_that_was_committed_meanwhile() {
+fn section_6_every_input_continues_a_membership_change_that_has_committed() {
     let inputs: [fn(&mut Node); 7] = [
         |node| assert!(node.heartbeat()),
         |node| assert_eq!(node.propose_command(), at(3, 7)), // behind C_new
@@ -293,7 +292,7 @@ fn section_5_4_2_an_overwritten_entry_is_in_progress_until_it_is_decided() {
 }
 
 #[test]
-fn a_leader_that_steps_down_keeps_the_commit_index_that_it_has_told() {
+fn a_leader_that_steps_down_keeps_the_commit_index_that_it_has_reported() {
     let mut node = leader(1, 3, LOG);
     node.propose_command();
     drain(&mut node);

@@ -45,7 +45,7 @@ fn section_6_a_follower_uses_the_configuration_as_soon_as_it_is_in_its_log() {
 }
 
 #[test]
-fn section_6_a_proposal_that_does_not_fit_is_refused_and_changes_nothing() {
+fn section_6_an_invalid_proposal_is_refused_and_changes_nothing() {
     let mut in_between = leader(1, 3, LOG);
     in_between.propose_config(joint(&[1, 2, 3], &[1, 2]));
     let overlap = ClusterConfig {
@@ -113,7 +113,7 @@ fn section_6_the_final_configuration_keeps_the_non_voters() {
 }
 
 #[test]
-fn section_6_whoever_inherits_a_change_finishes_it_after_its_own_entry() {
+fn section_6_a_new_leader_finishes_a_membership_change_after_its_own_entry() {
     let log = "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{1,2,3,4})]";
     let mut node = follower(1, 2, Some(2), log);
     // It knows even that the joint configuration is committed.
@@ -175,7 +175,7 @@ fn section_6_a_leader_outside_the_new_configuration_steps_down_at_its_commit_and
 }
 
 #[test]
-fn section_6_an_elected_outsider_leads_until_its_own_entry_is_committed() {
+fn section_6_an_elected_non_member_leads_until_its_own_entry_is_committed() {
     let log = "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{2,3}) config({2,3})]";
     let mut node = leader(1, 3, log); // ends at 3/4
     node.handle_message(append_reply(2, 3, 2, at(3, 4)));
@@ -248,7 +248,7 @@ fn section_6_elections_in_a_joint_configuration_need_both_majorities() {
 }
 
 #[test]
-fn section_6_a_cluster_that_has_shrunk_to_one_goes_on_alone() {
+fn section_6_a_cluster_that_has_shrunk_to_one_node_continues() {
     let mut node = leader(1, 3, LOG);
     node.propose_config(joint(&[1, 2, 3], &[1]));
     drain(&mut node);

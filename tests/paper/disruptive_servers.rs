@@ -27,7 +27,7 @@ fn is_heeded(node: &Node, from: u64) -> bool {
 }
 
 #[test]
-fn section_6_a_follower_that_hears_the_leader_ignores_calls_of_outsiders_and_non_voters() {
+fn section_6_a_follower_in_contact_ignores_vote_requests_of_non_members_and_non_voters() {
     let node = in_contact(LOG, 0);
     assert_eq!(
         [2, 3, 4, 9].map(|from| is_heeded(&node, from)),
@@ -36,7 +36,7 @@ fn section_6_a_follower_that_hears_the_leader_ignores_calls_of_outsiders_and_non
 }
 
 #[test]
-fn section_6_a_call_of_a_voter_is_answered_though_the_leader_is_heard() {
+fn section_6_a_follower_in_contact_answers_the_vote_request_of_a_voter() {
     let mut node = in_contact(LOG, 0);
     node.handle_message(vote_call(3, 2, 1, at(1, 4)));
     assert_actions(
@@ -68,7 +68,7 @@ fn section_6_a_voter_is_one_of_any_configuration_from_the_known_commit_on() {
 }
 
 #[test]
-fn section_6_after_its_own_timeout_everybody_heeds_everybody() {
+fn section_6_after_its_timeout_a_node_handles_all_vote_requests() {
     for log in [
         LOG,                                   // a voter
         "snapshot {2,3}+{1} log 0/0[term(1)]", // a non-voter
@@ -84,7 +84,7 @@ fn section_6_after_its_own_timeout_everybody_heeds_everybody() {
 }
 
 #[test]
-fn section_6_contact_is_hearing_the_leader_of_the_term_and_nothing_else() {
+fn section_6_only_a_message_of_the_current_leader_counts_as_contact() {
     // A restart, a vote, a higher term: no contact.
     assert!(is_heeded(&follower(1, 1, Some(2), LOG), 9));
     let mut node = follower(1, 1, None, LOG);
@@ -105,7 +105,7 @@ fn section_6_contact_is_hearing_the_leader_of_the_term_and_nothing_else() {
 }
 
 #[test]
-fn section_6_only_calls_for_votes_are_ignored() {
+fn section_6_only_vote_requests_are_ignored() {
     for node in [
         in_contact(LOG, 0),
         leader(1, 1, "snapshot {1,2,3} log 0/0[]"),
@@ -126,7 +126,7 @@ fn section_6_only_calls_for_votes_are_ignored() {
 }
 
 #[test]
-fn section_6_within_its_term_a_call_for_votes_does_not_disrupt() {
+fn section_6_within_its_term_a_vote_request_does_not_disrupt() {
     // The guard is for higher terms; an older one is refused as always.
     let mut node = in_contact(LOG, 0);
     node.handle_message(vote_call(9, 0, 7, at(0, 0)));
@@ -145,7 +145,7 @@ fn beat(node: &mut Node, times: usize) {
 }
 
 #[test]
-fn section_6_a_leader_in_contact_ignores_calls_for_votes_of_anybody() {
+fn section_6_a_leader_in_contact_ignores_all_vote_requests() {
     let node = leader(1, 3, LOG);
     assert_eq!([2, 3, 4, 9].map(|from| is_heeded(&node, from)), [false; 4]);
 }
@@ -162,7 +162,7 @@ fn section_6_a_leader_is_in_contact_for_ten_timeouts_after_its_election() {
 }
 
 #[test]
-fn section_6_a_leader_is_in_contact_for_ten_timeouts_after_a_fresh_answer_of_a_voter() {
+fn section_6_a_leader_is_in_contact_for_ten_timeouts_after_a_fresh_reply_of_a_voter() {
     let mut node = leader(1, 3, LOG);
     beat(&mut node, 30); // #3 to #32
     node.handle_message(append_reply(2, 3, 20, at(1, 4)));
@@ -182,7 +182,7 @@ fn section_6_a_leader_is_in_contact_for_ten_timeouts_after_a_fresh_answer_of_a_v
 }
 
 #[test]
-fn section_6_voters_to_come_are_contact_too() {
+fn section_6_replies_of_new_voters_count_as_contact() {
     let mut node = leader(1, 3, "snapshot {1,2}->{3,4} log 0/0[term(1)]");
     beat(&mut node, 10);
     assert!(is_heeded(&node, 2));
@@ -206,7 +206,7 @@ fn section_6_a_leader_that_is_a_majority_by_itself_is_always_in_contact() {
 }
 
 #[test]
-fn section_6_proposals_and_heartbeats_by_hand_are_no_timeouts() {
+fn section_6_proposals_and_manual_heartbeats_do_not_count_as_timeouts() {
     let mut node = leader(1, 3, LOG);
     for _ in 0..50 {
         node.propose_command();
@@ -217,7 +217,7 @@ fn section_6_proposals_and_heartbeats_by_hand_are_no_timeouts() {
 }
 
 #[test]
-fn section_6_a_leader_that_heeds_a_call_gives_its_vote() {
+fn section_6_a_leader_that_handles_a_vote_request_grants_its_vote() {
     let mut node = leader(1, 3, LOG); // ends at 3/5
     beat(&mut node, 10);
     node.handle_message(vote_call(2, 4, 1, at(3, 5)));
@@ -238,7 +238,7 @@ fn section_6_a_leader_that_heeds_a_call_gives_its_vote() {
 
 /// Else a leader under load that nobody hears would never get to its timeouts.
 #[test]
-fn a_proposal_or_heartbeat_asks_for_a_timer_only_if_an_answer_came_since_the_last_one() {
+fn a_proposal_or_heartbeat_asks_for_a_timer_only_if_a_reply_came_since_the_last_one() {
     let asks = |node: &mut Node| {
         let asks = node.actions().set_election_timeout;
         drain(node);

@@ -31,7 +31,7 @@ fn section_5_2_a_timeout_starts_an_election_in_the_next_term() {
 }
 
 #[test]
-fn section_5_2_a_candidate_whose_time_is_up_tries_the_next_term() {
+fn section_5_2_a_candidate_that_times_out_tries_the_next_term() {
     let mut node = candidate(1, 3, LOG);
     node.handle_message(vote(3, 2, 1)); // of an older term: too late
     node.handle_election_timeout();
@@ -208,7 +208,7 @@ fn section_5_2_half_of_the_votes_are_no_majority() {
 }
 
 #[test]
-fn section_5_2_a_vote_that_comes_twice_counts_once() {
+fn section_5_2_a_duplicated_vote_counts_once() {
     let mut node = candidate(1, 3, FIVE);
     for _ in 0..5 {
         node.handle_message(vote(2, 3, 1));
@@ -226,7 +226,7 @@ fn section_5_2_a_refused_vote_does_not_count() {
 }
 
 #[test]
-fn section_5_2_votes_of_non_voters_and_strangers_do_not_count() {
+fn section_5_2_votes_of_non_voters_and_non_members_do_not_count() {
     let mut node = candidate(1, 3, "snapshot {1,2,3}+{4,5,6} log 0/0[term(1) cmd*3]");
     let before = node.clone();
     for other in 4..=9 {
@@ -236,7 +236,7 @@ fn section_5_2_votes_of_non_voters_and_strangers_do_not_count() {
 }
 
 #[test]
-fn section_5_2_votes_do_nothing_to_followers_and_leaders() {
+fn section_5_2_followers_and_leaders_ignore_votes() {
     for node in [follower(1, 3, Some(1), LOG), leader(1, 3, LOG)] {
         let mut after = node.clone();
         after.handle_message(vote(2, 3, 1));
@@ -262,7 +262,7 @@ fn section_5_2_a_sole_voter_leads_at_once() {
 }
 
 #[test]
-fn section_5_2_a_sole_voter_with_non_voters_sends_its_entry_but_no_call_for_votes() {
+fn section_5_2_a_sole_voter_with_non_voters_sends_its_entry_but_no_vote_request() {
     let mut node = follower(1, 2, None, "snapshot {1}+{2} log 0/0[term(1)]");
     node.handle_election_timeout();
     assert_actions(
@@ -300,7 +300,7 @@ fn section_5_2_a_candidate_that_hears_the_leader_of_its_term_follows_it() {
 }
 
 #[test]
-fn section_5_2_who_voted_for_a_loser_follows_the_winner_and_gives_no_second_vote() {
+fn section_5_2_a_voter_of_the_loser_follows_the_winner_and_gives_no_second_vote() {
     let mut node = follower(1, 3, Some(3), LOG);
     node.handle_message(append_call(2, 3, 6, 0, LogEntries::new(at(1, 4))));
     assert_eq!(

@@ -38,7 +38,7 @@ fn live(node: &mut Node) -> Vec<String> {
 }
 
 #[test]
-fn by_default_nothing_is_told_or_kept() {
+fn by_default_no_event_is_reported_or_kept() {
     let mut node = follower(1, 1, None, LOG);
     assert!(!node.options().events);
     live(&mut node);
@@ -53,7 +53,7 @@ fn by_default_nothing_is_told_or_kept() {
 }
 
 #[test]
-fn what_is_told_changes_nothing_else() {
+fn events_do_not_change_the_behavior() {
     let mut plain = follower(1, 1, None, LOG);
     let mut node = with_events(plain.clone());
     assert_eq!(live(&mut node), live(&mut plain));
@@ -70,7 +70,7 @@ fn what_is_told_changes_nothing_else() {
 }
 
 #[test]
-fn section_5_2_who_becomes_leader_tells_the_term() {
+fn section_5_2_a_new_leader_reports_its_term() {
     let mut node = with_events(candidate(1, 4, LOG));
     assert_eq!(events(&mut node), []);
     node.handle_message(vote(3, 4, 1));
@@ -81,7 +81,7 @@ fn section_5_2_who_becomes_leader_tells_the_term() {
 }
 
 #[test]
-fn section_5_1_only_who_leads_tells_that_it_steps_down() {
+fn section_5_1_only_a_leader_reports_that_it_steps_down() {
     let higher = append_reply(3, 7, 0, at(1, 4));
     for node in [follower(1, 2, None, LOG), candidate(1, 2, LOG)] {
         let mut node = with_events(node);
@@ -95,7 +95,7 @@ fn section_5_1_only_who_leads_tells_that_it_steps_down() {
 }
 
 #[test]
-fn section_6_a_leader_that_is_removed_tells_so() {
+fn section_6_a_removed_leader_reports_why_it_steps_down() {
     let mut node = with_events(leader(1, 2, "snapshot {1,2}->{2} log 0/0[term(1)]"));
     node.handle_message(append_reply(2, 2, 2, at(2, 2))); // C_new follows
     drain(&mut node);
@@ -111,7 +111,7 @@ fn section_6_a_leader_that_is_removed_tells_so() {
 }
 
 #[test]
-fn thesis_6_2_a_leader_without_a_majority_tells_so() {
+fn thesis_6_2_a_leader_without_a_quorum_reports_why_it_steps_down() {
     let mut node = with_events(stable(leader(1, 2, LOG), 2));
     for _ in 0..2 {
         assert_eq!(events(&mut node), []);
@@ -123,7 +123,7 @@ fn thesis_6_2_a_leader_without_a_majority_tells_so() {
 }
 
 #[test]
-fn thesis_10_2_1_a_leader_whose_storage_stalls_tells_so() {
+fn thesis_10_2_1_a_leader_with_stalled_storage_reports_why_it_steps_down() {
     let node = with_options(leader(1, 2, LOG), |it| it.asynchronous_storage = true);
     let mut node = with_events(stable(node, 3));
     node.propose_command();
@@ -139,7 +139,7 @@ fn thesis_10_2_1_a_leader_whose_storage_stalls_tells_so() {
 }
 
 #[test]
-fn section_6_a_configuration_is_told_once_it_is_known_to_be_committed() {
+fn section_6_a_configuration_is_reported_once_it_is_known_to_be_committed() {
     let mut node = with_events(follower(1, 1, Some(2), "snapshot {1,2,3} log 0/0[term(1)]"));
     let call = |commit, seqno| {
         let change = [&joint(&[1, 2, 3], &[1, 2]), &config(&[1, 2])]
@@ -163,7 +163,7 @@ fn section_6_a_configuration_is_told_once_it_is_known_to_be_committed() {
 }
 
 #[test]
-fn section_6_what_was_committed_before_anybody_listened_is_not_told() {
+fn section_6_commits_from_before_events_were_enabled_are_not_reported() {
     let mut node = follower(
         1,
         1,
@@ -178,7 +178,7 @@ fn section_6_what_was_committed_before_anybody_listened_is_not_told() {
 }
 
 #[test]
-fn section_6_an_overwritten_configuration_is_never_told() {
+fn section_6_an_overwritten_configuration_is_never_reported() {
     let log = "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{1,2})]";
     let mut node = with_events(follower(1, 1, None, log));
     node.handle_message(append_call(
@@ -193,7 +193,7 @@ fn section_6_an_overwritten_configuration_is_never_told() {
 }
 
 #[test]
-fn section_7_a_configuration_that_an_own_snapshot_stands_for_is_told_all_the_same() {
+fn section_7_a_compacted_configuration_is_still_reported() {
     let log =
         "snapshot {1,2,3} log 0/0[config({1,2,3}->{1,2}) config({1,2}) cmd config({1,2}+{3})]";
     let mut node = with_events(follower(1, 1, Some(2), log));
@@ -211,7 +211,7 @@ fn section_7_a_configuration_that_an_own_snapshot_stands_for_is_told_all_the_sam
 }
 
 #[test]
-fn section_7_a_snapshot_that_is_ahead_of_the_known_commit_tells_what_it_commits() {
+fn section_7_a_snapshot_that_is_ahead_of_the_known_commit_reports_what_it_commits() {
     let log = "snapshot {1,2,3} log 0/0[config({1,2,3}->{1,2}) config({1,2})]";
     let mut node = with_events(follower(1, 1, Some(2), log));
     assert!(node.handle_snapshot_installed(at(0, 1), joint(&[1, 2, 3], &[1, 2])));
@@ -219,7 +219,7 @@ fn section_7_a_snapshot_that_is_ahead_of_the_known_commit_tells_what_it_commits(
 }
 
 #[test]
-fn section_7_a_configuration_that_comes_with_a_snapshot_is_told_with_its_position() {
+fn section_7_a_configuration_that_comes_with_a_snapshot_is_reported_with_its_position() {
     let log = "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{1,2}) config({1,2})]";
     let mut node = with_events(follower(1, 1, Some(2), log));
     // Of what it has itself, it knows the one up to its commit index to be committed, and nothing of the other.
@@ -239,7 +239,7 @@ fn section_7_a_configuration_that_comes_with_a_snapshot_is_told_with_its_positio
 }
 
 #[test]
-fn section_7_what_follows_a_snapshot_is_told_once() {
+fn section_7_a_configuration_after_a_snapshot_is_reported_once() {
     let mut node = with_events(Node::start(id(1)));
     assert!(node.handle_snapshot_installed(at(1, 9), config(&[1, 2])));
     let change = [raftbare::LogEntry::ClusterConfig(config(&[1, 2, 3]))];
@@ -252,7 +252,7 @@ fn section_7_what_follows_a_snapshot_is_told_once() {
 }
 
 #[test]
-fn section_6_a_leader_tells_what_is_committed_at_the_moment_of_the_question() {
+fn section_6_a_leader_reports_a_commit_as_soon_as_events_are_polled() {
     let mut node = with_events(Node::start(id(1)));
     node.create_cluster(&[id(1)]);
     assert_eq!(take_events(&mut node), ["leader of t1"]);
@@ -261,7 +261,7 @@ fn section_6_a_leader_tells_what_is_committed_at_the_moment_of_the_question() {
 }
 
 #[test]
-fn section_7_a_follower_that_wants_the_snapshot_is_told_of_each_time_it_does() {
+fn section_7_each_need_of_a_follower_for_a_snapshot_is_reported() {
     let mut node = with_events(leader(1, 4, "snapshot {1,2,3} log 3/9[cmd]"));
     node.handle_message(append_reply(2, 4, 2, at(1, 2)));
     assert_eq!(events(&mut node), [Event::SnapshotWanted(id(2))]);
@@ -277,7 +277,7 @@ fn section_7_a_follower_that_wants_the_snapshot_is_told_of_each_time_it_does() {
 }
 
 #[test]
-fn thesis_3_8_a_follower_without_its_tail_is_told_of_once() {
+fn thesis_3_8_a_follower_with_lost_data_is_reported_once() {
     let node = with_options(leader(1, 2, LOG), |it| it.refuses_lost_tail = true);
     let mut node = with_events(node);
     node.handle_message(append_reply(2, 2, 2, at(2, 5)));
@@ -291,7 +291,7 @@ fn thesis_3_8_a_follower_without_its_tail_is_told_of_once() {
 }
 
 #[test]
-fn thesis_3_10_each_transfer_is_told_to_have_ended_once() {
+fn thesis_3_10_the_end_of_each_transfer_is_reported_once() {
     let mut node = with_events(leader(1, 2, LOG));
     for _ in 0..3 {
         node.transfer_leadership(id(2));
@@ -314,7 +314,7 @@ fn lead_often(node: &mut Node, times: u64) {
 }
 
 #[test]
-fn sixteen_events_wait_and_of_more_the_oldest_are_lost() {
+fn the_event_queue_keeps_the_newest_sixteen() {
     for times in [8, 9, 100] {
         let mut node = with_events(follower(1, 1, None, LOG));
         lead_often(&mut node, times);
@@ -331,7 +331,7 @@ fn sixteen_events_wait_and_of_more_the_oldest_are_lost() {
 }
 
 #[test]
-fn the_same_event_waits_once() {
+fn an_event_is_queued_only_once() {
     let mut node = with_events(leader(1, 2, LOG));
     for _ in 0..100 {
         node.transfer_leadership(id(2));

@@ -57,7 +57,7 @@ fn section_5_3_a_heartbeat_is_answered_and_nothing_is_stored() {
 }
 
 #[test]
-fn section_5_3_without_the_entry_before_them_entries_are_not_taken() {
+fn section_5_3_entries_are_rejected_without_the_previous_entry() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(call(2, 1, 3, 5, "1/6[cmd]"));
     assert_eq!(
@@ -74,7 +74,7 @@ fn section_5_3_without_the_entry_before_them_entries_are_not_taken() {
 }
 
 #[test]
-fn section_5_3_a_node_without_a_log_says_so() {
+fn section_5_3_a_node_without_a_log_replies_that_it_has_none() {
     let mut node = Node::start(id(3));
     node.handle_message(call(1, 2, 3, 5, "1/6[cmd]"));
     assert_actions(
@@ -90,7 +90,7 @@ fn section_5_3_a_node_without_a_log_says_so() {
 
 /// Figure 7 (f): terms 1 1 1 2 2 2 3 3 3 3 3.
 #[test]
-fn section_5_3_where_terms_differ_the_answer_is_the_last_entry_that_the_leader_may_have() {
+fn section_5_3_where_terms_differ_the_reply_is_the_last_entry_that_the_leader_may_have() {
     let log = "snapshot {1,2,3} log 0/0[term(1) cmd*2 term(2) cmd*2 term(3) cmd*4]";
     for (prev, answer) in [
         ("6/10", "3/10"), // may be in its log
@@ -162,7 +162,7 @@ fn cmds(count: usize) -> String {
 }
 
 #[test]
-fn section_5_3_a_shorter_log_of_the_leader_cuts_what_conflicts() {
+fn section_5_3_a_shorter_log_of_the_leader_truncates_conflicting_entries() {
     let mut node = follower(1, 2, Some(3), LOG);
     node.handle_message(call(3, 2, 1, 0, "1/2[term(2)]"));
     assert_actions(
@@ -177,7 +177,7 @@ fn section_5_3_a_shorter_log_of_the_leader_cuts_what_conflicts() {
 }
 
 #[test]
-fn section_5_3_a_late_call_that_ends_earlier_cuts_nothing() {
+fn section_5_3_a_delayed_call_that_ends_earlier_truncates_nothing() {
     for (late, answer) in [
         ("1/1[cmd]", "1/4"),
         ("1/1[]", "1/4"),
@@ -208,7 +208,7 @@ fn section_5_3_of_a_call_that_overlaps_only_the_new_entries_are_stored() {
 
 /// Entries of older terms after the end of the call may be others than the leader's.
 #[test]
-fn section_5_3_only_what_is_known_to_be_the_leaders_is_acknowledged() {
+fn section_5_3_only_entries_that_are_known_to_match_the_leader_are_acknowledged() {
     let mut node = follower(1, 2, Some(3), LOG);
     node.handle_message(call(3, 2, 1, 0, "1/2[]"));
     assert_actions(
@@ -245,7 +245,7 @@ fn section_5_3_the_commit_index_follows_the_leader_up_to_the_end_of_the_call() {
 }
 
 #[test]
-fn section_5_3_what_is_committed_is_never_overwritten() {
+fn section_5_3_a_committed_entry_is_never_overwritten() {
     for (commit, entries, is_taken) in [
         (3, "1/1[term(2)]", false),
         (3, "1/2[term(2)]", false),
@@ -282,7 +282,7 @@ fn section_5_3_a_call_that_starts_at_another_committed_entry_is_dropped() {
 }
 
 #[test]
-fn section_5_4_what_is_committed_is_always_acknowledged() {
+fn section_5_4_a_committed_entry_is_always_acknowledged() {
     // Every later leader has it, so an answer need not name less.
     let mut node = committed_up_to(3);
     node.handle_message(call(3, 2, 1, 0, "1/1[]"));
@@ -314,7 +314,7 @@ fn section_5_4_what_is_committed_is_always_acknowledged() {
 }
 
 #[test]
-fn section_6_a_configuration_that_is_overwritten_gives_way_to_the_one_before() {
+fn section_6_an_overwritten_configuration_reverts_to_the_previous_one() {
     for (log, call_text, expected) in [
         (
             "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{1,2})]",
@@ -339,7 +339,7 @@ fn section_6_a_configuration_that_is_overwritten_gives_way_to_the_one_before() {
 }
 
 #[test]
-fn a_full_log_takes_what_is_there_already_and_no_more() {
+fn a_full_log_accepts_only_entries_that_it_already_has() {
     let log = "snapshot {1,2,3} log 1/18446744073709551614[cmd]";
     let mut node = follower(1, 1, Some(2), log);
     node.handle_message(append_call(

@@ -11,7 +11,7 @@ use raftbare_tests::values::{
 const LOG: &str = "snapshot {1,2,3} log 0/0[term(1) cmd*3]";
 
 #[test]
-fn answers_carry_the_number_of_their_call_with_all_64_bits() {
+fn replies_carry_all_64_bits_of_the_sequence_number() {
     // Votes of the kinds 1 to 3 mean something else: see `pre_votes` and `transfer`.
     for seqno in [0, 1, 4 << 50, (5 << 50) + 7, 1 << 63, u64::MAX] {
         let mut node = follower(1, 1, Some(2), LOG);
@@ -45,7 +45,7 @@ fn receivers(node: &Node) -> Vec<u64> {
 }
 
 #[test]
-fn at_most_sixteen_messages_wait_for_strangers_and_members_do_not_count() {
+fn at_most_sixteen_messages_wait_for_non_members_and_members_do_not_count() {
     let mut node = follower(1, 5, Some(3), LOG);
     node.handle_message(vote_call(2, 4, 1, at(1, 4)));
     for stranger in 10..40 {
@@ -59,7 +59,7 @@ fn at_most_sixteen_messages_wait_for_strangers_and_members_do_not_count() {
 }
 
 #[test]
-fn a_vote_for_a_stranger_takes_the_place_of_a_refusal() {
+fn a_vote_for_a_non_member_evicts_a_refusal() {
     let mut node = follower(1, 5, None, LOG);
     for stranger in 10..40 {
         node.handle_message(vote_call(stranger, 4, 1, at(1, 4)));
@@ -72,7 +72,7 @@ fn a_vote_for_a_stranger_takes_the_place_of_a_refusal() {
 }
 
 #[test]
-fn a_refusal_is_given_up_before_any_vote() {
+fn a_refusal_is_evicted_before_any_vote() {
     let mut node = follower(1, 1, None, LOG);
     for stranger in 10..18 {
         node.handle_message(vote_call(stranger, stranger, 1, at(1, 4))); // a vote in each of these terms
@@ -88,7 +88,7 @@ fn a_refusal_is_given_up_before_any_vote() {
 }
 
 #[test]
-fn of_votes_for_strangers_the_oldest_term_is_given_up() {
+fn the_vote_for_a_non_member_with_the_oldest_term_is_evicted() {
     let mut node = follower(1, 1, None, LOG);
     for stranger in 10..30 {
         node.handle_message(vote_call(stranger, stranger, 1, at(1, 4))); // a vote in each of these terms
@@ -106,7 +106,7 @@ fn of_votes_for_strangers_the_oldest_term_is_given_up() {
 }
 
 #[test]
-fn a_leader_that_is_a_stranger_is_followed() {
+fn a_leader_that_is_a_non_member_is_followed() {
     let mut node = follower(9, 1, None, LOG);
     node.handle_message(append_call(8, 2, 1, 0, LogEntries::new(at(1, 4))));
     assert_eq!(
@@ -125,7 +125,7 @@ fn a_leader_that_is_a_stranger_is_followed() {
 }
 
 #[test]
-fn equal_nodes_go_on_equally_whatever_their_past() {
+fn equal_nodes_behave_equally_regardless_of_their_history() {
     // By way of calls in another order, and after a restart.
     let mut one = follower(1, 2, None, LOG);
     one.handle_message(append_call(
@@ -177,7 +177,7 @@ fn taking_only_a_part_of_the_actions_loses_nothing() {
 }
 
 #[test]
-fn taking_the_fields_of_the_actions_by_hand_works_as_well() {
+fn taking_the_fields_of_the_actions_manually_works_as_well() {
     let mut node = leader(1, 3, "snapshot {1} log 0/0[term(1)]"); // ends at 3/2
     let position = node.propose_command();
     assert!(node.get_commit_status(position).is_in_progress());
@@ -201,7 +201,7 @@ fn taking_the_fields_of_the_actions_by_hand_works_as_well() {
 }
 
 #[test]
-fn a_broadcast_that_was_cut_by_hand_gives_way_to_one_that_starts_where_the_log_ended() {
+fn a_manually_truncated_broadcast_is_replaced_by_one_from_the_old_end_of_the_log() {
     let mut node = leader(1, 3, LOG); // ends at 3/5
     node.propose_command();
     node.propose_command();
@@ -221,7 +221,7 @@ fn a_broadcast_that_was_cut_by_hand_gives_way_to_one_that_starts_where_the_log_e
 }
 
 #[test]
-fn an_append_that_was_cut_by_hand_is_made_whole_by_the_next_entry() {
+fn a_manually_truncated_append_is_completed_by_the_next_entry() {
     let mut node = leader(1, 3, LOG); // ends at 3/5
     node.propose_command();
     node.propose_command();
@@ -239,7 +239,7 @@ fn an_append_that_was_cut_by_hand_is_made_whole_by_the_next_entry() {
 }
 
 #[test]
-fn messages_to_nodes_that_were_members_once_are_bounded_too() {
+fn messages_to_former_members_are_bounded_too() {
     let mut node = Node::start(id(1));
     for number in 1..=1_000 {
         // Each candidate is a member when it gets the vote, and is no longer one a step later.

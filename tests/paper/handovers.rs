@@ -112,7 +112,7 @@ fn message_of_vote(message: &Message) -> bool {
 }
 
 #[test]
-fn thesis_3_10_a_lost_order_costs_a_timeout_of_the_leader() {
+fn thesis_3_10_a_lost_campaign_request_costs_a_timeout_of_the_leader() {
     for options in both() {
         let mut nodes = cluster(3, options);
         nodes[0].transfer_leadership(id(2));
@@ -124,7 +124,7 @@ fn thesis_3_10_a_lost_order_costs_a_timeout_of_the_leader() {
 }
 
 #[test]
-fn thesis_3_10_an_order_that_comes_after_an_abort_and_a_new_proposal_is_ignored() {
+fn thesis_3_10_a_campaign_request_after_an_abort_and_a_new_proposal_is_ignored() {
     for options in both() {
         let mut nodes = cluster(3, options);
         nodes[0].transfer_leadership(id(2));
@@ -144,7 +144,7 @@ fn thesis_3_10_an_order_that_comes_after_an_abort_and_a_new_proposal_is_ignored(
 
 /// It cannot be called back; then there is an election at worst.
 #[test]
-fn thesis_3_10_an_order_on_its_way_at_the_abort_is_one_election_at_worst() {
+fn thesis_3_10_a_campaign_request_in_flight_at_the_abort_causes_at_most_one_election() {
     for options in both() {
         let mut nodes = cluster(3, options);
         nodes[0].transfer_leadership(id(2));
@@ -158,7 +158,7 @@ fn thesis_3_10_an_order_on_its_way_at_the_abort_is_one_election_at_worst() {
 }
 
 #[test]
-fn thesis_3_10_an_order_that_comes_twice_moves_nobody_twice() {
+fn thesis_3_10_a_duplicated_campaign_request_starts_no_second_election() {
     for options in both() {
         let mut nodes = cluster(3, options);
         nodes[0].transfer_leadership(id(2));
@@ -228,7 +228,7 @@ fn thesis_3_10_a_transfer_to_a_target_that_does_not_take_over_costs_only_time() 
 }
 
 #[test]
-fn thesis_3_10_a_target_that_nobody_hears_costs_one_election() {
+fn thesis_3_10_a_target_whose_messages_are_lost_costs_one_election() {
     for options in both() {
         let mut nodes = cluster(3, options);
         nodes[0].transfer_leadership(id(2));
@@ -321,7 +321,7 @@ fn thesis_3_10_joint_consensus_is_left_during_a_transfer() {
 }
 
 #[test]
-fn thesis_3_10_a_transfer_is_done_if_the_target_is_the_next_that_is_heard_to_lead() {
+fn thesis_3_10_a_transfer_is_done_if_the_target_is_the_next_known_leader() {
     for (next, outcome) in [(2, "done"), (3, "leadership lost")] {
         let mut nodes = cluster(3, NodeOptions::default());
         nodes[0].transfer_leadership(id(2));
@@ -346,7 +346,7 @@ fn thesis_3_10_a_transfer_is_done_if_the_target_is_the_next_that_is_heard_to_lea
 
 /// The request may have been sent before the leader lost contact.
 #[test]
-fn thesis_3_10_so_it_is_for_a_leader_that_has_stepped_down_by_itself() {
+fn thesis_3_10_a_leader_that_has_stepped_down_by_itself_still_reports_the_outcome() {
     for (next, outcome) in [(2, "done"), (3, "leadership lost")] {
         let mut node = with_events(stable(leader(1, 2, LOG), 2));
         node.transfer_leadership(id(2));
@@ -374,7 +374,7 @@ fn thesis_3_10_the_next_leader_may_be_the_old_one() {
 }
 
 #[test]
-fn thesis_3_10_a_restart_knows_of_no_transfer() {
+fn thesis_3_10_a_restart_forgets_the_transfer() {
     let mut node = with_events(follower(1, 6, Some(1), LOG));
     assert_eq!(node.transfer_target(), None);
     node.handle_message(append_call(2, 7, 1, 0, commands(at(1, 1), 0)));

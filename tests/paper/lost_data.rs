@@ -27,7 +27,7 @@ fn acknowledged(mut node: Node) -> Node {
 }
 
 #[test]
-fn thesis_3_8_by_default_a_follower_without_its_tail_is_repaired() {
+fn thesis_3_8_by_default_a_follower_with_lost_data_is_repaired() {
     let mut node = acknowledged(leader(1, 2, LOG));
     node.handle_message(append_reply(2, 2, 3, at(1, 3)));
     assert!(!node.has_lost_tail(id(2)));
@@ -39,7 +39,7 @@ fn thesis_3_8_by_default_a_follower_without_its_tail_is_repaired() {
 }
 
 #[test]
-fn thesis_3_8_a_leader_that_is_told_to_refuses_it() {
+fn thesis_3_8_with_the_option_a_leader_rejects_a_follower_with_lost_data() {
     let mut node = acknowledged(refusing(leader(1, 2, LOG)));
     assert_eq!(node.commit_index(), index(5));
     node.handle_message(append_reply(2, 2, 3, at(1, 3)));
@@ -51,7 +51,7 @@ fn thesis_3_8_a_leader_that_is_told_to_refuses_it() {
 }
 
 #[test]
-fn thesis_3_8_whatever_it_says_later_counts_no_more() {
+fn thesis_3_8_later_replies_of_a_rejected_follower_do_not_count() {
     let mut node = acknowledged(refusing(leader(1, 2, LOG)));
     node.handle_message(append_reply(2, 2, 3, at(1, 3)));
     node.propose_command(); // #4
@@ -70,7 +70,7 @@ fn thesis_3_8_whatever_it_says_later_counts_no_more() {
 }
 
 #[test]
-fn thesis_3_8_to_a_leader_that_needs_a_majority_it_is_silent() {
+fn thesis_3_8_check_quorum_ignores_a_follower_with_lost_data() {
     let node = with_options(leader(1, 2, LOG), |it| {
         it.stable_leadership = Some(raftbare::StableLeadership { silent_timeouts: 3 });
     });
@@ -86,7 +86,7 @@ fn thesis_3_8_to_a_leader_that_needs_a_majority_it_is_silent() {
 }
 
 #[test]
-fn thesis_3_8_a_reply_of_a_higher_term_is_heeded_all_the_same() {
+fn thesis_3_8_a_higher_term_of_a_rejected_follower_is_still_adopted() {
     let mut node = acknowledged(refusing(leader(1, 2, LOG)));
     node.handle_message(append_reply(2, 2, 3, at(1, 3)));
     node.handle_message(append_reply(2, 7, 0, at(1, 3)));
@@ -98,7 +98,7 @@ fn thesis_3_8_a_reply_of_a_higher_term_is_heeded_all_the_same() {
 }
 
 #[test]
-fn thesis_3_8_only_the_answer_to_a_later_call_is_a_proof() {
+fn thesis_3_8_only_the_reply_to_a_later_call_proves_lost_data() {
     for (what, reply) in [
         ("the same again", append_reply(2, 2, 2, at(2, 5))),
         (
@@ -139,7 +139,7 @@ fn thesis_3_8_a_call_that_waited_meanwhile_proves_nothing() {
 }
 
 #[test]
-fn thesis_3_8_a_cut_call_that_begins_below_proves_nothing() {
+fn thesis_3_8_a_truncated_call_that_begins_below_the_match_index_proves_nothing() {
     let mut node = refusing(leader(1, 2, LOG));
     node.handle_message(append_reply(2, 2, 2, at(1, 1))); // it needs all entries after 1/1
     node.handle_election_timeout(); // #4; what waits for it is #5
@@ -159,7 +159,7 @@ fn thesis_3_8_a_cut_call_that_begins_below_proves_nothing() {
 
 /// The follower is behind, and yet has acknowledged where the call begins: whoever takes the call has that, or lost it.
 #[test]
-fn thesis_3_8_a_cut_call_that_begins_at_what_was_acknowledged_is_a_proof() {
+fn thesis_3_8_a_truncated_call_that_begins_at_the_match_index_proves_lost_data() {
     let mut node = refusing(leader(1, 2, LOG));
     node.handle_message(append_reply(2, 2, 2, at(1, 4)));
     assert_actions(
@@ -174,7 +174,7 @@ fn thesis_3_8_a_cut_call_that_begins_at_what_was_acknowledged_is_a_proof() {
 }
 
 #[test]
-fn section_6_in_joint_consensus_it_counts_in_neither_half() {
+fn section_6_in_joint_consensus_a_rejected_follower_counts_in_neither_majority() {
     for (others, last) in [([3, 5, 4], 7), ([4, 7, 3], 5)] {
         let log = "snapshot {1,2,3,5,6}->{1,2,4,7,8} log 0/0[term(1)]";
         let mut node = refusing(leader(1, 2, log));
@@ -193,7 +193,7 @@ fn section_6_in_joint_consensus_it_counts_in_neither_half() {
 }
 
 #[test]
-fn thesis_3_8_removed_and_added_again_it_begins_anew() {
+fn thesis_3_8_a_rejected_follower_counts_again_after_it_is_removed_and_added() {
     let mut node = acknowledged(refusing(leader(1, 2, LOG)));
     node.handle_message(append_reply(2, 2, 3, at(1, 3)));
     for (config, last) in [
@@ -221,7 +221,7 @@ fn thesis_3_8_removed_and_added_again_it_begins_anew() {
 }
 
 #[test]
-fn thesis_3_10_leadership_is_not_handed_over_to_it() {
+fn thesis_3_10_leadership_is_not_transferred_to_a_rejected_follower() {
     let mut node = acknowledged(refusing(leader(1, 2, LOG)));
     node.handle_message(append_reply(2, 2, 3, at(1, 3)));
     assert!(node.transfer_leadership(id(2)));
@@ -237,7 +237,7 @@ fn thesis_3_10_leadership_is_not_handed_over_to_it() {
 
 /// The follower's side: acknowledgements that wait become one, which says no less than the newest of them.
 #[test]
-fn section_5_3_a_late_call_does_not_take_back_what_is_acknowledged() {
+fn section_5_3_a_delayed_call_does_not_retract_an_acknowledgement() {
     let mut node = follower(2, 2, Some(1), LOG);
     node.handle_message(append_call(1, 2, 5, 0, commands(at(1, 4), 0)));
     node.handle_message(append_call(1, 2, 4, 0, commands(at(1, 2), 0)));

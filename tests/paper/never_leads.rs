@@ -62,7 +62,7 @@ fn section_6_its_timeout_ends_the_contact_with_the_leader() {
 }
 
 #[test]
-fn alone_it_leads_as_nobody_else_can() {
+fn a_sole_voter_leads_despite_the_option() {
     for node in [Node::start(id(1)), stable(Node::start(id(1)), 8)] {
         let mut node = never_leads(node);
         assert!(!node.create_cluster(&ids(&[1])).is_invalid());
@@ -80,7 +80,7 @@ fn alone_it_leads_as_nobody_else_can() {
 }
 
 #[test]
-fn the_first_election_of_a_cluster_that_it_founds_is_held() {
+fn it_campaigns_in_the_first_election_of_a_cluster_that_it_creates() {
     let mut node = never_leads(Node::start(id(1)));
     node.create_cluster(&[1, 2, 3].map(NodeId::new));
     assert!(node.role().is_candidate());
@@ -89,7 +89,7 @@ fn the_first_election_of_a_cluster_that_it_founds_is_held() {
 }
 
 #[test]
-fn who_leads_or_campaigns_already_goes_on() {
+fn an_existing_leader_or_candidate_continues() {
     let mut node = never_leads(leader(1, 2, LOG));
     node.handle_election_timeout();
     assert!(node.role().is_leader());

@@ -17,7 +17,7 @@ fn call(from: u64, term: u64, seqno: u64, commit: u64, entries: &str) -> Message
 }
 
 #[test]
-fn several_calls_before_a_drain_become_one_append_and_one_answer() {
+fn several_calls_before_a_drain_become_one_append_and_one_reply() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(call(2, 1, 3, 0, "1/4[cmd]"));
     node.handle_message(call(2, 1, 4, 0, "1/5[cmd*2]"));
@@ -33,7 +33,7 @@ fn several_calls_before_a_drain_become_one_append_and_one_answer() {
 }
 
 #[test]
-fn of_answers_in_one_term_the_highest_number_and_the_newest_position_are_sent() {
+fn of_replies_in_one_term_the_highest_sequence_number_and_the_newest_position_are_sent() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(call(2, 1, 4, 0, "1/5[cmd]")); // overtakes #3: its start is not there yet
     node.handle_message(call(2, 1, 3, 0, "1/4[cmd]"));
@@ -48,7 +48,7 @@ fn of_answers_in_one_term_the_highest_number_and_the_newest_position_are_sent() 
 }
 
 #[test]
-fn answers_of_two_terms_are_not_mixed() {
+fn replies_of_two_terms_are_not_mixed() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(call(2, 1, 9, 0, "1/4[cmd]"));
     node.handle_message(call(2, 2, 3, 0, "1/5[term(2)]")); // the same node leads the next term
@@ -65,7 +65,7 @@ fn answers_of_two_terms_are_not_mixed() {
 }
 
 #[test]
-fn answers_of_a_term_that_is_over_are_withdrawn_and_what_was_to_be_stored_is_not() {
+fn replies_of_an_old_term_are_withdrawn_but_pending_writes_are_not() {
     let after = |input: fn(&mut Node), rest: [&str; 2]| {
         let mut node = follower(1, 1, Some(2), LOG);
         node.handle_message(call(2, 1, 9, 0, "1/4[cmd]"));
@@ -97,7 +97,7 @@ fn answers_of_a_term_that_is_over_are_withdrawn_and_what_was_to_be_stored_is_not
 }
 
 #[test]
-fn a_new_leader_withdraws_its_call_for_votes_and_no_answer() {
+fn a_new_leader_withdraws_its_vote_request_and_no_reply() {
     let mut node = candidate(1, 2, LOG);
     node.handle_election_timeout();
     node.handle_message(vote_call(3, 1, 7, at(1, 4))); // refused

@@ -27,7 +27,7 @@ fn in_contact() -> Node {
 }
 
 #[test]
-fn thesis_9_6_a_timeout_asks_before_it_campaigns_and_changes_nothing() {
+fn thesis_9_6_a_timeout_starts_a_pre_vote_and_changes_nothing() {
     let mut node = stable(follower(1, 2, Some(2), LOG), 8);
     node.handle_election_timeout();
     assert_eq!(
@@ -63,7 +63,7 @@ fn thesis_9_6_a_majority_of_pre_votes_starts_the_election() {
 }
 
 #[test]
-fn thesis_9_6_only_answers_of_voters_to_this_very_round_count() {
+fn thesis_9_6_only_replies_of_voters_to_the_current_round_count() {
     for (what, message) in [
         ("an outsider", pre_vote(9, 3, 1)),
         ("another round", pre_vote(3, 3, 2)),
@@ -97,7 +97,7 @@ fn thesis_9_6_both_halves_of_a_joint_configuration_have_to_agree() {
 }
 
 #[test]
-fn thesis_9_6_a_failed_candidate_asks_again_so_terms_do_not_climb() {
+fn thesis_9_6_a_failed_candidate_repeats_the_pre_vote_so_terms_do_not_grow() {
     let mut node = stable(candidate(1, 3, LOG), 8);
     for _ in 0..1_000 {
         node.handle_election_timeout();
@@ -110,7 +110,7 @@ fn thesis_9_6_a_failed_candidate_asks_again_so_terms_do_not_climb() {
 }
 
 #[test]
-fn thesis_9_6_alone_and_at_the_founding_there_is_nobody_to_ask() {
+fn thesis_9_6_a_sole_voter_and_a_bootstrap_skip_the_pre_vote() {
     let mut alone = stable(follower(1, 1, None, "snapshot {1} log 0/0[term(1)]"), 8);
     alone.handle_election_timeout();
     assert_eq!(
@@ -161,7 +161,7 @@ fn thesis_9_6_every_node_answers_and_nothing_changes_in_it() {
 }
 
 #[test]
-fn thesis_9_6_where_there_is_a_leader_only_who_is_behind_in_its_term_gets_an_answer() {
+fn thesis_9_6_a_node_in_contact_answers_only_pre_votes_of_an_outdated_term() {
     for node in [in_contact(), stable(in_contact(), 8), leader(1, 2, LOG)] {
         let mut after = node.clone();
         after.handle_message(pre_vote_call(3, 3, 7, at(2, 99)));
@@ -183,7 +183,7 @@ fn thesis_9_6_where_there_is_a_leader_only_who_is_behind_in_its_term_gets_an_ans
 }
 
 #[test]
-fn thesis_9_6_a_refusal_tells_of_a_higher_term_and_a_grant_does_not() {
+fn thesis_9_6_a_refusal_reveals_a_higher_term_and_a_grant_does_not() {
     for node in [pre_candidate(), in_contact(), stable(leader(1, 2, LOG), 8)] {
         let mut granted = node.clone();
         granted.handle_message(pre_vote(3, 9, 99));
@@ -198,7 +198,7 @@ fn thesis_9_6_a_refusal_tells_of_a_higher_term_and_a_grant_does_not() {
 }
 
 #[test]
-fn thesis_9_6_a_leader_or_a_vote_ends_the_asking() {
+fn thesis_9_6_a_leader_or_a_vote_ends_the_pre_vote() {
     let mut node = stable(follower(1, 2, Some(2), LOG), 8);
     node.handle_election_timeout();
     node.handle_message(append_call(2, 2, 5, 0, commands(at(1, 4), 0)));
@@ -230,7 +230,7 @@ fn thesis_9_6_a_leader_or_a_vote_ends_the_asking() {
 }
 
 #[test]
-fn thesis_9_6_an_answer_takes_no_place_of_a_promise() {
+fn thesis_9_6_a_pre_vote_reply_replaces_no_pending_vote_or_acknowledgement() {
     let acknowledged = append_call(2, 2, 5, 0, commands(at(1, 4), 1));
     let promises: [(Message, u64); 2] = [(acknowledged, 2), (vote_call(2, 2, 1, at(1, 4)), 2)];
     for (call, from) in promises {
@@ -290,7 +290,7 @@ fn thesis_9_6_a_late_pre_vote_is_no_vote_even_without_its_kind() {
 }
 
 #[test]
-fn thesis_9_6_a_pre_vote_without_its_kind_is_a_vote_call_that_counts_as_less() {
+fn thesis_9_6_a_pre_vote_without_its_kind_is_a_harmless_vote_request() {
     let mut node = follower(2, 2, None, LOG);
     node.handle_message(vote_call(1, 3, 1, at(1, 4)));
     assert_eq!(
@@ -307,7 +307,7 @@ fn thesis_9_6_a_pre_vote_without_its_kind_is_a_vote_call_that_counts_as_less() {
 }
 
 #[test]
-fn kinds_small_numbers_and_the_largest_are_ordinary() {
+fn small_and_very_large_sequence_numbers_have_the_ordinary_kind() {
     for seqno in (0..=7).chain([(1 << 50) - 1, 4 << 50, u64::MAX]) {
         let call = vote_call(2, 3, seqno, at(1, 4));
         assert_eq!(call.kind(), MessageKind::Ordinary);

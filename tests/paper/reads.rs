@@ -60,7 +60,7 @@ fn section_8_a_read_is_ready_when_a_majority_has_answered_its_call() {
 }
 
 #[test]
-fn section_8_an_answer_to_an_older_call_confirms_nothing() {
+fn section_8_a_reply_to_an_older_call_confirms_nothing() {
     let mut node = established(LOG);
     let token = read(&mut node); // #3
     node.handle_message(append_reply(3, 3, 2, at(3, 5)));
@@ -74,7 +74,7 @@ fn section_8_an_answer_to_an_older_call_confirms_nothing() {
 }
 
 #[test]
-fn section_8_an_answer_to_a_later_call_confirms_too_wherever_the_follower_stands() {
+fn section_8_a_reply_to_a_later_call_confirms_a_read_regardless_of_the_followers_log() {
     let mut node = established(LOG);
     let token = read(&mut node); // #3
     node.propose_command();
@@ -84,7 +84,7 @@ fn section_8_an_answer_to_a_later_call_confirms_too_wherever_the_follower_stands
 }
 
 #[test]
-fn section_8_a_call_that_waits_already_gets_a_new_number_for_a_read() {
+fn section_8_a_pending_call_gets_a_new_sequence_number_for_a_read() {
     let mut node = established(LOG);
     node.propose_command(); // its broadcast, #3, may have been looked at and sent already
     let token = node.read_index().expect("it leads");
@@ -131,7 +131,7 @@ fn section_8_a_read_sees_what_was_committed_when_it_began() {
 }
 
 #[test]
-fn section_8_non_voters_and_strangers_confirm_no_read() {
+fn section_8_non_voters_and_non_members_confirm_no_read() {
     let mut node = established("snapshot {1,2,3}+{4,5} log 0/0[term(1)]"); // ends at 3/2
     let token = read(&mut node);
     for other in [4, 5, 9] {
@@ -158,7 +158,7 @@ fn section_8_in_a_joint_configuration_both_majorities_confirm_a_read() {
 }
 
 #[test]
-fn section_8_whoever_becomes_a_voter_after_the_read_has_not_answered_it_yet() {
+fn section_8_a_voter_that_is_added_after_the_read_has_not_confirmed_it() {
     let mut node = leader(1, 3, "snapshot {1} log 0/0[term(1)]");
     let token = read(&mut node); // no call: the number is that of the call for votes
     assert_eq!(node.read_status(token), ReadStatus::Ready(index(2)));
@@ -170,7 +170,7 @@ fn section_8_whoever_becomes_a_voter_after_the_read_has_not_answered_it_yet() {
 }
 
 #[test]
-fn section_8_a_sole_voter_reads_at_once_and_asks_nobody() {
+fn section_8_a_sole_voter_reads_at_once_without_a_message() {
     let mut node = leader(1, 3, "snapshot {1} log 0/0[term(1)]");
     let token = node.read_index().expect("it leads");
     assert_actions(&mut node, &[]);
@@ -210,7 +210,7 @@ fn section_8_a_read_is_lost_with_the_leadership_and_stays_lost() {
 }
 
 #[test]
-fn section_8_reading_is_for_leaders() {
+fn section_8_only_leaders_serve_reads() {
     let node = follower(1, 3, None, LOG);
     let mut after = node.clone();
     assert_eq!(after.read_index(), None);

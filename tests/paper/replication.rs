@@ -42,7 +42,7 @@ fn section_5_3_only_leaders_take_commands() {
 }
 
 #[test]
-fn section_5_3_commands_before_a_drain_travel_together() {
+fn section_5_3_commands_before_a_drain_are_batched() {
     let mut node = leader(1, 3, LOG);
     assert_eq!(
         [6, 7, 8].map(|i| at(3, i)),
@@ -76,7 +76,7 @@ fn section_5_3_a_full_log_takes_no_more_commands() {
 }
 
 #[test]
-fn section_5_3_an_answer_that_says_up_to_date_triggers_no_action_even_when_it_commits() {
+fn section_5_3_a_reply_that_says_up_to_date_triggers_no_action_even_when_it_commits() {
     let mut node = leader(1, 3, LOG);
     node.handle_message(append_reply(2, 3, 2, at(3, 5)));
     assert_eq!(
@@ -87,7 +87,7 @@ fn section_5_3_an_answer_that_says_up_to_date_triggers_no_action_even_when_it_co
 }
 
 #[test]
-fn section_5_3_the_next_call_tells_the_new_commit_index() {
+fn section_5_3_the_next_call_carries_the_new_commit_index() {
     let mut node = leader(1, 3, LOG);
     node.propose_command(); // a call waits, with the commit index of before
     node.handle_message(append_reply(2, 3, 2, at(3, 5)));
@@ -125,7 +125,7 @@ fn section_5_3_a_follower_that_is_behind_gets_what_it_lacks_in_one_message() {
 }
 
 #[test]
-fn section_5_3_while_a_repair_is_under_way_no_other_is_sent() {
+fn section_5_3_while_a_repair_is_in_flight_no_other_is_sent() {
     let mut node = leader(1, 3, LOG);
     node.heartbeat(); // #3
     drain(&mut node);
@@ -183,7 +183,7 @@ fn section_5_3_a_repair_without_progress_waits_for_the_next_heartbeat() {
 }
 
 #[test]
-fn section_5_3_a_repair_that_makes_progress_goes_on_at_once() {
+fn section_5_3_a_repair_that_makes_progress_continues_at_once() {
     let mut node = leader(1, 3, LOG);
     node.handle_message(append_reply(2, 3, 2, at(1, 1)));
     drain(&mut node); // #3, and the transport cuts its entries
@@ -325,7 +325,7 @@ fn section_5_3_one_lost_call_in_a_pipeline_costs_one_repair() {
 }
 
 #[test]
-fn section_5_3_hundreds_of_calls_under_way_are_told_from_losses() {
+fn section_5_3_hundreds_of_calls_in_flight_are_distinguished_from_losses() {
     let mut node = leader(1, 3, LOG);
     for _ in 0..500 {
         propose(&mut node); // #3 brings 3/6, ... #502 brings 3/505
@@ -349,7 +349,7 @@ fn section_5_3_hundreds_of_calls_under_way_are_told_from_losses() {
 
 /// The memory for calls is bounded: when it is full, every other call is forgotten.
 #[test]
-fn section_5_3_of_more_than_32_calls_under_way_every_other_one_tells_its_loss_at_once() {
+fn section_5_3_with_more_than_32_calls_in_flight_every_other_loss_is_detected_at_once() {
     let mut node = leader(1, 3, LOG);
     for _ in 3..=34 {
         propose(&mut node); // #3 brings 3/6, ... #34 brings 3/37
@@ -364,7 +364,7 @@ fn section_5_3_of_more_than_32_calls_under_way_every_other_one_tells_its_loss_at
 }
 
 #[test]
-fn section_5_3_entries_cut_by_the_transport_are_sent_later() {
+fn section_5_3_entries_truncated_by_the_transport_are_sent_later() {
     let mut node = leader(1, 3, LOG);
     for _ in 0..5 {
         node.propose_command();
@@ -399,7 +399,7 @@ fn section_5_3_a_repair_that_waits_to_be_sent_takes_new_entries_along() {
 }
 
 #[test]
-fn answers_count_once() {
+fn replies_count_once() {
     let mut node = leader(1, 3, LOG);
     node.heartbeat(); // #3
     drain(&mut node);
@@ -414,7 +414,7 @@ fn answers_count_once() {
 }
 
 #[test]
-fn answers_to_calls_that_were_never_made_do_not_count_and_do_not_deafen() {
+fn replies_to_unsent_calls_are_ignored_and_block_no_later_reply() {
     let mut node = leader(1, 3, LOG);
     let before = node.clone();
     for seqno in [3, 4, 1 << 50, u64::MAX] {
@@ -426,7 +426,7 @@ fn answers_to_calls_that_were_never_made_do_not_count_and_do_not_deafen() {
 }
 
 #[test]
-fn answers_of_strangers_do_not_count() {
+fn replies_of_non_members_do_not_count() {
     let mut node = leader(1, 3, LOG);
     let before = node.clone();
     node.handle_message(append_reply(9, 3, 2, at(3, 5)));
@@ -435,7 +435,7 @@ fn answers_of_strangers_do_not_count() {
 }
 
 #[test]
-fn an_answer_to_a_call_of_the_candidate_is_none_to_the_leader() {
+fn a_leader_ignores_replies_to_the_calls_of_its_candidacy() {
     // The number 1 was the call for votes.
     let mut node = leader(1, 3, LOG);
     let before = node.clone();
@@ -444,7 +444,7 @@ fn an_answer_to_a_call_of_the_candidate_is_none_to_the_leader() {
 }
 
 #[test]
-fn answers_do_nothing_to_followers_and_candidates() {
+fn followers_and_candidates_ignore_replies() {
     for node in [follower(1, 3, None, LOG), candidate(1, 3, LOG)] {
         let mut after = node.clone();
         after.handle_message(append_reply(2, 3, 1, at(1, 4)));
@@ -480,7 +480,7 @@ fn calls_not_sent_yet_are_withdrawn_when_the_leader_steps_down_and_the_append_is
 }
 
 #[test]
-fn numbers_start_again_in_each_term() {
+fn sequence_numbers_restart_in_each_term() {
     let mut node = leader(1, 3, LOG);
     for _ in 0..5 {
         propose(&mut node);

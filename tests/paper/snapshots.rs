@@ -41,7 +41,7 @@ fn assert_refused(node: &Node, position: LogPosition, config: &ClusterConfig) {
 }
 
 #[test]
-fn section_7_an_own_snapshot_stands_for_the_entries_up_to_it_and_keeps_the_rest() {
+fn section_7_compaction_replaces_the_entries_up_to_the_snapshot_and_keeps_the_rest() {
     for mut node in [follower(1, 1, Some(2), LOG), candidate(1, 2, LOG)] {
         assert!(node.handle_snapshot_installed(at(1, 4), three()));
         assert_eq!(*node.log(), log("snapshot {1,2,3} log 1/4[cmd*2]"));
@@ -78,7 +78,7 @@ fn section_7_the_term_of_a_snapshot_is_adopted() {
 }
 
 #[test]
-fn section_7_a_candidate_gives_up_when_a_snapshot_replaces_its_log() {
+fn section_7_a_candidate_steps_down_when_a_snapshot_replaces_its_log() {
     for position in [at(1, 9), at(2, 9), at(2, 4)] {
         let mut node = candidate(1, 2, LOG);
         assert!(node.handle_snapshot_installed(position, config(&[1, 2])));
@@ -202,7 +202,7 @@ fn section_7_a_refused_snapshot_does_not_even_count_commits() {
 
 /// Its commit index lags behind the leader's.
 #[test]
-fn section_7_a_follower_takes_the_promise_that_a_snapshot_is_committed() {
+fn section_7_a_follower_trusts_that_a_snapshot_is_committed() {
     for mut node in [follower(1, 1, Some(2), LOG), candidate(1, 2, LOG)] {
         assert_eq!(node.commit_index(), index(0));
         assert!(node.handle_snapshot_installed(at(1, 6), three()));
@@ -322,7 +322,7 @@ fn section_7_an_append_after_a_snapshot_starts_at_it_at_the_lowest() {
 }
 
 #[test]
-fn section_7_a_queued_answer_below_the_snapshot_gets_its_position() {
+fn section_7_a_queued_reply_below_the_snapshot_gets_its_position() {
     let mut node = follower(1, 2, Some(3), LOG);
     node.handle_message(call(3, 2, 1, 0, "1/2[]"));
     assert!(node.handle_snapshot_installed(at(1, 4), three()));
@@ -336,7 +336,7 @@ fn section_7_a_queued_answer_below_the_snapshot_gets_its_position() {
 }
 
 #[test]
-fn section_7_a_queued_answer_about_entries_that_the_snapshot_replaces_gets_its_position() {
+fn section_7_a_queued_reply_about_entries_that_the_snapshot_replaces_gets_its_position() {
     let mut node = follower(1, 4, Some(3), LOG);
     node.handle_message(call(3, 4, 1, 0, "1/6[]"));
     assert!(node.handle_snapshot_installed(at(2, 4), three()));
@@ -351,7 +351,7 @@ fn section_7_a_queued_answer_about_entries_that_the_snapshot_replaces_gets_its_p
 }
 
 #[test]
-fn section_7_a_queued_answer_goes_with_its_term_when_the_snapshot_is_of_a_higher_one() {
+fn section_7_a_queued_reply_goes_with_its_term_when_the_snapshot_is_of_a_higher_one() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(call(2, 1, 5, 0, "1/6[]"));
     assert!(node.handle_snapshot_installed(at(3, 9), three()));
@@ -362,7 +362,7 @@ fn section_7_a_queued_answer_goes_with_its_term_when_the_snapshot_is_of_a_higher
 }
 
 #[test]
-fn section_7_a_queued_vote_and_a_queued_answer_above_the_snapshot_stay_as_they_are() {
+fn section_7_a_queued_vote_and_a_queued_reply_above_the_snapshot_stay_as_they_are() {
     let mut node = follower(1, 1, None, LOG);
     node.handle_message(vote_call(3, 2, 1, at(1, 6)));
     node.handle_message(call(2, 2, 5, 0, "1/6[cmd]"));
@@ -433,7 +433,7 @@ fn section_7_a_call_with_another_entry_where_the_snapshot_ends_is_dropped() {
 }
 
 #[test]
-fn section_7_a_leader_goes_on_replicating_after_its_own_snapshot() {
+fn section_7_a_leader_continues_to_replicate_after_its_own_snapshot() {
     let mut node = leader(1, 3, LOG); // ends at 3/7
     node.handle_message(append_reply(2, 3, 2, at(3, 7)));
     node.propose_command(); // pending, with its broadcast

@@ -19,7 +19,7 @@ fn in_contact() -> Node {
 }
 
 #[test]
-fn thesis_4_2_3_who_hears_a_leader_or_is_one_heeds_no_call_for_votes() {
+fn thesis_4_2_3_a_leader_or_a_node_in_contact_ignores_vote_requests() {
     for node in [stable(in_contact(), 8), stable(leader(1, 2, LOG), 8)] {
         for from in [2, 3, 9] {
             let mut after = node.clone();
@@ -74,7 +74,7 @@ fn thesis_6_2_zero_and_one_silent_timeouts_count_as_two() {
 }
 
 #[test]
-fn thesis_6_2_an_answer_of_a_majority_to_something_new_starts_the_count_again() {
+fn thesis_6_2_fresh_replies_of_a_majority_reset_the_silent_timeouts() {
     let mut node = stable(leader(1, 2, LOG), 3);
     let mut newest = 2; // the number of the `Term` entry's call
     for _ in 0..100 {
@@ -97,7 +97,7 @@ fn thesis_6_2_an_answer_of_a_majority_to_something_new_starts_the_count_again() 
 }
 
 #[test]
-fn thesis_6_2_timeouts_of_a_user_who_takes_no_actions_prove_nothing() {
+fn thesis_6_2_timeouts_do_not_count_while_no_actions_are_taken() {
     let mut node = stable(leader(1, 2, LOG), 3);
     for _ in 0..100 {
         node.handle_election_timeout();
@@ -128,7 +128,7 @@ fn thesis_6_2_one_half_of_a_joint_configuration_is_no_majority() {
 }
 
 #[test]
-fn thesis_6_2_alone_a_leader_is_a_majority_and_without_the_option_it_stays() {
+fn thesis_6_2_a_leader_never_steps_down_as_sole_voter_or_without_check_quorum() {
     let alone = stable(leader(1, 2, "snapshot {1}+{2} log 0/0[term(1)]"), 2);
     for mut node in [alone, leader(1, 2, LOG)] {
         for _ in 0..1_000 {
@@ -166,7 +166,7 @@ fn a_flapping_node_never_raises_the_term() {
 }
 
 #[test]
-fn a_removed_node_that_never_learnt_it_disrupts_nobody() {
+fn a_node_that_is_unaware_of_its_removal_is_not_disruptive() {
     let mut nodes = cluster(4);
     let joint = nodes[0].config().to_joint_consensus(&[], &[id(4)]);
     assert!(!nodes[0].propose_config(joint).is_invalid());
@@ -212,7 +212,7 @@ fn behind_a_bridge_to_the_old_leader_the_fully_connected_elect() {
 
 /// The others are free once the leader steps down. If that takes very long, they wait for it.
 #[test]
-fn behind_a_bridge_to_a_leader_that_does_not_give_up_nobody_elects() {
+fn behind_a_bridge_to_a_leader_that_does_not_step_down_no_election_succeeds() {
     let connects = |from: u64, to: u64| {
         let pair = (from.min(to), from.max(to));
         pair == (1, 2) || (pair.0 > 1 && pair.1 < 5)
@@ -230,7 +230,7 @@ fn behind_a_bridge_to_a_leader_that_does_not_give_up_nobody_elects() {
 }
 
 #[test]
-fn thesis_4_2_3_a_follower_that_is_behind_is_in_contact_all_the_same() {
+fn thesis_4_2_3_a_lagging_follower_is_still_in_contact() {
     let mut node = stable(follower(1, 2, Some(2), LOG), 8);
     for seqno in 1..=100 {
         node.handle_message(append_call(2, 2, seqno, 0, commands(at(2, 9), 1)));

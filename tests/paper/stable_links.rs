@@ -95,7 +95,7 @@ impl World {
 }
 
 #[test]
-fn whoever_the_leader_does_not_hear_or_reach_there_is_soon_one_that_commits() {
+fn after_any_one_way_partition_of_the_leader_a_leader_soon_commits() {
     for others in 1_u32..1 << 4 {
         for leader_is_heard in [true, false] {
             let is_cut = |other: u64| others >> (other - 2) & 1 == 1;
@@ -171,7 +171,7 @@ fn run_by_chance(seed: u64, cutting: &[u64]) -> (usize, usize) {
 }
 
 #[test]
-fn a_codec_that_cuts_the_numbers_both_ways_or_one_way_only_makes_no_second_leader() {
+fn a_codec_that_truncates_sequence_numbers_causes_no_second_leader() {
     for cutting in [&[1, 2, 3][..], &[1], &[2, 3]] {
         let (mut terms, mut without_kind) = (0, 0);
         for seed in 0..100 {

@@ -95,7 +95,7 @@ fn thesis_10_2_1_an_acknowledgement_waits_until_its_term_is_stored() {
 }
 
 #[test]
-fn thesis_10_2_1_a_term_that_is_over_promises_nothing_any_more() {
+fn thesis_10_2_1_promises_of_an_old_term_are_dropped() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd]"));
     drain(&mut node);
@@ -110,7 +110,7 @@ fn thesis_10_2_1_a_term_that_is_over_promises_nothing_any_more() {
 }
 
 #[test]
-fn thesis_10_2_1_an_acknowledgement_of_a_term_that_is_over_is_none_to_the_same_leader() {
+fn thesis_10_2_1_an_acknowledgement_of_an_old_term_does_not_count_for_the_same_leader() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd]"));
     drain(&mut node);
@@ -126,7 +126,7 @@ fn thesis_10_2_1_an_acknowledgement_of_a_term_that_is_over_is_none_to_the_same_l
 }
 
 #[test]
-fn thesis_10_2_1_acknowledgements_that_wait_are_few_and_the_newest_is_not_lost() {
+fn thesis_10_2_1_pending_acknowledgements_are_bounded_and_keep_the_newest() {
     let mut node = late_follower();
     for number in 5..=44 {
         node.handle_message(call(2, 1, number, &format!("1/{}[cmd]", number - 1)));
@@ -216,7 +216,7 @@ fn thesis_10_2_1_a_candidate_asks_for_votes_when_its_own_is_stored() {
 }
 
 #[test]
-fn thesis_10_2_1_alone_a_node_leads_and_commits_at_the_reports() {
+fn thesis_10_2_1_a_sole_voter_leads_and_commits_when_its_writes_are_reported() {
     let mut node = late(Node::start(id(1)));
     let position = node.create_cluster(&[id(1)]);
     drain(&mut node);
@@ -270,7 +270,7 @@ fn thesis_10_2_1_calls_of_a_leader_and_heartbeats_wait_for_no_disk() {
 /// The same entries are written, overwritten, and written again: a report of the first write says nothing of the third.
 
 #[test]
-fn thesis_10_2_1_who_waits_for_its_disk_does_not_campaign() {
+fn thesis_10_2_1_a_node_that_waits_for_its_disk_does_not_campaign() {
     // For the hard state.
     let mut node = late_follower();
     node.handle_message(call(3, 2, 1, "1/4[]"));
@@ -332,7 +332,7 @@ fn thesis_10_2_1_a_leader_with_a_stalled_disk_steps_down_as_if_it_were_not_heard
 }
 
 #[test]
-fn thesis_10_2_1_a_disk_that_reports_now_and_then_has_not_stalled() {
+fn thesis_10_2_1_a_disk_that_reports_occasionally_has_not_stalled() {
     let mut node = late(stable(leader(1, 2, LOG), 3));
     for _ in 0..20 {
         let first = node.propose_command();
@@ -353,7 +353,7 @@ fn thesis_10_2_1_a_disk_that_reports_now_and_then_has_not_stalled() {
 }
 
 #[test]
-fn reports_are_of_no_interest_without_the_option_and_there_is_no_way_back() {
+fn reports_are_ignored_without_the_option_which_cannot_be_disabled() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(call(2, 1, 3, "1/4[cmd]"));
     let before = node.clone();
@@ -366,7 +366,7 @@ fn reports_are_of_no_interest_without_the_option_and_there_is_no_way_back() {
 }
 
 #[test]
-fn what_waits_to_be_saved_when_the_option_comes_is_not_taken_for_stored() {
+fn writes_that_are_pending_when_the_option_is_enabled_do_not_count_as_stored() {
     let mut node = follower(1, 1, Some(2), LOG);
     node.handle_message(vote_call(3, 2, 7, at(1, 4)));
     let mut node = late(node); // the vote is among the actions already, behind its saves

@@ -15,7 +15,7 @@ fn pending_append(node: &Node) -> Option<String> {
 }
 
 #[test]
-fn thesis_10_2_1_one_report_stands_for_all_writes_before_it() {
+fn thesis_10_2_1_one_report_covers_all_earlier_writes() {
     let mut node = late_follower();
     for number in 5..=8 {
         let entries = format!("1/{}[cmd]", number - 1);
@@ -40,7 +40,7 @@ fn thesis_10_2_1_one_report_stands_for_all_writes_before_it() {
 }
 
 #[test]
-fn thesis_10_2_1_what_was_not_taken_yet_is_not_stored_whatever_is_reported() {
+fn thesis_10_2_1_no_report_covers_a_write_that_was_not_taken() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd]"));
     node.handle_log_persisted(at(1, 5));
@@ -53,7 +53,7 @@ fn thesis_10_2_1_what_was_not_taken_yet_is_not_stored_whatever_is_reported() {
 }
 
 #[test]
-fn thesis_10_2_1_what_overwrites_waits_for_all_before_it_and_all_after_wait_for_it() {
+fn thesis_10_2_1_an_overwrite_waits_for_all_earlier_writes_and_blocks_all_later_ones() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd*2]"));
     let first = take_append(&mut node);
@@ -87,7 +87,7 @@ fn thesis_10_2_1_an_append_that_was_not_taken_is_replaced_without_waiting() {
 }
 
 #[test]
-fn thesis_10_2_1_a_report_is_never_taken_for_that_of_another_write() {
+fn thesis_10_2_1_a_report_is_never_mistaken_for_that_of_another_write() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd*2]"));
     let first = take_append(&mut node);
@@ -123,7 +123,7 @@ fn thesis_10_2_1_a_report_is_never_taken_for_that_of_another_write() {
 }
 
 #[test]
-fn thesis_10_2_1_a_report_of_what_was_overwritten_says_nothing_of_what_has_taken_its_place() {
+fn thesis_10_2_1_a_report_of_overwritten_entries_does_not_cover_their_replacements() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd*2]"));
     let first = take_append(&mut node);
@@ -153,7 +153,7 @@ fn section_7_a_snapshot_settles_the_writes_that_end_below_it_or_with_it() {
 }
 
 #[test]
-fn section_7_an_acknowledgement_that_waits_names_the_snapshot_in_place_of_what_is_gone() {
+fn section_7_a_pending_acknowledgement_names_the_snapshot_instead_of_compacted_entries() {
     let mut node = late_follower();
     node.handle_message(call(2, 2, 3, "1/4[cmd*2]"));
     take_append(&mut node);
@@ -167,7 +167,7 @@ fn section_7_an_acknowledgement_that_waits_names_the_snapshot_in_place_of_what_i
 }
 
 #[test]
-fn section_7_what_a_write_has_brought_above_a_foreign_snapshot_is_dropped_when_it_has_ended() {
+fn section_7_entries_written_above_a_received_snapshot_are_dropped_when_the_write_ends() {
     let mut node = late_follower();
     node.handle_message(call(2, 1, 3, "1/4[cmd*9]"));
     let first = take_append(&mut node);
@@ -185,7 +185,7 @@ fn section_7_what_a_write_has_brought_above_a_foreign_snapshot_is_dropped_when_i
 }
 
 #[test]
-fn section_7_what_was_to_be_overwritten_above_a_snapshot_is_dropped_all_the_same() {
+fn section_7_entries_to_be_overwritten_above_a_snapshot_are_still_dropped() {
     for (stored, dropped) in [("1/4[cmd*6]", Some("2/7[]")), ("1/4[cmd*3]", None)] {
         let mut node = late_follower();
         node.handle_message(call(2, 1, 3, stored));

@@ -91,7 +91,7 @@ fn section_5_1_a_leader_follows_the_leader_of_a_higher_term() {
 }
 
 #[test]
-fn section_5_1_a_call_for_votes_of_an_older_term_is_refused_with_its_number() {
+fn section_5_1_a_vote_request_of_an_older_term_is_refused_with_its_sequence_number() {
     let mut node = follower(1, 5, Some(3), LOG);
     node.handle_message(vote_call(2, 4, 9, at(4, 99)));
     assert_actions(
@@ -105,7 +105,7 @@ fn section_5_1_a_call_for_votes_of_an_older_term_is_refused_with_its_number() {
 }
 
 #[test]
-fn section_5_1_a_leaders_call_of_an_older_term_is_answered_with_the_number_0_and_changes_nothing() {
+fn section_5_1_a_leaders_call_of_an_older_term_gets_the_sequence_number_0_and_changes_nothing() {
     let mut node = follower(1, 5, Some(3), LOG);
     let before = node.clone();
     node.handle_message(append_call(2, 4, 9, 4, commands(at(1, 4), 2)));
@@ -118,7 +118,7 @@ fn section_5_1_a_leaders_call_of_an_older_term_is_answered_with_the_number_0_and
 
 /// Uncommitted entries may be overwritten before the user gets to send the answer.
 #[test]
-fn section_5_1_the_answer_to_an_older_term_names_what_is_committed() {
+fn section_5_1_the_reply_to_an_older_term_names_what_is_committed() {
     let mut node = follower(1, 5, Some(3), LOG);
     node.handle_message(append_call(3, 5, 1, 2, LogEntries::new(at(1, 4))));
     drain(&mut node);
@@ -174,7 +174,7 @@ fn section_5_1_replies_of_an_older_term_are_dropped() {
 /// The number 0 matters: node 2 led term 1 and asks with #5; node 1, in term 2 by then, answers. If node 2 gets
 /// to lead term 2, an echoed number would look like the answer to its own call #5 of term 2.
 #[test]
-fn section_5_1_the_answer_to_an_older_term_confirms_no_read_of_a_later_leadership() {
+fn section_5_1_the_reply_to_an_older_term_confirms_no_read_of_a_later_leadership() {
     let mut one = follower(1, 2, Some(2), LOG);
     one.handle_message(append_call(2, 1, 5, 0, LogEntries::new(at(1, 4))));
     let late = drain(&mut one).into_iter().find_map(|action| match action {
@@ -215,7 +215,7 @@ fn section_5_1_a_pending_grant_is_not_replaced_by_a_refusal_of_an_older_term() {
 }
 
 #[test]
-fn section_5_1_a_pending_message_of_an_older_term_gives_way_to_a_refusal() {
+fn section_5_1_a_refusal_replaces_a_pending_message_of_an_older_term() {
     let mut node = follower(1, 2, None, LOG);
     node.handle_message(vote_call(2, 3, 8, at(1, 4)));
     node.handle_message(refusal(3, 5, 0)); // term 5 is heard of

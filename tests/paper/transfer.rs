@@ -36,7 +36,7 @@ fn in_contact() -> Node {
 }
 
 #[test]
-fn thesis_3_10_only_a_leader_hands_over_and_only_to_another_voter() {
+fn thesis_3_10_only_a_leader_transfers_and_only_to_another_voter() {
     let log = "snapshot {1,2,3}+{4} log 0/0[term(1) cmd*3]";
     for (node, to) in [
         (follower(1, 2, None, log), 2),
@@ -79,7 +79,7 @@ fn thesis_3_10_there_is_one_transfer_at_a_time_and_asking_again_gives_it_no_more
 }
 
 #[test]
-fn thesis_3_10_a_leader_that_hands_over_takes_no_proposals() {
+fn thesis_3_10_a_leader_accepts_no_proposals_during_a_transfer() {
     let mut node = handing_over();
     let before = node.clone();
     assert!(node.propose_command().is_invalid());
@@ -88,7 +88,7 @@ fn thesis_3_10_a_leader_that_hands_over_takes_no_proposals() {
 }
 
 #[test]
-fn thesis_3_10_nor_does_it_take_them_into_a_batch_that_waits() {
+fn thesis_3_10_a_leader_adds_no_proposals_to_a_pending_batch_during_a_transfer() {
     let mut node = leader_with_2_at(2, 5);
     assert_eq!(node.propose_command(), at(2, 6));
     assert_eq!(node.propose_command(), at(2, 7));
@@ -101,7 +101,7 @@ fn thesis_3_10_nor_does_it_take_them_into_a_batch_that_waits() {
 }
 
 #[test]
-fn thesis_3_10_all_else_goes_on_meanwhile() {
+fn thesis_3_10_all_other_work_continues_during_a_transfer() {
     let mut node = leader_with_2_at(2, 5);
     node.propose_command();
     assert!(node.transfer_leadership(id(2)));
@@ -116,7 +116,7 @@ fn thesis_3_10_all_else_goes_on_meanwhile() {
 }
 
 #[test]
-fn thesis_3_10_a_target_with_the_whole_log_is_told_at_once() {
+fn thesis_3_10_a_target_with_the_whole_log_is_asked_to_campaign_at_once() {
     let mut node = leader_with_2_at(2, 5);
     assert!(node.transfer_leadership(id(2)));
     assert_actions(
@@ -126,7 +126,7 @@ fn thesis_3_10_a_target_with_the_whole_log_is_told_at_once() {
 }
 
 #[test]
-fn thesis_3_10_any_other_is_brought_up_to_date_first() {
+fn thesis_3_10_a_lagging_target_catches_up_first() {
     let mut node = leader_with_2_at(1, 4);
     assert!(node.transfer_leadership(id(2)));
     assert_actions(&mut node, &[]);
@@ -168,7 +168,7 @@ fn is_order(action: &raftbare::Action) -> bool {
 }
 
 #[test]
-fn thesis_3_10_it_is_told_again_at_each_timeout_of_the_leader() {
+fn thesis_3_10_the_campaign_request_is_repeated_at_each_timeout_of_the_leader() {
     let mut node = handing_over();
     for number in 3..=9 {
         node.handle_election_timeout();
@@ -184,7 +184,7 @@ fn thesis_3_10_it_is_told_again_at_each_timeout_of_the_leader() {
 }
 
 #[test]
-fn thesis_3_10_the_target_campaigns_at_once_without_asking_first() {
+fn thesis_3_10_the_target_campaigns_at_once_without_a_pre_vote() {
     for node in [in_contact(), stable(in_contact(), 8)] {
         let mut node = node;
         node.handle_message(campaign_now(1, 2, 7, at(1, 4)));
@@ -204,7 +204,7 @@ fn thesis_3_10_the_target_campaigns_at_once_without_asking_first() {
 }
 
 #[test]
-fn thesis_3_10_only_the_order_of_the_leader_of_its_term_with_its_very_log_moves_a_follower() {
+fn thesis_3_10_a_follower_campaigns_only_for_the_leader_of_its_term_and_with_an_equal_log() {
     let mut lonely = in_contact();
     lonely.handle_election_timeout();
     let asking = stable(in_contact(), 8);
@@ -264,7 +264,7 @@ fn thesis_3_10_only_the_order_of_the_leader_of_its_term_with_its_very_log_moves_
 }
 
 #[test]
-fn thesis_3_10_in_the_last_term_and_while_its_storage_is_at_work_it_stays() {
+fn thesis_3_10_the_target_does_not_campaign_in_the_last_term_or_with_pending_writes() {
     let mut last = follower(2, u64::MAX, Some(1), LOG);
     last.handle_message(append_call(1, u64::MAX, 1, 0, commands(at(1, 4), 0)));
     let mut storing = with_options(in_contact(), |it| it.asynchronous_storage = true);
@@ -286,7 +286,7 @@ fn thesis_3_10_in_the_last_term_and_while_its_storage_is_at_work_it_stays() {
 }
 
 #[test]
-fn thesis_3_10_leader_and_voters_in_contact_heed_the_vote_that_was_ordered() {
+fn thesis_3_10_the_leader_and_voters_in_contact_handle_the_vote_request_of_a_transfer() {
     for node in [
         handing_over(),
         stable(handing_over(), 8),
@@ -321,7 +321,7 @@ fn thesis_3_10_leader_and_voters_in_contact_heed_the_vote_that_was_ordered() {
 }
 
 #[test]
-fn thesis_3_10_one_vote_per_term_and_the_newer_log_hold_for_it_as_well() {
+fn thesis_3_10_one_vote_per_term_and_the_election_restriction_apply_to_a_transfer() {
     for node in [in_contact(), stable(in_contact(), 8)] {
         let mut node = node;
         node.handle_message(transfer_vote_call(3, 3, 1, at(1, 3))); // §5.4.1
@@ -360,7 +360,7 @@ fn thesis_3_10_a_transfer_without_effect_ends_by_the_leaders_timeouts() {
 }
 
 #[test]
-fn thesis_3_10_a_leader_may_go_on_to_lead() {
+fn thesis_3_10_a_leader_can_abort_a_transfer() {
     let mut node = with_events(leader_with_2_at(2, 5));
     let before = node.clone();
     assert!(!node.abort_transfer());
@@ -376,7 +376,7 @@ fn thesis_3_10_a_leader_may_go_on_to_lead() {
 }
 
 #[test]
-fn thesis_3_10_an_abort_withdraws_nothing_but_the_order() {
+fn thesis_3_10_an_abort_withdraws_only_the_campaign_request() {
     let mut node = leader(1, 2, LOG);
     assert!(node.transfer_leadership(id(2)));
     node.handle_message(append_reply(2, 2, 2, at(1, 2)));
@@ -390,7 +390,7 @@ fn thesis_3_10_an_abort_withdraws_nothing_but_the_order() {
 }
 
 #[test]
-fn thesis_3_10_begun_ended_and_begun_again_is_one_order() {
+fn thesis_3_10_an_aborted_and_restarted_transfer_sends_one_campaign_request() {
     let mut once = leader_with_2_at(2, 5);
     let mut again = once.clone();
     assert!(once.transfer_leadership(id(2)));
@@ -403,7 +403,7 @@ fn thesis_3_10_begun_ended_and_begun_again_is_one_order() {
 }
 
 #[test]
-fn thesis_3_10_whoever_stops_to_lead_hands_over_no_more() {
+fn thesis_3_10_a_transfer_ends_with_the_leadership() {
     let mut node = leader_with_2_at(2, 5);
     assert!(node.transfer_leadership(id(2)));
     node.handle_message(append_reply(3, 7, 0, at(1, 4)));

@@ -18,7 +18,7 @@ fn in_contact() -> Node {
 }
 
 #[test]
-fn thesis_3_10_with_stable_leadership_only_the_very_call_is_answered() {
+fn thesis_3_10_with_stable_leadership_only_the_vote_request_of_this_transfer_is_answered() {
     let mut node = stable(in_contact(), 8);
     node.handle_message(campaign_now(1, 2, 7, at(1, 4)));
     drain(&mut node);
@@ -56,7 +56,7 @@ fn thesis_3_10_a_late_vote_of_a_transfer_that_failed_counts_in_no_later_election
 }
 
 #[test]
-fn thesis_3_10_an_order_read_without_its_kind_is_harmless() {
+fn thesis_3_10_a_campaign_request_without_its_kind_is_harmless() {
     // Of the leader's own term: who follows it votes for it again, and it does not count votes.
     let mut node = in_contact();
     node.handle_message(vote_call(1, 2, 7, at(1, 4)));
@@ -76,7 +76,7 @@ fn thesis_3_10_an_order_read_without_its_kind_is_harmless() {
 }
 
 #[test]
-fn thesis_3_10_a_vote_call_of_a_transfer_without_its_kind_is_an_ordinary_one() {
+fn thesis_3_10_a_vote_request_of_a_transfer_without_its_kind_is_an_ordinary_one() {
     let node = stable(in_contact(), 8);
     let mut after = node.clone();
     after.handle_message(vote_call(3, 3, 1, at(1, 4)));

@@ -139,7 +139,7 @@ fn section_5_4_1_it_votes_only_for_a_log_that_reaches_its_position() {
 }
 
 #[test]
-fn section_5_3_it_stores_once_that_its_leader_goes_on_alone() {
+fn section_5_3_it_stores_a_grant_once() {
     let (mut witness, grant) = (witness(), append_reply(3, 2, 5, at(2, u64::MAX)));
     let answer = witness.handle_message(request(at(2, 8)));
     assert_eq!(answer, accepts(Some(alone(at(2, 8))), grant.clone()));

@@ -35,12 +35,12 @@ impl Leader {
 }
 
 #[test]
-fn section_5_3_it_asks_after_as_many_positions_as_it_has_patience() {
+fn section_5_3_it_requests_a_grant_after_as_many_positions_as_its_patience() {
     assert_eq!(Leader::patient().commands_until_request(), Some(6));
 }
 
 #[test]
-fn section_5_3_it_does_not_ask_while_another_server_keeps_up() {
+fn section_5_3_it_requests_no_grant_while_another_server_keeps_up() {
     let node = leader(1, 2, "snapshot {1,2,3,4,5} log 0/0[term(1) cmd]");
     let mut witnesses = Witnesses::with_patience(1);
     witnesses.set([id(3)]);
@@ -74,7 +74,7 @@ fn section_5_3_nothing_is_committed_before_the_grant_and_then_what_was_stored_at
 }
 
 #[test]
-fn section_5_3_late_and_doubled_replies_count_for_no_entry_that_was_stored_after_their_call() {
+fn section_5_3_late_and_duplicated_replies_count_for_no_entry_that_was_stored_after_their_call() {
     let mut leader = Leader::granted();
     assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
     assert_eq!(leader.propose(), [call(11, 0, NOTHING)]);
@@ -158,7 +158,7 @@ fn section_5_4_1_when_a_server_is_back_the_grant_ends_after_all_that_it_has_comm
 }
 
 #[test]
-fn section_5_4_1_a_request_without_an_answer_is_ended_too() {
+fn section_5_4_1_a_request_without_a_reply_is_ended_too() {
     let mut leader = Leader::alone();
     assert_eq!(leader.propose(), [call(7, 5, at(2, 4))]);
     leader.node.handle_message(append_reply(2, 2, 6, at(2, 4)));
