@@ -1,3 +1,4 @@
+import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import {
   ALL_DRAWERS,
@@ -251,12 +252,25 @@ test("a snapshot stands for entries, and reaches who lacks them", () =>
     await save(page, "a-snapshot");
   }));
 
+/** Presses a key until the shown time changes, at most 50 times. Returns the shown time. */
+async function pressUntilTimeChanges(page: Page, key: string): Promise<number> {
+  const start = await shownTime(page);
+  for (let presses = 0; presses < 50 && (await shownTime(page)) === start; presses += 1) await page.keyboard.press(key);
+  return shownTime(page);
+}
+
 test("everything goes by keyboard", needs("native-keys"), () =>
   visit(DESKTOP, async (page) => {
-    const time = await shownTime(page);
-    await page.keyboard.press("ArrowRight");
-    await page.keyboard.press("Shift+ArrowRight");
-    expect(await shownTime(page)).toBeGreaterThanOrEqual(time);
+    // Several events can share a millisecond, so a single step need not change the time.
+    for (const [forward, back] of [
+      ["ArrowRight", "ArrowLeft"],
+      ["Shift+ArrowRight", "Shift+ArrowLeft"],
+    ] as const) {
+      const start = await shownTime(page);
+      const end = await pressUntilTimeChanges(page, forward);
+      expect(end, forward).toBeGreaterThan(start);
+      expect(await pressUntilTimeChanges(page, back), back).toBeLessThan(end);
+    }
     await page.keyboard.press("3");
     expect(await page.locator(".node-panel h2").innerText()).toMatch(/Node 3/);
     await page.keyboard.press("c");
@@ -266,6 +280,7 @@ test("everything goes by keyboard", needs("native-keys"), () =>
     await page.keyboard.press("Shift+P");
     expect(await page.getByRole("region", { name: "Client requests" }).innerText()).toContain("in-progress");
     await page.keyboard.press("t");
+    expect((await roles(page))["3"], "t").toBe("candidate");
     await page.keyboard.press("Space");
     expect(await page.getByRole("button", { name: "Pause" }).count()).toBe(1);
     await page.keyboard.press("Space");
