@@ -132,8 +132,8 @@ describe("WebRTC", { concurrency: 2 }, () => {
 
     const refusal = (page, text) =>
       page.evaluate((it) => transport.accept(it).catch(({ code, message }) => `${code}: ${message}`), text);
-    assert.match(await refusal(bob, "hello"), /invalid: this text is no invitation/);
-    assert.match(await refusal(bob, invitation.slice(0, 200)), /invalid: this text is no invitation/);
+    assert.match(await refusal(bob, "hello"), /invalid: this text is not a valid invitation/);
+    assert.match(await refusal(bob, invitation.slice(0, 200)), /invalid: this text is not a valid invitation/);
     assert.match(await refusal(ann, invitation), /invalid: this text is from this browser/);
     for (const page of [ann, cem]) assert.match(await refusal(page, answer), /invalid: this text was used already/);
 

@@ -34,8 +34,7 @@ pub(crate) fn require_node() -> Result<()> {
     let is_enough = found.as_deref().and_then(version) >= Some(NODE);
     if !is_enough || ask(npm().arg("--version")).is_none() {
         bail!(
-            "node {major}.{minor} or newer with npm is needed, and {} was found; on Debian, nodejs of a release that \
-             has it, else from the makers of node",
+            "node {major}.{minor} or newer with npm is needed, and {} was found: install it from Debian or nodejs.org",
             found.as_deref().unwrap_or("none")
         );
     }

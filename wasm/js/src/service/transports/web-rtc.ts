@@ -112,7 +112,7 @@ async function accept(mesh: Mesh, given: string): Promise<string | undefined> {
   const invalid = (message: string, cause?: unknown): ServiceError => new ServiceError("invalid", message, cause);
   const message = decodeInvitation(given);
   if (message === undefined || message.type === "hello")
-    throw invalid("this text is no invitation and no answer: copy all of it");
+    throw invalid("this text is not a valid invitation or answer: copy all of it");
   if (message.from === mesh.id) throw invalid("this text is from this browser: paste it into the other one");
   if (!mesh.expects(message))
     throw invalid("this text was used already, has expired, or is for another browser: begin with a new invitation");
