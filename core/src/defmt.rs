@@ -305,7 +305,7 @@ impl Format for Refusal {
             Self::Target(target) => write!(f, "node {} cannot take over", target),
             Self::Config => write!(f, "the configuration cannot follow the present one"),
             Self::Stopped => write!(f, "the store has failed"),
-            Self::NoMajority => write!(f, "no majority of the voters answers"),
+            Self::NoMajority => write!(f, "too few voters answer for this change"),
             Self::ChangeInProgress => write!(f, "another change of the members is in progress"),
         }
     }

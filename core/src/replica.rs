@@ -138,7 +138,9 @@
 //! - If you store the state, store its applied index with it in one step. If you do not, leave [`Stored::applied`] at
 //!   0.
 //! - Make the bytes of a snapshot durable before you call [`Replica::finish_snapshot`], and keep them readable until a
-//!   newer snapshot is finished or received.
+//!   batch names a newer snapshot. If you cannot store them, call [`Replica::abandon_snapshot`].
+//! - Detect damaged data: give your records a checksum, and compare a loaded snapshot with [`Snapshot::checksum`]. The replica
+//!   checks only the snapshots that it receives.
 //! - Never reuse the node ID of a node whose store is lost: add a new node in its place.
 //! - Let only one process open a store at a time.
 //! - Accept only complete envelopes, and only from members. The link must ensure this, with a checksum, or with TLS on

@@ -239,6 +239,21 @@ fn without_a_majority_of_the_new_voters_nothing_changes() {
     assert_eq!(*cluster.replica(1).node().config(), config(&[1, 3]));
 }
 
+#[test]
+fn a_removed_node_gets_no_later_command_even_if_the_leader_is_left_alone() {
+    for count in 2..=3 {
+        let mut cluster = Cluster::<Vec<u8>>::founded(count, &options());
+        remove(&mut cluster, 2);
+        cluster.settle();
+        cluster.propose(1, b"a");
+        let outputs = cluster.run(1);
+        assert!(
+            !outputs.iter().any(|it| it.starts_with("to 2:")),
+            "{outputs:?}"
+        );
+    }
+}
+
 /// The old voters must agree as well, so a lost one of two cannot be removed.
 #[test]
 fn without_a_majority_of_the_old_voters_nothing_changes() {

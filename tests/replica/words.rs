@@ -30,7 +30,7 @@ fn a_refusal_says_why_and_what_to_do() {
         ),
         (
             Refusal::NoMajority,
-            "answers: start the missing ones, then try again",
+            "start the missing voters, or remove them first",
         ),
         (
             Refusal::ChangeInProgress,

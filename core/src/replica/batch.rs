@@ -27,6 +27,8 @@ use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 /// 4. [`truncate_from`](Self::truncate_from): drop the records at this index and above;
 /// 5. [`records`](Self::records): write them.
 ///
+/// Any of these parts can come together. Each append has step 4, which usually finds nothing to drop.
+///
 /// A batch belongs to its replica and cannot be created or copied. If you drop it, the replica produces no more output,
 /// because it cannot know whether the batch was stored.
 #[derive(Debug)]

@@ -16,7 +16,7 @@ impl<P: Payload> Replica<P> {
     ///
     /// Start the new node with an empty store, and with a node ID that was never used in this cluster. It first
     /// gets the log without a vote, and becomes a voter once it has caught up. A [witness](Self::set_witnesses) becomes one
-    /// as soon as it answers.
+    /// as soon as it answers. Until the leader reaches it, the new node reports [`Problem::NoLeader`](super::Problem::NoLeader).
     ///
     /// When the final configuration is committed, you get
     /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. **You get that output for a failed
@@ -70,7 +70,12 @@ impl<P: Payload> Replica<P> {
     /// To remove the leader, repeat the call at whichever node leads. The leader first transfers leadership to another voter,
     /// and returns [`Refusal::Transferring`]. If that voter does not take over, for example because it
     /// [never leads](crate::NodeOptions::never_leads), the next call tries another voter. Each failed attempt pauses
-    /// proposals for the length of a [transfer](crate::NodeOptions::transfer_timeouts).
+    /// proposals for the length of a [transfer](crate::NodeOptions::transfer_timeouts), so limit your attempts: if no other
+    /// voter can lead, none succeeds.
+    ///
+    /// The leader refuses a removal that would leave no working majority. But it notices a failed voter only after some
+    /// heartbeats, and a removal in that time stops the cluster until the voter is back.
+    /// [`has_quorum_without`](Self::has_quorum_without) narrows that gap.
     ///
     /// ```
     /// # use raftbare::replica::{Output, Refusal, Replica, ReplicaOptions};

@@ -16,8 +16,8 @@ pub struct QuorumCheck {
 
 /// # For the runtimes of this project
 ///
-/// `raftbare-server`, the firmware and the npm package build their policies on these methods. A runtime of your own is complete
-/// without them.
+/// `raftbare-server`, the firmware and the npm package build their policies on these methods. A runtime of your own rarely
+/// needs them.
 impl<P: Payload> Replica<P> {
     /// Begins a check for [`has_quorum_without`](Self::has_quorum_without). A witness without a grant stores a position for it.
     pub fn begin_quorum_check(&mut self) -> QuorumCheck {

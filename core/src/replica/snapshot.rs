@@ -140,6 +140,9 @@ impl fmt::Display for Snapshot {
 ///
 /// [`Replica::begin_snapshot`](super::Replica::begin_snapshot) creates one. It must contain the state after
 /// all entries up to [`position`](Self::position), and no later ones.
+///
+/// Return it to [`finish_snapshot`](super::Replica::finish_snapshot), or after an error to
+/// [`abandon_snapshot`](super::Replica::abandon_snapshot). Until then, the replica neither wants nor receives another snapshot.
 #[derive(Debug, PartialEq, Eq)]
 #[must_use = "no other snapshot is taken or sent until this one is finished or abandoned"]
 pub struct NewSnapshot {

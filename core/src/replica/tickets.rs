@@ -214,8 +214,8 @@ pub enum Refusal {
     Config,
     /// The store has failed and this replica has stopped. Restart it from its store.
     Stopped,
-    /// No majority of the voters has answered recently, so the change could be neither committed nor undone. Start the
-    /// missing voters first.
+    /// The change needs a majority of the old voters and of the new voters, and one of them has not answered recently. So the
+    /// change could be neither committed nor undone. Start the missing voters, or remove them first.
     NoMajority,
     /// Another change of the members is in progress, or this leader has just been removed: try again later.
     ChangeInProgress,
@@ -280,7 +280,7 @@ impl fmt::Display for Refusal {
             ),
             Self::Stopped => f.write_str("the store of this node has failed: restart it"),
             Self::NoMajority => f.write_str(
-                "no majority of the voters answers: start the missing ones, then try again",
+                "too few voters answer for a majority before and after this change: start the missing voters, or remove them first",
             ),
             Self::ChangeInProgress => {
                 f.write_str("another change of the members is in progress: try again later")
