@@ -82,14 +82,20 @@ mod subject;
 pub use failure::StoreFailure;
 pub use functions::StoreFunctions;
 
-use cluster::Cluster;
+use crate::random::Random;
+use cluster::{Cluster, Restarts};
+use scenarios::Scenario;
 use subject::Subject;
+
+/// The number of runs with random steps.
+const SEEDS: u64 = 12;
 
 /// Checks that your store returns what a [`Replica`](raftbare::replica::Replica) has given it. The [module](self) has an example.
 ///
 /// A node with your store goes through votes, appends, truncations, its own snapshots, and snapshots that arrive in chunks. Each
-/// scenario is repeated with a restart after each of its writes. After a restart, the term, the vote, the log, the commands
-/// and the snapshot must be as they were stored. That takes about 70 stores and 700 writes, and is the same in each run.
+/// scenario is repeated with a restart after each of its writes, and random steps then combine them. After a restart, the term,
+/// the vote, the log, the commands and the snapshot must be as they were stored. That takes about 100 stores and 1,200 writes, and
+/// is the same in each run.
 ///
 /// The check cannot see whether you sync your writes, whether a batch is atomic in a power failure, or whether you free the
 /// space of compacted entries and old snapshots.
@@ -101,28 +107,41 @@ pub fn check_store<S, P: Payload, E: Display>(
     mut functions: StoreFunctions<'_, S, P, E>,
 ) -> Result<(), StoreFailure> {
     for scenario in scenarios::all() {
-        // A loss is noticed at the next restart. The run with the fewest writes has restarted right after the faulty write.
-        let mut earliest: Option<StoreFailure> = None;
-        for restart_after in 1.. {
-            let name = format!("{}-{restart_after}", scenario.name);
-            let mut subject = Subject::new(&mut functions, name);
-            let result = Cluster::run(&mut subject, restart_after, scenario.play);
-            let writes = subject.history().writes();
-            if let Err(what) = result
-                && earliest
-                    .as_ref()
-                    .is_none_or(|other| writes < other.writes())
-            {
-                earliest = Some(subject.into_failure(what));
-            }
-            // This run had no restart before its end, and neither would the next.
-            if writes < restart_after {
-                break;
-            }
-        }
-        if let Some(failure) = earliest {
-            return Err(failure);
+        restart_at_each_write(&mut functions, &scenario)?;
+    }
+    for seed in 0..SEEDS {
+        let mut subject = Subject::new(&mut functions, format!("random-{seed}"));
+        let restarts = Restarts::AtRandom(Random::new(!seed));
+        let play = |cluster: &mut _| scenarios::random_steps(cluster, seed);
+        if let Err(what) = Cluster::run(&mut subject, restarts, play) {
+            return Err(subject.into_failure(what));
         }
     }
     Ok(())
+}
+
+/// Plays a scenario once for each of its writes, with a restart after that write.
+fn restart_at_each_write<S, P: Payload, E: Display>(
+    functions: &mut StoreFunctions<'_, S, P, E>,
+    scenario: &Scenario<S, P, E>,
+) -> Result<(), StoreFailure> {
+    // A loss is noticed at the next restart. The run with the fewest writes has restarted right after the faulty write.
+    let mut earliest: Option<StoreFailure> = None;
+    for write in 1.. {
+        let mut subject = Subject::new(functions, format!("{}-{write}", scenario.name));
+        let result = Cluster::run(&mut subject, Restarts::AfterWrite(write), scenario.play);
+        let writes = subject.history().writes();
+        if let Err(what) = result
+            && earliest
+                .as_ref()
+                .is_none_or(|other| writes < other.writes())
+        {
+            earliest = Some(subject.into_failure(what));
+        }
+        // This run had no restart before its end, and neither would the next.
+        if writes < write {
+            break;
+        }
+    }
+    earliest.map_or(Ok(()), Err)
 }

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use raftbare::LogPosition;
 use raftbare::replica::{Batch, Change, STATE_KEY, Snapshot, Stored};
+use raftbare::{LogPosition, NodeId, Term};
 use raftbare_sim::store::StoreFailure;
 use raftbare_sim::{StoreFunctions, check_store};
 
@@ -32,6 +32,15 @@ enum Bug {
     DeletesTheCurrentSnapshot,
     RefusesEmptyBatches,
     SharesOneDisk,
+    LoadsTheTermAsAByte,
+    ClaimsToHaveAState,
+    SkipsRecordsBesideASnapshot,
+    SkipsTheSnapshotBesideAVote,
+    IgnoresTheLastChunkBesideAVote,
+    SkipsTheVoteBesideRecords,
+    SkipsTheVoteBesideAChunk,
+    DropsTheTransferAtAVote,
+    RunsFull,
 }
 
 /// What survives a restart.
@@ -40,8 +49,9 @@ struct Disk {
     rows: BTreeMap<u64, Vec<u8>>,
     current_snapshot: Vec<u8>,
     next_snapshot: Vec<u8>,
+    writes: usize,
     /// The last vote that was not `None`.
-    last_vote: Option<raftbare::NodeId>,
+    last_vote: Option<NodeId>,
 }
 
 /// A store with two files for snapshots. The example of the module has one for each snapshot.
@@ -60,14 +70,25 @@ impl Store {
             return Err("nothing to write".into());
         }
         let disk = &mut *self.disk.borrow_mut();
-        if let Some(chunk) = batch.chunk().filter(|_| !self.has(Bug::IgnoresChunks)) {
+        disk.writes += usize::from(!batch.is_empty());
+        if self.has(Bug::RunsFull) && disk.writes > 25 {
+            return Err("no sector is left".into());
+        }
+        let has_snapshot_and_vote = batch.snapshot().is_some() && batch.hard_state().is_some();
+        let ignores_chunk = self.has(Bug::IgnoresChunks)
+            || (self.has(Bug::IgnoresTheLastChunkBesideAVote) && has_snapshot_and_vote);
+        if let Some(chunk) = batch.chunk().filter(|_| !ignores_chunk) {
             self.write_chunk(disk, chunk.offset().try_into()?, chunk.bytes());
         }
-        if batch.snapshot().is_some() {
+        let skips_snapshot = self.has(Bug::SkipsTheSnapshotBesideAVote) && has_snapshot_and_vote;
+        if batch.snapshot().is_some() && !skips_snapshot {
             disk.current_snapshot = std::mem::take(&mut disk.next_snapshot);
             if self.has(Bug::DeletesTheCurrentSnapshot) {
                 disk.current_snapshot.clear();
             }
+        }
+        if self.has(Bug::DropsTheTransferAtAVote) && batch.hard_state().is_some() {
+            disk.next_snapshot.clear();
         }
         let vote = batch.hard_state().and_then(|(_, vote)| vote);
         disk.last_vote = vote.or(disk.last_vote);
@@ -101,6 +122,14 @@ impl Store {
             .hard_state()
             .is_some_and(|(term, _)| term == before.current_term);
         let first_record = batch.records().next().map(|record| record.index().get());
+        let skips_vote = batch.snapshot().is_none()
+            && match self.bug {
+                Some(Bug::SkipsTheVoteBesideRecords) => first_record.is_some(),
+                Some(Bug::SkipsTheVoteBesideAChunk) => batch.chunk().is_some(),
+                _ => false,
+            };
+        let skips_records =
+            self.has(Bug::SkipsRecordsBesideASnapshot) && batch.snapshot().is_some();
         for change in batch.changes() {
             match change {
                 Change::Remove(_) if self.has(Bug::IgnoresRemovals) => {}
@@ -113,6 +142,8 @@ impl Store {
                     if self.has(Bug::SavesVotesOnlyWithNewTerms) && has_same_term => {}
                 Change::Put(key @ 1.., _)
                     if self.has(Bug::SavesOnlyTheFirstRecord) && Some(key) != first_record => {}
+                Change::Put(STATE_KEY, _) if skips_vote => {}
+                Change::Put(1.., _) if skips_records => {}
                 Change::Put(key, value) => {
                     let mut bytes = Vec::new();
                     value.encode(&mut bytes)?;
@@ -146,6 +177,10 @@ impl Store {
             Some(Bug::LoadsNoVote) => stored.voted_for = None,
             Some(Bug::KeepsTheVoteOfAnOlderTerm) => stored.voted_for = disk.last_vote,
             Some(Bug::LoadsNoSnapshot) => stored.snapshot = None,
+            Some(Bug::LoadsTheTermAsAByte) => {
+                stored.current_term = Term::new(stored.current_term.get() % 256)
+            }
+            Some(Bug::ClaimsToHaveAState) => stored.applied = stored.last_position().index,
             _ => {}
         }
         Ok(stored)
@@ -258,6 +293,35 @@ fn each_bug_is_found_and_its_loss_is_named() {
         ),
         (Bug::RefusesEmptyBatches, "appends", "for an empty batch"),
         (Bug::SharesOneDisk, "appends", "a new store is not empty"),
+        (Bug::LoadsTheTermAsAByte, "votes", "lost the term"),
+        (Bug::ClaimsToHaveAState, "appends", "`Stored::applied`"),
+        (
+            Bug::SkipsRecordsBesideASnapshot,
+            "busy-own-snapshots",
+            "lost the log entries",
+        ),
+        (
+            Bug::SkipsTheSnapshotBesideAVote,
+            "busy-own-snapshots",
+            "lost the bytes",
+        ),
+        (
+            Bug::IgnoresTheLastChunkBesideAVote,
+            "vote-beside-last-chunk",
+            "lost the bytes",
+        ),
+        (Bug::SkipsTheVoteBesideRecords, "votes", "vote"),
+        (
+            Bug::SkipsTheVoteBesideAChunk,
+            "vote-beside-middle-chunk",
+            "vote",
+        ),
+        (
+            Bug::DropsTheTransferAtAVote,
+            "vote-beside-middle-chunk",
+            "lost the bytes",
+        ),
+        (Bug::RunsFull, "random", "`save` failed"),
     ] {
         let Err(failure) = check(Some(bug)) else {
             panic!("{bug:?} is not found");

@@ -11,12 +11,13 @@ use raftbare::{NodeId, NodeOptions};
 
 use super::model::snapshot_bytes;
 use super::subject::Subject;
+use crate::random::Random;
 
 /// The node with the user's store. The other two never restart, so they need no store.
 pub(super) const TESTED: NodeId = NodeId::new(1);
 pub(super) const SECOND: NodeId = NodeId::new(2);
 pub(super) const THIRD: NodeId = NodeId::new(3);
-const NODES: [NodeId; 3] = [TESTED, SECOND, THIRD];
+pub(super) const NODES: [NodeId; 3] = [TESTED, SECOND, THIRD];
 
 /// The most entries that one message carries.
 pub(super) const CALL_ENTRIES: usize = 4;
@@ -24,16 +25,25 @@ pub(super) const CALL_ENTRIES: usize = 4;
 /// An error is a sentence about the user's store.
 pub(super) type Outcome = Result<(), String>;
 
-/// The tested node restarts once, at any write. So a step such as an election can miss its goal, which is no error: the
+/// When the tested node restarts, besides at the end.
+pub(super) enum Restarts {
+    /// Once, after the write with this number.
+    AfterWrite(usize),
+    /// After about every fifth write.
+    AtRandom(Random),
+}
+
+/// The tested node can restart at any write. So a step such as an election can miss its goal, which is no error: the
 /// runs with a later restart reach it.
 pub(super) struct Cluster<'c, 'a, 'f, S, P, E> {
     subject: &'c mut Subject<'a, 'f, S, P, E>,
-    /// The number of the write after which the tested node restarts. `None` once it has.
-    restart_after: Option<usize>,
+    restarts: Restarts,
     replicas: [Replica<P>; 3],
     in_flight: Vec<Packet>,
     /// The node that no packet leaves or reaches.
     pub(super) isolated: Option<NodeId>,
+    /// While this is set, the tested node takes no batch. Its inputs then add up to one batch with several parts.
+    pub(super) is_store_busy: bool,
     proposed: u64,
 }
 
@@ -43,7 +53,7 @@ struct Packet {
     bytes: Vec<u8>,
 }
 
-fn options() -> ReplicaOptions {
+fn options(id: NodeId) -> ReplicaOptions {
     let mut options = ReplicaOptions::default();
     // Without stable leadership, a scenario can start an election at any time.
     options.node = NodeOptions::default();
@@ -54,6 +64,10 @@ fn options() -> ReplicaOptions {
     options.keep_bytes = 0;
     options.chunk_bytes = 12;
     options.max_snapshot_bytes_in_flight = 12;
+    if id == TESTED {
+        // The store may be a small flash memory.
+        options.max_log = 24;
+    }
     options
 }
 
@@ -62,16 +76,17 @@ fn slot(id: NodeId) -> usize {
 }
 
 impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
-    /// Plays a scenario on a new store, with a restart after this write, and another at the end.
+    /// Plays a scenario on a new store, with these restarts, and another at the end.
     pub(super) fn run(
         subject: &'c mut Subject<'a, 'f, S, P, E>,
-        restart_after: usize,
-        play: fn(&mut Cluster<'_, '_, '_, S, P, E>) -> Outcome,
+        restarts: Restarts,
+        play: impl FnOnce(&mut Self) -> Outcome,
     ) -> Outcome {
         let mut cluster = Self {
             subject,
-            restart_after: Some(restart_after),
-            replicas: NODES.map(|id| Replica::start(id, options())),
+            restarts,
+            is_store_busy: false,
+            replicas: NODES.map(|id| Replica::start(id, options(id))),
             in_flight: Vec::new(),
             isolated: None,
             proposed: 0,
@@ -129,7 +144,7 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
                 .propose(command)
                 .map_err(|refused| refused.reason)
             {
-                Ok(_) | Err(Refusal::NotLeader(_)) => {}
+                Ok(_) | Err(Refusal::NotLeader(_) | Refusal::LogFull) => {}
                 Err(reason) => return Err(format!("a command was refused: {reason}")),
             }
         }
@@ -141,6 +156,12 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
         self.settle()
     }
 
+    pub(super) fn compact(&mut self, id: NodeId) -> Outcome {
+        self.take_snapshot(id)?;
+        self.settle()
+    }
+
+    /// Takes a snapshot, and does not store the batch that names it yet.
     pub(super) fn take_snapshot(&mut self, id: NodeId) -> Outcome {
         let Some(mut snapshot) = self.replica(id).begin_snapshot() else {
             return Ok(());
@@ -150,11 +171,11 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
         if id == TESTED {
             self.subject.write_snapshot(snapshot.position(), &bytes)?;
             if self.is_restart_due() {
-                return self.restart_once();
+                return self.restart();
             }
         }
         self.replica(id).finish_snapshot(snapshot);
-        self.settle()
+        Ok(())
     }
 
     /// Runs all nodes until no packet is left.
@@ -166,7 +187,9 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
     /// Lets each node store and send, and delivers the packets. Returns whether there were any.
     pub(super) fn exchange(&mut self) -> Result<bool, String> {
         for id in NODES {
-            self.store_and_send(id)?;
+            if id != TESTED || !self.is_store_busy {
+                self.store_and_send(id)?;
+            }
         }
         let packets = take(&mut self.in_flight);
         for packet in &packets {
@@ -187,8 +210,8 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
                 if let Some(snapshot) = &current_snapshot {
                     self.subject.check_snapshot(snapshot)?;
                 }
-                if self.is_restart_due() {
-                    self.restart_once()?;
+                if !batch.is_empty() && self.is_restart_due() {
+                    self.restart()?;
                     continue;
                 }
             }
@@ -199,18 +222,17 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
         Ok(())
     }
 
-    fn is_restart_due(&self) -> bool {
-        self.restart_after == Some(self.subject.history().writes())
-    }
-
-    fn restart_once(&mut self) -> Outcome {
-        self.restart_after = None;
-        self.restart()
+    /// Call this once after each write.
+    fn is_restart_due(&mut self) -> bool {
+        match &mut self.restarts {
+            Restarts::AfterWrite(number) => *number == self.subject.history().writes(),
+            Restarts::AtRandom(random) => random.chance(200),
+        }
     }
 
     fn restart(&mut self) -> Outcome {
         let stored = self.subject.restart()?;
-        let replica = Replica::restart(TESTED, options(), stored);
+        let replica = Replica::restart(TESTED, options(TESTED), stored);
         *self.replica(TESTED) =
             replica.expect("the comparison has restarted a replica from the same data");
         Ok(())

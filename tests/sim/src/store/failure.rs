@@ -28,11 +28,12 @@ impl fmt::Display for StoreFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{}\nThe calls of the store {:?}:",
+            "{}\nThe last calls of the store {:?}:",
             self.what, self.store_name
         )?;
-        let mut lines = self.history.lines.iter();
-        lines.try_for_each(|line| write!(f, "\n  {line}"))
+        let lines = &self.history.lines;
+        let mut last_lines = lines.iter().skip(lines.len().saturating_sub(16));
+        last_lines.try_for_each(|line| write!(f, "\n  {line}"))
     }
 }
 

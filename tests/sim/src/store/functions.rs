@@ -8,7 +8,7 @@ use raftbare::replica::{Batch, Snapshot, Stored};
 
 /// The functions of your store `S`, whose commands have the type `P` and whose errors have the type `E`.
 ///
-/// Snapshots are arbitrary bytes, at most 50 of them. The store never holds more than 30 log entries.
+/// Snapshots are arbitrary bytes, at most 50 of them. The log has a few dozen entries at most.
 #[expect(clippy::type_complexity, reason = "aliases would hide the signatures")]
 pub struct StoreFunctions<'a, S, P, E> {
     /// Opens the store with this name, or creates an empty store if the name is new. The name is a valid file name.
@@ -18,13 +18,15 @@ pub struct StoreFunctions<'a, S, P, E> {
     /// Stores a batch, with its [chunk](Batch::chunk). The batch can be empty.
     pub save: fn(&mut S, &Batch<P>) -> Result<(), E>,
     /// Returns the data for [`Replica::restart`](raftbare::replica::Replica::restart). It is called once after each `open`.
+    ///
+    /// The check applies no commands, so [`Stored::applied`] must be 0.
     pub load: fn(&mut S) -> Result<Stored<P>, E>,
     /// Stores all bytes of a snapshot that the node has taken itself. The previous snapshot must stay readable until a batch
     /// [names the new snapshot](Batch::snapshot).
     pub write_snapshot: fn(&mut S, LogPosition, &[u8]) -> Result<(), E>,
     /// Returns all bytes of the current snapshot, whether they came from `write_snapshot` or in chunks.
     pub read_snapshot: fn(&mut S, &Snapshot) -> Result<Vec<u8>, E>,
-    /// Returns a command for each number. Commands that differ reveal more.
+    /// Returns a command for each number. Let the commands differ, and include your shortest and your longest.
     pub command: fn(u64) -> P,
 }
 

@@ -75,6 +75,13 @@ fn compare_state<P>(saved: &Stored<P>, loaded: &Stored<P>) -> Result<(), String>
             describe_vote(saved.voted_for)
         ));
     }
+    if loaded.applied != saved.applied {
+        return Err(format!(
+            "the node would skip commands: `load` returned {} as `Stored::applied`, but no state was stored. Leave that field at \
+             0 unless your store has the state with those commands",
+            loaded.applied
+        ));
+    }
     if loaded.snapshot != saved.snapshot {
         let describe = |snapshot: Option<&Snapshot>| {
             snapshot.map_or("no snapshot".to_string(), ToString::to_string)
@@ -113,7 +120,7 @@ fn compare_logs<P: Payload>(saved: &Replica<P>, loaded: &Replica<P>) -> Result<(
     }
     match loaded_entries.next() {
         Some((position, _)) => Err(format!(
-            "the store has lost a truncation (`Change::Remove`): `load` returned the removed entries from {} on",
+            "the store has lost a truncation (`Change::Remove`, `Batch::truncate_from`): `load` returned the removed entries from {} on",
             position.index
         )),
         None => Ok(()),

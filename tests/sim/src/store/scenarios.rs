@@ -1,10 +1,14 @@
-//! The scenarios that give a store each kind of batch. They are short, because each is repeated for each of its writes.
+//! The scenarios that give a store each kind of batch.
+//!
+//! Scripts reach the rare cases. They are short, because each is repeated for each of its writes. Random steps add long lives,
+//! and other orders of the same events.
 
 use core::fmt::Display;
 
 use raftbare::replica::Payload;
 
-use super::cluster::{CALL_ENTRIES, Cluster, Outcome, SECOND, TESTED, THIRD};
+use super::cluster::{CALL_ENTRIES, Cluster, NODES, Outcome, SECOND, TESTED, THIRD};
+use crate::random::Random;
 
 pub(super) struct Scenario<S, P, E> {
     /// The beginning of the names of its stores.
@@ -13,7 +17,7 @@ pub(super) struct Scenario<S, P, E> {
 }
 
 /// The simplest scenario comes first.
-pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 7] {
+pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 10] {
     [
         Scenario {
             name: "appends",
@@ -43,6 +47,18 @@ pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 7] {
             name: "interrupted-snapshot",
             play: interrupted_snapshot,
         },
+        Scenario {
+            name: "busy-own-snapshots",
+            play: busy_own_snapshots,
+        },
+        Scenario {
+            name: "vote-beside-middle-chunk",
+            play: |cluster| vote_beside_chunk(cluster, 12),
+        },
+        Scenario {
+            name: "vote-beside-last-chunk",
+            play: |cluster| vote_beside_chunk(cluster, 24),
+        },
     ]
 }
 
@@ -68,7 +84,14 @@ fn votes<S, P: Payload, E: Display>(cluster: &mut Cluster<'_, '_, '_, S, P, E>) 
     cluster.time_out(THIRD)?;
     cluster.isolated = None;
     cluster.time_out(SECOND)?;
-    cluster.elect(TESTED)
+    cluster.elect(TESTED)?;
+    // A term that needs more than one byte.
+    cluster.isolated = Some(THIRD);
+    for _ in 0..300 {
+        cluster.time_out(THIRD)?;
+    }
+    cluster.isolated = None;
+    cluster.time_out(THIRD)
 }
 
 /// A new leader replaces the second half of a batch by fewer entries.
@@ -90,10 +113,10 @@ fn own_snapshots<S, P: Payload, E: Display>(cluster: &mut Cluster<'_, '_, '_, S,
     cluster.replicate(SECOND, 2)?;
     // A follower applies these entries only after the next message.
     cluster.replicate(SECOND, 2)?;
-    cluster.take_snapshot(TESTED)?;
+    cluster.compact(TESTED)?;
     cluster.elect(THIRD)?;
     cluster.catch_up(THIRD)?;
-    cluster.take_snapshot(TESTED)?;
+    cluster.compact(TESTED)?;
     cluster.replicate(THIRD, 1)
 }
 
@@ -103,11 +126,11 @@ fn received_snapshot<S, P: Payload, E: Display>(
 ) -> Outcome {
     cluster.bootstrap(SECOND)?;
     cluster.catch_up(SECOND)?;
-    cluster.take_snapshot(TESTED)?;
+    cluster.compact(TESTED)?;
     cluster.replicate(SECOND, 1)?;
     cluster.isolated = Some(TESTED);
     cluster.replicate(SECOND, 250)?;
-    cluster.take_snapshot(SECOND)?;
+    cluster.compact(SECOND)?;
     cluster.isolated = None;
     cluster.catch_up(SECOND)?;
     cluster.replicate(SECOND, CALL_ENTRIES)
@@ -122,7 +145,7 @@ fn conflicting_snapshot<S, P: Payload, E: Display>(
     cluster.replicate(TESTED, 6)?;
     cluster.elect(SECOND)?;
     cluster.replicate(SECOND, 1)?;
-    cluster.take_snapshot(SECOND)?;
+    cluster.compact(SECOND)?;
     cluster.isolated = None;
     cluster.catch_up(SECOND)?;
     cluster.replicate(SECOND, 1)
@@ -135,7 +158,7 @@ fn interrupted_snapshot<S, P: Payload, E: Display>(
     cluster.bootstrap(SECOND)?;
     cluster.isolated = Some(TESTED);
     cluster.replicate(SECOND, 1)?;
-    cluster.take_snapshot(SECOND)?;
+    cluster.compact(SECOND)?;
     cluster.isolated = None;
     cluster.replica(SECOND).handle_timeout();
     while cluster.exchange()? {
@@ -149,7 +172,76 @@ fn interrupted_snapshot<S, P: Payload, E: Display>(
     cluster.elect(THIRD)?;
     cluster.isolated = Some(TESTED);
     cluster.replicate(THIRD, 20)?;
-    cluster.take_snapshot(THIRD)?;
+    cluster.compact(THIRD)?;
     cluster.isolated = None;
     cluster.catch_up(THIRD)
+}
+
+/// The batch that names a snapshot also has entries, and the next such batch has a vote too.
+fn busy_own_snapshots<S, P: Payload, E: Display>(
+    cluster: &mut Cluster<'_, '_, '_, S, P, E>,
+) -> Outcome {
+    cluster.bootstrap(SECOND)?;
+    cluster.catch_up(SECOND)?;
+    cluster.is_store_busy = true;
+    cluster.replicate(SECOND, 2)?;
+    cluster.take_snapshot(TESTED)?;
+    cluster.is_store_busy = false;
+    cluster.catch_up(SECOND)?;
+
+    cluster.is_store_busy = true;
+    // The busy node sends no vote, so the third node needs that of the leader.
+    if cluster.replica(SECOND).transfer_leadership(THIRD).is_ok() {
+        cluster.settle()?;
+    }
+    cluster.take_snapshot(TESTED)?;
+    cluster.is_store_busy = false;
+    cluster.settle()
+}
+
+/// The batch with the chunk that reaches this offset also has a vote. The next leader has the same snapshot, and continues it.
+fn vote_beside_chunk<S, P: Payload, E: Display>(
+    cluster: &mut Cluster<'_, '_, '_, S, P, E>,
+    offset: u64,
+) -> Outcome {
+    cluster.bootstrap(SECOND)?;
+    cluster.isolated = Some(TESTED);
+    cluster.replicate(SECOND, 20)?;
+    cluster.catch_up(SECOND)?;
+    cluster.compact(SECOND)?;
+    cluster.compact(THIRD)?;
+    cluster.isolated = None;
+    cluster.replica(SECOND).handle_timeout();
+    while cluster.exchange()? {
+        let incoming = cluster.replica(TESTED).incoming_snapshot();
+        cluster.is_store_busy = incoming.is_some_and(|(_, received)| received > offset);
+    }
+    cluster.time_out(THIRD)?;
+    cluster.is_store_busy = false;
+    cluster.settle()?;
+    cluster.catch_up(THIRD)
+}
+
+/// Random inputs, which do not wait for each other.
+pub(super) fn random_steps<S, P: Payload, E: Display>(
+    cluster: &mut Cluster<'_, '_, '_, S, P, E>,
+    seed: u64,
+) -> Outcome {
+    let mut random = Random::new(seed);
+    cluster.bootstrap(SECOND)?;
+    for _ in 0..300 {
+        let id = NODES[random.below(3) as usize];
+        let leads = cluster.replica(id).node().role().is_leader();
+        match random.below(20) {
+            0 => cluster.replica(id).handle_timeout(),
+            1..=6 if leads => cluster.replica(id).handle_timeout(),
+            7..=13 if leads => cluster.propose(id, random.between(1, 3) as usize)?,
+            14..=17 => cluster.take_snapshot(id)?,
+            18 => cluster.isolated = random.chance(400).then_some(TESTED),
+            _ => {}
+        }
+        cluster.is_store_busy = random.chance(400);
+        cluster.exchange()?;
+    }
+    Ok(())
 }

@@ -75,7 +75,7 @@ impl<'a, 'f, S, P: Payload, E: Display> Subject<'a, 'f, S, P, E> {
     fn explain_failed_load(&self, error: &E) -> String {
         if self.has_truncated {
             format!(
-                "`load` failed, probably because the store has lost a truncation (`Change::Remove`): {error}"
+                "`load` failed, probably because the store has lost a truncation (`Change::Remove`, `Batch::truncate_from`): {error}"
             )
         } else {
             format!("`load` failed: {error}")
