@@ -31,8 +31,8 @@ use locks::{Command, Locks};
 /// compiler.
 const LIMITS: Limits = Limits {
     statics: 14_450,
-    heap: 15_700,
-    stack: 12_400,
+    heap: 16_000,
+    stack: 12_700,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.
