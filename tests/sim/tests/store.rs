@@ -41,6 +41,7 @@ enum Bug {
     SkipsTheVoteBesideAChunk,
     DropsTheTransferAtAVote,
     RunsFull,
+    AppendsToAnInterruptedSnapshot,
 }
 
 /// What survives a restart.
@@ -50,6 +51,8 @@ struct Disk {
     current_snapshot: Vec<u8>,
     next_snapshot: Vec<u8>,
     writes: usize,
+    /// The snapshot of the last chunk.
+    received: Option<LogPosition>,
     /// The last vote that was not `None`.
     last_vote: Option<NodeId>,
 }
@@ -78,6 +81,7 @@ impl Store {
         let ignores_chunk = self.has(Bug::IgnoresChunks)
             || (self.has(Bug::IgnoresTheLastChunkBesideAVote) && has_snapshot_and_vote);
         if let Some(chunk) = batch.chunk().filter(|_| !ignores_chunk) {
+            disk.received = Some(chunk.snapshot().position());
             self.write_chunk(disk, chunk.offset().try_into()?, chunk.bytes());
         }
         let skips_snapshot = self.has(Bug::SkipsTheSnapshotBesideAVote) && has_snapshot_and_vote;
@@ -186,9 +190,12 @@ impl Store {
         Ok(stored)
     }
 
-    fn write_snapshot(&mut self, _position: LogPosition, bytes: &[u8]) -> Result<()> {
+    fn write_snapshot(&mut self, position: LogPosition, bytes: &[u8]) -> Result<()> {
         let mut disk = self.disk.borrow_mut();
-        disk.next_snapshot = bytes.to_vec();
+        if !(self.has(Bug::AppendsToAnInterruptedSnapshot) && disk.received == Some(position)) {
+            disk.next_snapshot.clear();
+        }
+        disk.next_snapshot.extend(bytes);
         if self.has(Bug::WritesOverTheCurrentSnapshot) {
             disk.current_snapshot = bytes.to_vec();
         }
@@ -320,6 +327,11 @@ fn each_bug_is_found_and_its_loss_is_named() {
             Bug::DropsTheTransferAtAVote,
             "vote-beside-middle-chunk",
             "lost the bytes",
+        ),
+        (
+            Bug::AppendsToAnInterruptedSnapshot,
+            "own-after-interrupted-snapshot",
+            "from `write_snapshot`",
         ),
         (Bug::RunsFull, "random", "`save` failed"),
     ] {

@@ -17,7 +17,7 @@ pub(super) struct Scenario<S, P, E> {
 }
 
 /// The simplest scenario comes first.
-pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 10] {
+pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 11] {
     [
         Scenario {
             name: "appends",
@@ -46,6 +46,10 @@ pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 10] {
         Scenario {
             name: "interrupted-snapshot",
             play: interrupted_snapshot,
+        },
+        Scenario {
+            name: "own-after-interrupted-snapshot",
+            play: own_after_interrupted_snapshot,
         },
         Scenario {
             name: "busy-own-snapshots",
@@ -151,13 +155,14 @@ fn conflicting_snapshot<S, P: Payload, E: Display>(
     cluster.replicate(SECOND, 1)
 }
 
-/// A transfer ends before its last chunk, and the next leader sends another snapshot.
-fn interrupted_snapshot<S, P: Payload, E: Display>(
+/// A transfer ends before its last chunk, and the third node is elected.
+fn interrupt_transfer<S, P: Payload, E: Display>(
     cluster: &mut Cluster<'_, '_, '_, S, P, E>,
 ) -> Outcome {
     cluster.bootstrap(SECOND)?;
     cluster.isolated = Some(TESTED);
     cluster.replicate(SECOND, 1)?;
+    cluster.catch_up(SECOND)?;
     cluster.compact(SECOND)?;
     cluster.isolated = None;
     cluster.replica(SECOND).handle_timeout();
@@ -169,7 +174,22 @@ fn interrupted_snapshot<S, P: Payload, E: Display>(
         }
     }
     cluster.isolated = Some(SECOND);
-    cluster.elect(THIRD)?;
+    cluster.elect(THIRD)
+}
+
+/// The node gets the entries instead, and takes its own snapshot at the index of the interrupted snapshot.
+fn own_after_interrupted_snapshot<S, P: Payload, E: Display>(
+    cluster: &mut Cluster<'_, '_, '_, S, P, E>,
+) -> Outcome {
+    interrupt_transfer(cluster)?;
+    cluster.compact(TESTED)
+}
+
+/// The next leader sends another snapshot.
+fn interrupted_snapshot<S, P: Payload, E: Display>(
+    cluster: &mut Cluster<'_, '_, '_, S, P, E>,
+) -> Outcome {
+    interrupt_transfer(cluster)?;
     cluster.isolated = Some(TESTED);
     cluster.replicate(THIRD, 20)?;
     cluster.compact(THIRD)?;
