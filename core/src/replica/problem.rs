@@ -281,9 +281,8 @@ impl fmt::Display for Problem {
             ),
             Self::StatesDiffer { node, after, at } => write!(
                 f,
-                "node {node} has another state, since a command between {after} and {at}: make `apply` deterministic \
-                 (`check` helps; use no HashMap), then replace the nodes whose state is wrong. That can be the majority: keep \
-                 their data"
+                "node {node} and this node diverged between log indexes {after} and {at}: make `apply` deterministic \
+                 (`check` helps; use no HashMap), and keep the data of all nodes, because the majority can be wrong"
             ),
             Self::WitnessInUse { witness } => write!(
                 f,

@@ -9,8 +9,8 @@ use tokio::time::timeout;
 use super::AdminConfig;
 use crate::admin::observe::Observer;
 use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, State};
-use crate::cluster::status::named_trouble;
-use crate::cluster::troubles::LISTED_ELSEWHERE;
+use crate::cluster::problem_table::Kind;
+use crate::cluster::status::problem_kind::kind_of;
 use crate::cluster::{problems, reachability};
 use crate::doctor::{Answer, Observation, View};
 use crate::net::peers::Peers;
@@ -63,7 +63,7 @@ pub(super) async fn observe(handle: &NodeHandle, config: &AdminConfig) -> Vec<Ob
         .status()
         .problems
         .iter()
-        .any(|it| named_trouble::is(it, LISTED_ELSEWHERE));
+        .any(|it| kind_of(*it) == Kind::ListedElsewhere);
     let claimant = lock(&peers.claimant).clone().filter(|_| is_claimed);
     let addresses = config.configured.iter().cloned().chain(claimant).collect();
     let observer = Observer {

@@ -15,7 +15,7 @@ use crate::cluster::join::request_join;
 use crate::cluster::peer_list::empty_node::{Assignment, EmptyNode};
 use crate::cluster::peer_list::rule::{self, StoredStep};
 use crate::cluster::peer_list::waiting::{Wait, WaitLog, advise};
-use crate::cluster::troubles::{JOINING, NO_ADDRESS};
+use crate::cluster::problem_table::{JOINING, NO_ADDRESS};
 use crate::inbox::Input;
 use crate::net::handshake::survey::LogState;
 use crate::net::listen::{self, listen};

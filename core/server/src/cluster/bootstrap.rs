@@ -12,7 +12,7 @@ use raftbare::{Node, NodeId};
 use raftbare_service::engine::Membership;
 
 use crate::cluster::join;
-use crate::cluster::troubles::{JOINING, LISTED_ELSEWHERE, NEVER_JOINED, NOT_A_MEMBER};
+use crate::cluster::problem_table::{JOINING, LISTED_ELSEWHERE, NEVER_JOINED, NOT_A_MEMBER};
 use crate::{Status, Stop, StopKind};
 
 /// How long a claim is reported as a problem. Members repeat their handshakes more often than this.

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::cluster::troubles::TWO_CLUSTERS;
+use crate::cluster::problem_table::TWO_CLUSTERS;
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::net::peers::Peers;
 use crate::net::surveyor::identify_all;

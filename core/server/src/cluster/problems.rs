@@ -10,9 +10,8 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use crate::cluster::status::named_trouble;
-use crate::cluster::status::problem_kind::shown;
-use crate::cluster::troubles::{STEP_FAILED, TWO_CLUSTERS};
+use crate::cluster::problem_table::Kind;
+use crate::cluster::status::problem_kind::{kind_of, shown};
 use crate::net::handshake::verify_peer::Identity;
 use crate::{Finding, Status};
 
@@ -45,22 +44,22 @@ pub(crate) fn of<P: Payload>(
 pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
     let problems = || shown(&status.problems);
     let is_refusal = |it: &Problem| matches!(it, Problem::RefusedBy { .. });
-    let has_no_majority =
-        status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len();
-    problems().find(|it| {
-        is_stall(it)
-            || is_poison(it)
-            || is_quarantine(it)
-            || matches!(it, Problem::LostData | Problem::NotJoined)
-            || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
-            || (matches!(
-                it,
-                Problem::Troubled {
-                    trouble: TWO_CLUSTERS,
-                    ..
-                }
-            ) && status.is_only_server())
-            || (has_no_majority && is_refusal(it))
+    problems().find(|&problem| match kind_of(problem) {
+        Kind::Outdated
+        | Kind::CommandUnreadable
+        | Kind::CommandNotSkipped
+        | Kind::CommandPanicked
+        | Kind::StepFailed
+        | Kind::Quarantined
+        | Kind::LostData => true,
+        // The other rows of this kind belong to a node with a peer list, which joins by itself.
+        Kind::NotJoined => problem == Problem::NotJoined,
+        Kind::FetchingDatabase => !status.has_vote,
+        Kind::TwoClusters => status.is_only_server(),
+        Kind::RefusedBy => {
+            status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len()
+        }
+        _ => false,
     })
 }
 
@@ -81,20 +80,11 @@ pub(crate) fn is_diverged(status: &Status, id: u64) -> bool {
 
 /// Returns whether apply is halted at a poison command or at a failed step.
 pub(crate) fn is_poison(problem: &Problem) -> bool {
-    matches!(problem, Problem::CommandPanicked { .. }) || named_trouble::is(problem, STEP_FAILED)
+    matches!(kind_of(*problem), Kind::CommandPanicked | Kind::StepFailed)
 }
 
 pub(crate) fn is_quarantine(problem: &Problem) -> bool {
-    matches!(problem, Problem::Troubled { trouble, .. } if *trouble == ConsistencyCheck::QUARANTINED)
-}
-
-fn is_stall(problem: &Problem) -> bool {
-    matches!(
-        problem,
-        Problem::Outdated { .. }
-            | Problem::CommandUnreadable { .. }
-            | Problem::CommandNotSkipped { .. }
-    )
+    kind_of(*problem) == Kind::Quarantined
 }
 
 /// Logs each problem that is present in two samples a second apart, and logs when it is resolved.

@@ -1,9 +1,9 @@
 //! [`Status`]: a node's view of itself and its cluster.
 
 pub(crate) mod blocked;
+pub(crate) mod detailed_trouble;
 mod finding;
 mod json;
-pub(crate) mod named_trouble;
 pub(crate) mod problem_kind;
 
 use raftbare::replica::{Payload, Problem};
@@ -13,6 +13,7 @@ use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
 use serde::Serialize;
 
 use crate::cluster::fault_tolerance::{FaultTolerance, ToleranceTracker};
+use crate::cluster::problem_table::Kind;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
 pub use finding::Finding;
@@ -200,6 +201,12 @@ impl Status {
             self.members = ids().map(member).collect();
         }
         self.has_vote = node.config().voters.contains(&node.id());
+        debug_assert!(
+            problems
+                .iter()
+                .all(|it| problem_kind::kind_of(*it) != Kind::Other),
+            "one of these problems needs a row in the table: {problems:?}"
+        );
         let has_same_problems = problems == self.problems;
         self.problems = problems;
         self.long_command = None;

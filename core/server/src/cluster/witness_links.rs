@@ -16,7 +16,7 @@ use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
 use tracing::warn;
 
-use crate::cluster::troubles::{ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SURPLUS};
+use crate::cluster::problem_table::{ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SURPLUS};
 
 mod endpoint;
 mod serial;

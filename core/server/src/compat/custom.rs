@@ -29,7 +29,7 @@ use crate::telemetry::recorder::Recorder;
 use crate::util::tasks::{Task, task};
 use crate::{Builder, Service, Status, Stop, StopKind};
 
-pub use crate::cluster::troubles::{STORAGE_SLOW, SURPLUS};
+pub use crate::cluster::problem_table::{STORAGE_SLOW, SURPLUS};
 pub use crate::net::handshake::verify_peer::Dialect;
 pub use crate::telemetry::watch_feed::WATCH_PORT;
 

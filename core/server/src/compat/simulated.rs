@@ -10,7 +10,7 @@ use raftbare_service::witness::Record;
 
 use crate::Stop;
 use crate::cluster::witness_links::{self, Verdict};
-use crate::cluster::{bootstrap, problems, troubles};
+use crate::cluster::{bootstrap, problem_table, problems};
 use crate::doctor::View;
 use crate::net::handshake::encode;
 use crate::net::handshake::verify_peer::Identity;
@@ -84,7 +84,7 @@ impl Peer {
 /// Returns the problem of a node that prevents an automatic skip.
 #[must_use]
 pub fn skip_blocked(node: NodeId) -> Problem {
-    let trouble = troubles::MAY_BE_ACKNOWLEDGED;
+    let trouble = problem_table::MAY_BE_ACKNOWLEDGED;
     Problem::Troubled { node, trouble }
 }
 

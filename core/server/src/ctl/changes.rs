@@ -6,6 +6,7 @@ use super::output::{Failure, Outcome, print, spinner};
 use super::status::findings;
 use super::target::Target;
 use crate::admin::protocol::{RESYNC_TIMEOUT, Request};
+use crate::cluster::problem_table::Kind;
 
 /// Longer than the usual timeout of a node, whose own error says more.
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
@@ -32,7 +33,7 @@ impl Transfer {
             && let Ok(report) = session.request(Request::Node, PATIENCE).await
             && findings(&report)
                 .iter()
-                .any(|it| it.kind == "diverged" && it.node == Some(to))
+                .any(|it| it.known_kind() == Kind::Diverged && it.node == Some(to))
         {
             print(format_args!(
                 "Warning: node {to} has diverged from the majority. If it is quarantined, it hands the leadership on at once."

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::output::{Failure, Outcome, print};
 use super::target::Target;
 use crate::admin::protocol::{MemberReport, NodeReport, Request, State};
+use crate::cluster::problem_table::Kind;
 use crate::doctor::Health;
 use crate::{FaultTolerance, Finding};
 
@@ -125,7 +126,7 @@ fn problems(member: &MemberReport) -> impl Iterator<Item = &str> {
 fn awaits_finalization(members: &[MemberReport]) -> bool {
     let mut problems = members.iter().flat_map(|it| findings(&it.node));
     let is_held = |it| field(it, "is_upgrade_held") == true;
-    members.iter().any(is_held) && problems.all(|it| it.kind != "replay_failed")
+    members.iter().any(is_held) && problems.all(|it| it.known_kind() != Kind::ReplayFailed)
 }
 
 /// The lines below the table that concern this member.

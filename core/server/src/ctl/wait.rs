@@ -8,6 +8,7 @@ use super::output::{Failure, Outcome, print};
 use super::status::{fault_tolerance, findings};
 use super::target::Target;
 use crate::admin::protocol::{NodeReport, Request, State};
+use crate::cluster::problem_table::Kind;
 use crate::{FaultTolerance, Finding};
 
 /// How long the result must hold. A failure just before the command takes less to show.
@@ -15,7 +16,7 @@ const HOLD: Duration = Duration::from_secs(3);
 const POLL_PAUSE: Duration = Duration::from_millis(200);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The problems after which an operator will not want to install the same binary on further nodes.
-const FAULTY_BINARY: [&str; 3] = ["replay_failed", "downgrade_failed", "diverged"];
+const FAULTY_BINARY: [Kind; 3] = [Kind::ReplayFailed, Kind::DowngradeFailed, Kind::Diverged];
 
 /// The arguments of `wait`.
 #[derive(Debug, clap::Args)]
@@ -57,7 +58,7 @@ impl Wait {
                 // This is no failure, because the script can be the rollback.
                 for problem in problems
                     .iter()
-                    .filter(|it| FAULTY_BINARY.contains(&&*it.kind))
+                    .filter(|it| FAULTY_BINARY.contains(&it.known_kind()))
                 {
                     print(format_args!("Warning: {problem}"));
                 }

@@ -3,24 +3,29 @@
 use std::ops::Deref;
 
 use super::{Answer, MemberView, Observation, Step, View};
+use crate::cluster::problem_table::Kind;
 use crate::{Action, Finding, Remedy};
 
 // Groups of problem kinds.
 /// The node's thread does not run, so the rest of its status is out of date.
-pub(super) const BLOCKED: &[&str] = &["hung", "long_work", "long_command"];
-pub(super) const SILENT: &[&str] = &["member_silent", "unreachable"];
-pub(super) const LOST_DATA: &[&str] = &["member_lost_data", "lost_data"];
+pub(super) const BLOCKED: &[Kind] = &[Kind::Hung, Kind::LongWork, Kind::LongCommand];
+pub(super) const SILENT: &[Kind] = &[Kind::MemberSilent, Kind::Unreachable];
+pub(super) const LOST_DATA: &[Kind] = &[Kind::MemberLostData, Kind::LostData];
 /// A witness answers, but does not vote.
-pub(super) const NO_VOTE: &[&str] = &[
-    "refused_by",
-    "witness_foreign",
-    "witness_superseded",
-    "recovery_unfinished",
+pub(super) const NO_VOTE: &[Kind] = &[
+    Kind::RefusedBy,
+    Kind::WitnessForeign,
+    Kind::WitnessSuperseded,
+    Kind::RecoveryUnfinished,
 ];
-pub(super) const BAD_DISK: &[&str] = &["store_stalled", "stalled_disk", "witness_storage_failed"];
+pub(super) const BAD_DISK: &[Kind] = &[
+    Kind::StoreStalled,
+    Kind::StalledDisk,
+    Kind::WitnessStorageFailed,
+];
 /// The node's data directory is no complete copy.
-pub(super) const BAD_COPY: &[&str] = &["store_missing", "database_corrupt", "no_donor"];
-pub(super) const DIVERGED: &[&str] = &["diverged"];
+pub(super) const BAD_COPY: &[Kind] = &[Kind::StoreMissing, Kind::DatabaseCorrupt, Kind::NoDonor];
+pub(super) const DIVERGED: &[Kind] = &[Kind::Diverged];
 
 /// A server that has answered.
 #[derive(Clone, Copy)]
@@ -81,10 +86,7 @@ impl<'a> Server<'a> {
         let (name, fact) = (self.name(), &problem.fact);
         match fact.strip_prefix("this node") {
             Some(rest) => format!("{name}{rest}"),
-            None if problem.node.is_some()
-                && !fact.to_lowercase().contains("this ")
-                && problem.kind != "states_differ" =>
-            {
+            None if problem.node.is_some() && !fact.to_lowercase().contains("this ") => {
                 fact.clone()
             }
             None => format!("{name} reports: {fact}"),
@@ -150,8 +152,8 @@ impl<'a> Census<'a> {
             .flat_map(|server| {
                 let is_current = move |it: &&Finding| {
                     !server.reports(BLOCKED)
-                        || BLOCKED.contains(&&*it.kind)
-                        || BAD_COPY.contains(&&*it.kind)
+                        || BLOCKED.contains(&it.known_kind())
+                        || BAD_COPY.contains(&it.known_kind())
                 };
                 server
                     .view
@@ -163,12 +165,12 @@ impl<'a> Census<'a> {
     }
 
     /// Returns a problem of one of these kinds that concerns node `id`, whoever reports it.
-    pub(super) fn find(&self, id: u64, kinds: &[&str]) -> Option<(Server<'a>, &'a Finding)> {
+    pub(super) fn find(&self, id: u64, kinds: &[Kind]) -> Option<(Server<'a>, &'a Finding)> {
         self.problems()
-            .find(|(by, it)| it.node.unwrap_or(by.id) == id && kinds.contains(&&*it.kind))
+            .find(|(by, it)| it.node.unwrap_or(by.id) == id && kinds.contains(&it.known_kind()))
     }
 
-    pub(super) fn has(&self, id: u64, groups: &[&[&str]]) -> bool {
+    pub(super) fn has(&self, id: u64, groups: &[&[Kind]]) -> bool {
         groups.iter().any(|kinds| self.find(id, kinds).is_some())
     }
 
@@ -183,9 +185,9 @@ impl<'a> Census<'a> {
     /// Returns whether a member can take part in a commit now. A member without its store still can, although it is no copy.
     fn can_commit(&self, member: &MemberView) -> bool {
         let others = [
-            "member_silent",
-            "member_rejects_entries",
-            "member_rejects_snapshot",
+            Kind::MemberSilent,
+            Kind::MemberRejectsEntries,
+            Kind::MemberRejectsSnapshot,
         ];
         !self.is_missing(member) && !self.has(member.id, &[BLOCKED, BAD_DISK, &others])
     }

@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::{Action, Remedy};
+use crate::cluster::problem_table::Kind;
+use crate::{Action, Finding, Remedy};
 
 /// What is wrong, and what to do.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -158,8 +159,17 @@ impl Step {
 }
 
 impl Diagnosis {
-    pub(super) fn cause(&mut self, kind: &str, node: Option<u64>, fact: impl Into<String>) {
-        let (kind, fact) = (kind.to_owned(), fact.into());
+    pub(super) fn cause(&mut self, kind: Kind, node: Option<u64>, fact: impl Into<String>) {
+        self.add_cause(kind.label(), node, fact.into());
+    }
+
+    /// Adds a problem that a node reports. It keeps its label, even if only a newer release has that label.
+    pub(super) fn reported_cause(&mut self, problem: &Finding, node: Option<u64>, fact: String) {
+        self.add_cause(&problem.kind, node, fact);
+    }
+
+    fn add_cause(&mut self, label: &str, node: Option<u64>, fact: String) {
+        let kind = label.to_owned();
         let cause = Cause { kind, node, fact };
         if !self.causes.contains(&cause) {
             self.causes.push(cause);

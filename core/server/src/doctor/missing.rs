@@ -3,6 +3,10 @@
 use super::census::{BAD_COPY, Census, DIVERGED, LOST_DATA, NO_VOTE, SILENT, Server, is_majority};
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step, View};
 use crate::Action;
+use crate::cluster::problem_table::{
+    ASK_A_MEMBER, DUPLICATE_NODE, Kind, MEMBER_DISPLACED, NO_DATA, NO_QUORUM, NOT_A_PEER,
+    NOT_THE_MEMBER, ONLY_COPY_MISSING, PEER_ABSENT, SERVER_MISSING, VOLUME_MISSING,
+};
 
 /// Explains each missing member, and each running node that is not a member yet.
 pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
@@ -14,7 +18,7 @@ pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         if census.serves() && !census.can_spare(member.id) {
             fact += ". Do not remove it before the other members are repaired: the cluster would lack a quorum or a sound copy";
         }
-        let is_upgrading = census.has(member.id, &[&["not_upgraded"]])
+        let is_upgrading = census.has(member.id, &[&[Kind::NotUpgraded]])
             || census.servers.iter().any(|it| it.is_upgrade_held);
         if is_upgrading && !member.is_witness {
             fact += ". Its removal can finalize the upgrade, which rules out a rollback, unless another member holds the upgrade";
@@ -31,7 +35,7 @@ pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
                 "{} is running, but has not joined. Its log has the reason",
                 server.name()
             );
-            diagnosis.cause("not_joined", server.node(), fact);
+            diagnosis.cause(Kind::NotJoined, server.node(), fact);
             // With a node ID but no cluster, it waits for a bootstrap that will never happen. A listed peer joins by
             // itself, and can be a voter by the time that the operator acts.
             let is_listed = census.reference.peers.iter().any(|it| it == server.address);
@@ -53,11 +57,8 @@ pub(super) fn peers(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         if let Some(Answer::Silent(reason)) = census.answer_at(address)
             && census.members().all(|it| it.address != *address)
         {
-            let fact = format!(
-                "{address} is in the peer list, but is no member and does not answer: {reason}. If it is retired, take it \
-                 off the list. If it exits because it was removed, its data counts as lost below"
-            );
-            diagnosis.cause("peer_absent", None, fact);
+            let fact = PEER_ABSENT.fact_with(&[("address", address), ("reason", reason)]);
+            diagnosis.cause(Kind::PeerAbsent, None, fact);
             // Its data directory can be that of the wanted cluster, so it must show itself first.
             let rejoin = census
                 .serves()
@@ -74,12 +75,10 @@ pub(super) fn second_server(
     diagnosis: &mut Diagnosis,
 ) {
     let servers = census.members().filter(|it| !it.is_witness).count();
-    if servers > 1 || !census.reference.reports(&["witness_in_use"]) {
+    if servers > 1 || !census.reference.reports(&[Kind::WitnessInUse]) {
         return;
     }
-    let fact =
-        "the witness has only one server, so no write has a copy until a second server joins";
-    diagnosis.cause("server_missing", None, fact);
+    diagnosis.cause(Kind::ServerMissing, None, SERVER_MISSING.fact);
     for silent in observations
         .iter()
         .filter(|it| matches!(it.answer, Answer::Silent(_)))
@@ -92,7 +91,7 @@ pub(super) fn second_server(
     }
 }
 
-fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Option<Step>) {
+fn explain(census: &Census<'_>, member: &MemberView) -> (Kind, String, Option<Step>) {
     let (id, address) = (member.id, &member.address);
     let step = |action| census.step(action, id);
     let (replace, remove) = (
@@ -107,36 +106,37 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
         // A leader never takes back a server that it has excluded.
         let mount = step(Action::MountVolume).or(Condition::Lost, replace.clone());
         return (
-            "member_lost_data",
+            Kind::MemberLostData,
             fact,
             replace.filter(|_| !member.is_witness).or(Some(mount)),
         );
     }
     if let Some((by, problem)) = census.find(id, NO_VOTE).filter(|_| member.is_witness) {
-        let step = match &*problem.kind {
+        let step = match problem.known_kind() {
             // The witness that answers must keep its record.
-            "witness_foreign" => Some(step(Action::CorrectSettings).or(Condition::Lost, remove)),
-            "refused_by" => Some(step(Action::CheckDisk).or(Condition::Lost, replace)),
-            "witness_superseded" => remove,
+            Kind::WitnessForeign => Some(step(Action::CorrectSettings).or(Condition::Lost, remove)),
+            Kind::RefusedBy => Some(step(Action::CheckDisk).or(Condition::Lost, replace)),
+            Kind::WitnessSuperseded => remove,
             _ => replace,
         };
-        return (&problem.kind, by.quote(problem), step);
+        return (problem.known_kind(), by.quote(problem), step);
     }
     match census.answer_at(address).filter(|_| !member.is_witness) {
         Some(Answer::Server(other)) if answers_twice(census, other, address) => {
-            let fact = format!(
-                "node {} answers at its own address, and also at {address}, the address of node {id}. If that is a second \
-                 process with a copy of its data directory, stop it at once: it can vote twice. Otherwise, correct the addresses",
-                other.id
-            );
+            let fact = DUPLICATE_NODE.fact_with(&[
+                ("node", &id),
+                ("other", &other.id),
+                ("address", address),
+            ]);
             let mount = step(Action::MountVolume).or(Condition::Lost, replace);
-            ("duplicate_node", fact, Some(mount))
+            (Kind::DuplicateNode, fact, Some(mount))
         }
         Some(Answer::Server(other)) if other.has_data() => {
-            let mut fact = format!(
-                "node {id} is still a member, but node {} has taken its place at {address}",
-                other.id
-            );
+            let mut fact = MEMBER_DISPLACED.fact_with(&[
+                ("node", &id),
+                ("other", &other.id),
+                ("address", address),
+            ]);
             // If two members take turns at one address, each diagnosis asks for the other. A learner is not worth that.
             let vacant = vacant_address(census).filter(|_| census.server(other.id).is_some());
             let mount = (vacant.or(member.is_voter.then_some(address)))
@@ -144,22 +144,25 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
             if remove.is_none() && mount.is_none() {
                 fact += ". If it has data, start it on another machine";
             }
-            ("member_displaced", fact, remove.or(mount))
+            (Kind::MemberDisplaced, fact, remove.or(mount))
         }
         Some(Answer::Server(other)) => {
-            let fact =
-                format!("node {id} is missing: the node at {address} has an empty data directory");
+            let fact = VOLUME_MISSING.fact_with(&[("node", &id), ("address", address)]);
             let otherwise = if other.id == id { replace } else { remove };
             (
-                "volume_missing",
+                Kind::VolumeMissing,
                 fact,
                 Some(step(Action::MountVolume).or(Condition::Lost, otherwise)),
             )
         }
         Some(Answer::Stranger(reason)) => {
-            let fact = format!("{address} does not lead to node {id}: {reason}");
+            let fact = NOT_THE_MEMBER.fact_with(&[
+                ("node", &id),
+                ("address", address),
+                ("reason", reason),
+            ]);
             (
-                "wrong_peer",
+                Kind::WrongPeer,
                 fact,
                 Some(step(Action::CorrectSettings).or(Condition::Lost, remove)),
             )
@@ -173,7 +176,7 @@ fn explain<'a>(census: &Census<'a>, member: &MemberView) -> (&'a str, String, Op
                 _ => format!("node {id} does not answer"),
             };
             (
-                "member_silent",
+                Kind::MemberSilent,
                 fact,
                 Some(Step::start(Some(id), address).or(Condition::Lost, replace)),
             )
@@ -202,7 +205,7 @@ fn answers_twice(census: &Census<'_>, view: &View, address: &str) -> bool {
 /// If nothing serves because members are missing, says what cannot be known, and adds the last resort to the last step.
 pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     let is_lost = |it: &MemberView| {
-        census.is_missing(it) || census.has(it.id, &[&["witness_storage_failed"]])
+        census.is_missing(it) || census.has(it.id, &[&[Kind::WitnessStorageFailed]])
     };
     let new_voters = &census.reference.new_voters;
     let has_majority = is_majority(census.members().filter(|it| it.is_voter), |it| !is_lost(it))
@@ -211,21 +214,17 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
                 census.members().filter(|it| new_voters.contains(&it.id)),
                 |it| !is_lost(it),
             ));
-    let is_awaited = |it| is_lost(it) && census.has(it.id, &[&["witness_ahead"]]);
+    let is_awaited = |it| is_lost(it) && census.has(it.id, &[&[Kind::WitnessAhead]]);
     let awaited = census.members().find(|it| is_awaited(it));
     let mut fact = match awaited {
         _ if census.serves() => return,
-        Some(MemberView { id, .. }) => format!(
-            "node {id} has committed with the witness, so it can have the only copy of recent writes. The doctor cannot know \
-             whether it is down, or cut off and still serving"
-        ),
+        Some(member) => ONLY_COPY_MISSING.fact_with(&[("node", &member.id)]),
         None if has_majority => return,
-        None => "too few voters answer. The doctor cannot know whether the others are down, or cut off and still serving, \
-                 nor which writes they have".to_owned(),
+        None => NO_QUORUM.fact.to_owned(),
     };
     let survivors = census.members().filter_map(|it| census.server(it.id));
     let is_usable = |it: &Server<'_>| {
-        it.has_data() && !census.has(it.id, &[BAD_COPY]) && !it.reports(&["fetching_database"])
+        it.has_data() && !census.has(it.id, &[BAD_COPY]) && !it.reports(&[Kind::FetchingDatabase])
     };
     let survivors = Vec::from_iter(survivors.filter(is_usable));
     // A diverged state continues only if it is the last one.
@@ -238,13 +237,13 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         // Another server may have been recovered already.
         _ if survivors
             .iter()
-            .any(|it| it.reports(&["witness_superseded"])) =>
+            .any(|it| it.reports(&[Kind::WitnessSuperseded])) =>
         {
             None
         }
         Some(survivor) => {
             let is_gone =
-                |it: &MemberView| is_lost(it) && !census.has(it.id, &[&["recovery_unfinished"]]);
+                |it: &MemberView| is_lost(it) && !census.has(it.id, &[&[Kind::RecoveryUnfinished]]);
             let without_witness = census.members().any(|it| it.is_witness && is_gone(it));
             Some(
                 Step {
@@ -261,7 +260,7 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
                 .only_if(Condition::AllLost),
         ),
     };
-    diagnosis.cause("unknown", None, fact);
+    diagnosis.cause(Kind::Unknown, None, fact);
     let brings_back = |it: &&mut Step| {
         it.remedy
             .node
@@ -300,20 +299,19 @@ pub(super) fn cluster(
         for problem in server
             .problems
             .iter()
-            .filter(|it| !["no_leader", "unreachable"].contains(&&*it.kind))
+            .filter(|it| ![Kind::NoLeader, Kind::Unreachable].contains(&it.known_kind()))
         {
-            diagnosis.cause(&problem.kind, server.node(), server.quote(problem));
-            if problem.remedy.action == Action::CorrectSettings || problem.kind == "refused_by" {
+            diagnosis.reported_cause(problem, server.node(), server.quote(problem));
+            if problem.remedy.action == Action::CorrectSettings
+                || problem.known_kind() == Kind::RefusedBy
+            {
                 diagnosis.step(server.step(Action::CorrectSettings));
             }
         }
     }
     if let Some(member) = servers.iter().find(|it| it.has_data()) {
-        let fact = format!(
-            "the doctor cannot know more from here: node {} has data, but reports only to members",
-            member.id
-        );
-        diagnosis.cause("unknown", None, fact);
+        let fact = ASK_A_MEMBER.fact_with(&[("node", &member.id)]);
+        diagnosis.cause(Kind::Unknown, None, fact);
         diagnosis.steps = vec![member.step(Action::RunDoctor)];
         return;
     }
@@ -331,16 +329,16 @@ pub(super) fn cluster(
         match answer {
             Answer::Silent(reason) => {
                 diagnosis.cause(
-                    "member_silent",
+                    Kind::MemberSilent,
                     None,
                     format!("{address} does not answer: {reason}"),
                 );
                 diagnosis.step(Step::start(None, address));
             }
             Answer::Stranger(reason) => diagnosis.cause(
-                "wrong_peer",
+                Kind::WrongPeer,
                 None,
-                format!("{address} is no peer: {reason}"),
+                NOT_A_PEER.fact_with(&[("address", address), ("reason", reason)]),
             ),
             Answer::Server(_) if expects_data => {
                 diagnosis.step(Step::new(Action::MountVolume.here(), address));
@@ -348,11 +346,7 @@ pub(super) fn cluster(
             Answer::Server(_) => {}
         }
     }
-    diagnosis.cause(
-        "unknown",
-        None,
-        "no node that answers has data. The doctor cannot know whether a cluster has existed",
-    );
+    diagnosis.cause(Kind::Unknown, None, NO_DATA.fact);
     if let Some((step, first)) = diagnosis.steps.last_mut().zip(servers.first()) {
         step.alternatives
             .push(first.step(Action::Restore).only_if(Condition::AllLost));

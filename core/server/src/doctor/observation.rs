@@ -7,6 +7,7 @@ use raftbare_service::RawMachine;
 use raftbare_service::engine::{Engine, MemberState, Membership};
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::problem_table::Kind;
 use crate::cluster::status::problem_kind::shown;
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::{Finding, Status};
@@ -200,8 +201,10 @@ impl View {
         !self.members.is_empty()
     }
 
-    pub(super) fn reports(&self, kinds: &[&str]) -> bool {
-        self.problems.iter().any(|it| kinds.contains(&&*it.kind))
+    pub(super) fn reports(&self, kinds: &[Kind]) -> bool {
+        self.problems
+            .iter()
+            .any(|it| kinds.contains(&it.known_kind()))
     }
 
     pub(super) fn is(&self, member: &MemberView) -> bool {

@@ -2,19 +2,24 @@
 
 use super::census::{BAD_DISK, BLOCKED, Census, SILENT, Server};
 use super::{Condition, Diagnosis, Step};
+use crate::cluster::problem_table::{Kind, NOT_SERVING};
 use crate::{Action, Finding};
 
 /// The node's binary cannot apply the log.
-const HALTED: &[&str] = &["command_panicked", "command_unreadable", "step_failed"];
+const HALTED: &[Kind] = &[
+    Kind::CommandPanicked,
+    Kind::CommandUnreadable,
+    Kind::StepFailed,
+];
 /// The new binary may be faulty, so it must not spread, nor return to a node that was rolled back.
-const SUSPECT: &[&str] = &["replay_failed", "downgrade_failed", "diverged"];
+const SUSPECT: &[Kind] = &[Kind::ReplayFailed, Kind::DowngradeFailed, Kind::Diverged];
 
 pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     let (symptoms, causes): (Vec<_>, Vec<_>) = census
         .problems()
         .partition(|(by, it)| is_symptom(census, *by, it));
     let describe = |diagnosis: &mut Diagnosis, by: Server<'_>, problem: &Finding| {
-        diagnosis.cause(&problem.kind, problem.node.or(by.node()), by.quote(problem));
+        diagnosis.reported_cause(problem, problem.node.or(by.node()), by.quote(problem));
     };
     for (by, problem) in causes {
         describe(diagnosis, by, problem);
@@ -28,18 +33,18 @@ pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     for (by, problem) in symptoms {
         describe(diagnosis, by, problem);
         // The member has resumed. But with a faulty binary, it panics and copies a state again and again.
-        if let Some(id) = problem.node.filter(|_| problem.kind == "member_halted") {
+        if let Some(id) = problem
+            .node
+            .filter(|_| problem.known_kind() == Kind::MemberHalted)
+        {
             let correct = census.step(Action::CorrectBinary, id);
             diagnosis.step(Step::new(Action::Wait.here(), ""));
             diagnosis.step(correct.only_if(Condition::HasPanicked));
         }
     }
     for server in census.servers.iter().filter(|it| it.serves == Some(false)) {
-        let fact = format!(
-            "{} does not serve, and the doctor cannot know why. An election may be under way",
-            server.name()
-        );
-        diagnosis.cause("unknown", server.node(), fact);
+        let fact = NOT_SERVING.fact_with(&[("name", &server.name())]);
+        diagnosis.cause(Kind::Unknown, server.node(), fact);
     }
 }
 
@@ -50,33 +55,43 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
     let is_out =
         |id| is_missing(id) || census.member(id).is_none() || census.has(id, &[BLOCKED, BAD_DISK]);
     let anywhere = |kinds| census.servers.iter().any(|it| it.reports(kinds));
-    match &*problem.kind {
+    match problem.known_kind() {
         _ if is_missing(id) => true,
-        "unreachable" if is_only_configured(census, by, id) => false,
-        "no_leader" | "witness_in_use" | "witness_ahead" | "snapshot_damaged" | "not_joined" => {
-            true
-        }
-        "member_silent" | "unreachable" | "refused_by" | "witness_waits" | "busy" => is_out(id),
-        "link_lost" => is_out(id) || problem.remedy.node.is_some_and(is_out),
-        "lagging" | "member_rejects_entries" => {
+        Kind::Unreachable if is_only_configured(census, by, id) => false,
+        Kind::NoLeader
+        | Kind::WitnessInUse
+        | Kind::WitnessAhead
+        | Kind::SnapshotDamaged
+        | Kind::NotJoined => true,
+        Kind::MemberSilent
+        | Kind::Unreachable
+        | Kind::RefusedBy
+        | Kind::WitnessWaits
+        | Kind::Busy => is_out(id),
+        Kind::LinkLost => is_out(id) || problem.remedy.node.is_some_and(is_out),
+        Kind::Lagging | Kind::MemberRejectsEntries => {
             is_out(id)
-                || anywhere(&["snapshot_withheld"])
+                || anywhere(&[Kind::SnapshotWithheld])
                 || census.has(
                     id,
-                    &[SILENT, HALTED, &["slow_disk", "no_donor", "outdated"]],
+                    &[
+                        SILENT,
+                        HALTED,
+                        &[Kind::SlowDisk, Kind::NoDonor, Kind::Outdated],
+                    ],
                 )
                 || census
                     .server(id)
-                    .is_some_and(|it| it.reports(&["fetching_database"]))
+                    .is_some_and(|it| it.reports(&[Kind::FetchingDatabase]))
         }
-        "member_halted" => {
-            census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&["outdated"])
+        Kind::MemberHalted => {
+            census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&[Kind::Outdated])
         }
-        "not_upgraded" => is_out(id) || anywhere(HALTED) || anywhere(SUSPECT),
-        "hung" => by.reports(&["long_command"]),
-        "store_stalled" => census.has(id, &[&["stalled_disk"]]),
-        "quarantined" => true,
-        "states_differ" | "divergence_undecided" => census
+        Kind::NotUpgraded => is_out(id) || anywhere(HALTED) || anywhere(SUSPECT),
+        Kind::Hung => by.reports(&[Kind::LongCommand]),
+        Kind::StoreStalled => census.has(id, &[&[Kind::StalledDisk]]),
+        Kind::Quarantined => true,
+        Kind::StatesDiffer | Kind::DivergenceUndecided => census
             .problems()
             .any(|it| it.1.remedy.action == Action::Resync),
         _ => false,
@@ -101,76 +116,79 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             .then(|| step(Action::Restore))
     };
     // Nothing is skipped while a running member has applied the command.
-    let is_past = |it: &Server<'_>| it.halted_at.is_none() && it.reports(&["quarantined"]);
+    let is_past = |it: &Server<'_>| it.halted_at.is_none() && it.reports(&[Kind::Quarantined]);
     let skip = by
         .halted_at
         .filter(|_| !census.serves() && !census.servers.iter().any(is_past))
         .map(|index| by.step(Action::Skip { index }));
-    let only = match &*problem.kind {
-        "unreachable" if is_only_configured(census, by, id) => {
+    let only = match problem.known_kind() {
+        Kind::Unreachable if is_only_configured(census, by, id) => {
             Step::start(Some(id), "").or(Condition::Lost, step(Action::Rejoin))
         }
         // Both nodes have answered the doctor.
-        "member_silent" | "unreachable" => step(Action::CheckNetwork),
-        "refused_by" | "never_joined" => step(Action::CorrectSettings),
+        Kind::MemberSilent | Kind::Unreachable => step(Action::CheckNetwork),
+        Kind::RefusedBy | Kind::NeverJoined => step(Action::CorrectSettings),
         // A restart would erase what may be the last copy.
-        "hung" | "command_panicked"
-            if by.reports(&["store_missing"]) && census.other_copy(id).is_none() =>
+        Kind::Hung | Kind::CommandPanicked
+            if by.reports(&[Kind::StoreMissing]) && census.other_copy(id).is_none() =>
         {
             wait()
         }
-        "hung" => step(Action::Restart)
+        Kind::Hung => step(Action::Restart)
             .only_if(Condition::Overdue)
             .or(Condition::Persists, step(Action::CorrectBinary)),
-        "long_command" => {
-            let can_restart = !by.reports(&["store_missing"]) || census.other_copy(id).is_some();
+        Kind::LongCommand => {
+            let can_restart = !by.reports(&[Kind::StoreMissing]) || census.other_copy(id).is_some();
             let wait = by.step(Action::Wait).or(Condition::NoCorrectBinary, skip);
             wait.or(
                 Condition::Persists,
                 can_restart.then(|| by.step(Action::Restart)),
             )
         }
-        "command_panicked" | "command_unreadable" => {
+        Kind::CommandPanicked | Kind::CommandUnreadable => {
             step(Action::CorrectBinary).or(Condition::NoCorrectBinary, skip)
         }
         // A finalization cannot be undone, so it follows only when nothing else is wrong.
-        "rollback_closing" | "rollback_closed" => {
-            let is_ready = census
-                .problems()
-                .all(|it| it.1.kind.starts_with("rollback_"));
+        Kind::RollbackClosing | Kind::RollbackClosed => {
+            let is_ready = census.problems().all(|it| {
+                matches!(
+                    it.1.known_kind(),
+                    Kind::RollbackClosing | Kind::RollbackClosed
+                )
+            });
             let finalize = Step::new(Action::FinalizeUpgrade.here(), "");
             return vec![is_ready.then(|| finalize.run_at(census.reference.address))];
         }
         // Without a donor, only a replay of its own log can leave the command out.
-        "command_not_skipped" if !census.serves() && !by.reports(&["store_missing"]) => {
+        Kind::CommandNotSkipped if !census.serves() && !by.reports(&[Kind::StoreMissing]) => {
             step(Action::Restart)
         }
         // A node without a state may not know the asker as a member, and its binary can be too old or too new.
-        "member_halted" => {
+        Kind::MemberHalted => {
             step(Action::RunDoctor).or(Condition::Persists, step(Action::CorrectBinary))
         }
-        "listed_elsewhere" => step(Action::MountVolume).only_if(Condition::VolumeMissing),
-        "no_donor" if census.other_copy(id).is_some() => wait(),
-        "no_donor" => step(Action::MountVolume).or(Condition::AllLost, restore()),
-        "witness_surplus" => {
+        Kind::ListedElsewhere => step(Action::MountVolume).only_if(Condition::VolumeMissing),
+        Kind::NoDonor if census.other_copy(id).is_some() => wait(),
+        Kind::NoDonor => step(Action::MountVolume).or(Condition::AllLost, restore()),
+        Kind::WitnessSurplus => {
             let remove = step(Action::Remove).run_at(census.reference.address);
             return vec![census.can_spare(id).then_some(remove)];
         }
-        "store_missing" => {
+        Kind::StoreMissing => {
             let remount = || {
                 by.serves()
                     .then(|| step(Action::MountVolume).or(Condition::AllLost, restore()))
             };
             return vec![backup(by), replace().or_else(remount)];
         }
-        "database_corrupt" => {
+        Kind::DatabaseCorrupt => {
             let repair = census.take_out(Action::ReplaceDatabase, id);
             return vec![
                 Some(step(Action::CheckDisk).or(Condition::AllLost, restore())),
                 repair,
             ];
         }
-        "member_rejects_snapshot" => {
+        Kind::MemberRejectsSnapshot => {
             let transfer = census
                 .other_copy(by.id)
                 .map(|it| it.step(Action::Transfer).run_at(by.address));
@@ -183,7 +201,7 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
                 replace,
             ];
         }
-        "states_differ" => {
+        Kind::StatesDiffer => {
             let correct = Step::new(Action::CorrectAllBinaries.here(), "");
             // The leader sends its snapshot to the replacement.
             let transfer = (by.serves() && census.servers.len() > 2)
@@ -196,7 +214,7 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             ];
         }
         // The servers have never added this witness, so it may be the last trace of their real cluster.
-        "witness_foreign" => {
+        Kind::WitnessForeign => {
             let mount = by
                 .step(Action::MountVolume)
                 .only_if(Condition::VolumeMissing);

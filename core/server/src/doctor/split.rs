@@ -3,6 +3,7 @@
 use super::census::{Server, is_majority};
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, View};
 use crate::Action;
+use crate::cluster::problem_table::{Kind, REMOVED};
 
 /// Returns whether the servers belong to several clusters. Only the operator knows which of them has the wanted data.
 pub(super) fn two_clusters(
@@ -79,7 +80,7 @@ pub(super) fn two_clusters(
             diagnosis.step(step.only_if(Condition::Unwanted { cluster }));
         }
     }
-    diagnosis.cause("two_clusters", None, fact);
+    diagnosis.cause(Kind::TwoClusters, None, fact);
     true
 }
 
@@ -116,15 +117,12 @@ pub(super) fn removed(servers: &[Server<'_>], diagnosis: &mut Diagnosis) -> bool
         if let Some(problem) = server
             .problems
             .iter()
-            .find(|it| it.kind == "recovered_elsewhere")
+            .find(|it| it.known_kind() == Kind::RecoveredElsewhere)
         {
-            diagnosis.cause(&problem.kind, server.node(), server.quote(problem));
+            diagnosis.reported_cause(problem, server.node(), server.quote(problem));
         } else if successor.is_some() {
-            let fact = format!(
-                "node {} is running, but was removed. After `recover`, its data directory can have writes that the cluster lacks",
-                server.id
-            );
-            diagnosis.cause("removed", server.node(), fact);
+            let fact = REMOVED.fact_with(&[("node", &server.id)]);
+            diagnosis.cause(Kind::Removed, server.node(), fact);
         } else {
             continue;
         }

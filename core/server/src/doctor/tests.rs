@@ -4,7 +4,8 @@ use raftbare::NodeId;
 use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use super::*;
-use crate::cluster::troubles::*;
+use crate::cluster::problem_table::*;
+use crate::cluster::status::detailed_trouble;
 use crate::{Finding, Problem, Trouble};
 
 /// Node `id` has the address `id`. Node 1 asks.
@@ -112,6 +113,14 @@ fn outline(step: &Step) -> String {
     words.join(" ")
 }
 
+fn corrupt_page() -> Trouble {
+    detailed_trouble::new(CORRUPT_PAGE, &[("table", &"orders")])
+}
+
+fn long_command() -> Trouble {
+    detailed_trouble::new(LONG_COMMAND, &[("index", &8)])
+}
+
 fn panics(view: &mut View) {
     (view.serves, view.halted_at) = (Some(false), Some(8));
     view.problems
@@ -144,10 +153,10 @@ fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
         .gives("member_silent: Start2 | Lost Replace2 via1");
     cluster("ssw").down(2).troubled(1, 3, STORAGE_FAILED)
         .gives("member_silent witness_storage_failed: CheckDisk3; Start2");
-    cluster("sss").troubled(2, 2, CORRUPT_PAGE).gives("database_corrupt: CheckDisk2; ReplaceDatabase2");
-    cluster("sss").down(3).troubled(2, 2, CORRUPT_PAGE)
+    cluster("sss").troubled(2, 2, corrupt_page()).gives("database_corrupt: CheckDisk2; ReplaceDatabase2");
+    cluster("sss").down(3).troubled(2, 2, corrupt_page())
         .gives("member_silent database_corrupt: CheckDisk2; Start3 | Lost Replace3 via1");
-    cluster("ssw").down(2).troubled(1, 1, CORRUPT_PAGE)
+    cluster("ssw").down(2).troubled(1, 1, corrupt_page())
         .gives("member_silent database_corrupt: CheckDisk1 | AllLost Restore1; Start2");
     cluster("sss").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; Replace1 via2");
     cluster("s").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; MountVolume1 | AllLost Restore1");
@@ -158,7 +167,7 @@ fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
 #[test]
 #[rustfmt::skip]
 fn waiting_is_not_the_only_advice_for_what_can_last() {
-    cluster("sss").troubled(2, 2, LONG_COMMAND).gives("long_command: Wait2 | Persists Restart2");
+    cluster("sss").troubled(2, 2, long_command()).gives("long_command: Wait2 | Persists Restart2");
     cluster("ss").says(1, Problem::Unreachable { node: node(3) }).gives("unreachable: Start | Lost Rejoin");
 }
 

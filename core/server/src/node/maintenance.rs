@@ -5,7 +5,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ConsistencyCheck, Engine, Maintenance, PoisonRecovery, Stall};
 use tracing::error;
 
-use crate::cluster::troubles::MAY_BE_ACKNOWLEDGED;
+use crate::cluster::problem_table::MAY_BE_ACKNOWLEDGED;
 use crate::machine_type::describe_command;
 use crate::storage::log::Payload;
 use crate::util::tasks::discard;

@@ -11,7 +11,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::Problem;
-use crate::cluster::troubles::STORE_MISSING;
+use crate::cluster::problem_table::STORE_MISSING;
 use crate::util::tasks::{job, task};
 
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -9,7 +9,7 @@ use raftbare_service::engine::{Engine, WitnessPolicy};
 use tracing::warn;
 
 use crate::Problem;
-use crate::cluster::troubles::CHECK_FAILS;
+use crate::cluster::problem_table::CHECK_FAILS;
 use crate::net::carrier::Carrier;
 use crate::net::links::Links;
 use crate::storage::log::Payload;

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{info, warn};
 
-use crate::cluster::troubles::SUPERSEDED;
+use crate::cluster::problem_table::SUPERSEDED;
 use crate::cluster::witness_links::{
     SpawnTask, Verdict, WitnessEndpoint, WitnessReport, WitnessStream, dismissal,
 };

@@ -10,7 +10,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Cause, Diagnostics, Engine, History};
 
 use crate::cluster::reachability::witness_problem;
-use crate::cluster::status::problem_kind;
+use crate::cluster::status::problem_kind::kind_of;
 use crate::inbox::Call;
 use crate::storage::disk::{Payload, StoreTimes};
 use crate::util::histogram::Histogram;
@@ -106,8 +106,9 @@ fn write_problems(problems: &[Problem], text: &mut Text) {
     let help = "Number of problems that an operator should look at.";
     text.gauge("problems", help, problems.len());
     let mut kinds = BTreeMap::new();
-    for kind in problems.iter().copied().map(problem_kind::of) {
-        *kinds.entry(format!("kind=\"{kind}\"")).or_insert(0) += 1;
+    for &problem in problems {
+        let label = kind_of(problem).label();
+        *kinds.entry(format!("kind=\"{label}\"")).or_insert(0) += 1;
     }
     let help = "Number of problems, for each kind that is present.";
     text.family("problems_by_kind", "gauge", help, &Vec::from_iter(kinds));

@@ -8,8 +8,8 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::time::timeout;
 
 use super::metrics::{RequestTimes, render_status, render_stopped};
+use crate::cluster::problem_table::HUNG;
 use crate::cluster::problems::exclusion;
-use crate::cluster::troubles::HUNG;
 use crate::inbox::{Inquiry, ReadProbe};
 use crate::util::lock::lock;
 use crate::{Finding, Problem, Status};

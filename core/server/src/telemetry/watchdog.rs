@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::cluster::troubles::{HUNG, LONG_WORK};
+use crate::cluster::problem_table::{HUNG, LONG_WORK};
 use crate::util::progress::Progress;
 use crate::util::running_command::RunningCommand;
 use crate::util::tasks::job;

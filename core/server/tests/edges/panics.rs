@@ -139,7 +139,7 @@ async fn a_node_with_another_state_is_found() {
             .await
             .contains("raftbare_differing_members 1")
     );
-    logged("node 3 has another state").await;
+    logged("node 3 and this node diverged").await;
 }
 
 static IS_WORN: AtomicBool = AtomicBool::new(false);

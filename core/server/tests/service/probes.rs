@@ -155,12 +155,9 @@ fn assert_alerts_use_only(series: &[String]) {
         let (name, labels) = selector.split_once('{').unwrap_or((selector, ""));
         // This test does not provoke the problems in a pattern, so it looks up their names.
         let (labels, kinds) = labels.split_once("=~").unwrap_or((labels, ""));
-        let names = concat!(
-            include_str!("../../src/cluster/status/problem_kind.rs"),
-            include_str!("../../src/cluster/troubles.rs")
-        );
+        let table = include_str!("../../src/cluster/problem_table.rs");
         for kind in kinds.trim_matches(['"', '}']).split_terminator('|') {
-            assert!(names.contains(&format!("{kind:?},")), "{kind}");
+            assert!(table.contains(&format!("= {kind:?} {{")), "{kind}");
         }
         let labels = labels.replace("!=", "=");
         let matches = |it: &String| {

@@ -44,7 +44,7 @@ async fn a_replacement_does_not_copy_a_diverged_leader() {
     let old = Connection::open(file).unwrap();
     assert_eq!(old.query_one(DATA, [], |row| row.get(0)), Ok(1));
     assert_eq!(two.query(DATA.into()).await.unwrap(), "0");
-    let is_clear = |it: &Node| !is_named(it) && !reports(it, "another state");
+    let is_clear = |it: &Node| !is_named(it) && !reports(it, "diverged between");
     until("the alarms end", || {
         [&one, &two, &four].into_iter().all(is_clear)
     })
@@ -65,5 +65,5 @@ async fn of_two_databases_the_operator_names_the_right_one() {
     one.shutdown().await.unwrap();
     let one: Node = start(&cluster, 1).await;
     assert_eq!(one.query(DATA.into()).await.unwrap(), "1");
-    until("the alarm ends", || !reports(&two, "another state")).await;
+    until("the alarm ends", || !reports(&two, "diverged between")).await;
 }

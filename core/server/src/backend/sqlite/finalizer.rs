@@ -14,8 +14,10 @@ use super::defaults;
 use super::open::SqliteEngine;
 use super::rehearsal::{Failure, Rehearsal};
 use super::schema::{self, Schema};
-use crate::cluster::status::named_trouble::intern;
-use crate::cluster::troubles::{CASCADES, NO_HASHES, STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK};
+use crate::cluster::problem_table::{
+    CASCADES, Details, NO_HASHES, STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK,
+};
+use crate::cluster::status::detailed_trouble;
 use crate::{Problem, Stop, Trouble};
 
 /// While the version waits, the rows are checked this often.
@@ -122,12 +124,8 @@ impl Finalizer {
             .filter(|_| self.cascade.is_none());
         if failure != self.held_back.as_ref().map(|it| &it.0) {
             self.held_back = failure.map(|it| {
-                let text = format!(
-                    "holds back step {} of SCHEMA, which fails on its rows: {}. The cluster keeps the old tables until \
-                     the step is corrected, or commands repair the rows. The old binary still works",
-                    it.step, it.error
-                );
-                (it.clone(), intern(STEP_HELD_BACK, text))
+                let details: &Details<'_> = &[("step", &it.step), ("error", &it.error)];
+                (it.clone(), detailed_trouble::new(STEP_HELD_BACK, details))
             });
         }
         self.halted = None;
@@ -143,15 +141,11 @@ impl Finalizer {
         if self.halted.is_some() || engine.is_poisoned() || commit(engine).is_none() {
             return;
         }
-        let what = match self.rehearsal.trial(&engine.machine().writer) {
+        let step = match self.rehearsal.trial(&engine.machine().writer) {
             Some(it) => format!("step {} of SCHEMA: {}", it.step, it.error),
             None => "a step of SCHEMA, and its log has the reason".into(),
         };
-        let text = format!(
-            "has halted at {what}. If no member gets past the step, all nodes need a corrected or empty step. A step \
-             cannot be skipped, and the old binary does not help"
-        );
-        self.halted = Some(intern(STEP_FAILED, text));
+        self.halted = Some(detailed_trouble::new(STEP_FAILED, &[("step", &step)]));
     }
 
     fn of(&self, step: u32) -> &[Cascade] {

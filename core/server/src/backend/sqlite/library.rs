@@ -3,18 +3,19 @@
 use raftbare::NodeId;
 
 use crate::Problem;
-use crate::cluster::status::named_trouble;
-use crate::cluster::troubles::OTHER_SQLITE;
+use crate::cluster::problem_table::OTHER_SQLITE;
+use crate::cluster::status::detailed_trouble;
 
 /// Returns the problem for a member with this `SQLITE_VERSION_NUMBER`.
 pub(super) fn problem((node, number): (NodeId, u32)) -> Problem {
     let (major, minor, patch) = (number / 1_000_000, number / 1_000 % 1_000, number % 1_000);
-    let text = format!(
-        "runs SQLite {major}.{minor}.{patch}, but this node runs {}. Versions can choose other query plans and format \
-         numbers differently, so the nodes can diverge",
-        rusqlite::version()
+    let trouble = detailed_trouble::new(
+        OTHER_SQLITE,
+        &[
+            ("version", &format!("{major}.{minor}.{patch}")),
+            ("own_version", &rusqlite::version()),
+        ],
     );
-    let trouble = named_trouble::intern(OTHER_SQLITE, text);
     Problem::Troubled { node, trouble }
 }
 

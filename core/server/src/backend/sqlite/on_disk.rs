@@ -27,7 +27,7 @@ use super::scrub::Divergence;
 use super::shrink::Shrinker;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendProperties, BackendType};
-use crate::cluster::troubles::{NO_DONOR, SENT_DAMAGED};
+use crate::cluster::problem_table::{NO_DONOR, SENT_DAMAGED};
 use crate::inbox::{Callback, Export, Exported, InboxSender, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};

@@ -13,8 +13,8 @@ use rusqlite::{Connection, ErrorCode, Result};
 use tracing::{error, warn};
 
 use super::functions::{Prepare, register};
-use crate::cluster::status::named_trouble::intern;
-use crate::cluster::troubles::CORRUPT_PAGE;
+use crate::cluster::problem_table::CORRUPT_PAGE;
+use crate::cluster::status::detailed_trouble;
 use crate::storage::database::files;
 use crate::util::lock::lock;
 use crate::util::tasks::SQL_STACK_BYTES;
@@ -129,8 +129,7 @@ impl Shared {
                 _ => return warn!(table, %error, "cannot check the pages of a table"),
             },
         };
-        let text = format!("has a corrupt page in the table {table:?} or its indexes");
-        let trouble = intern(CORRUPT_PAGE, text);
+        let trouble = detailed_trouble::new(CORRUPT_PAGE, &[("table", &format!("{table:?}"))]);
         let known = lock(&self.corrupt).insert(table.to_owned(), trouble);
         if known.is_none() {
             error!(table, finding, "the database is corrupt");

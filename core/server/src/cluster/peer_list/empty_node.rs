@@ -16,7 +16,7 @@ use super::waiting::{Wait, WaitLog};
 use crate::Status;
 use crate::cluster::discovery::CLAIM_WINDOW;
 use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
-use crate::cluster::troubles::{BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, CLAIMED, JOINING};
+use crate::cluster::problem_table::{BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, CLAIMED, JOINING};
 use crate::net::accept::{ConnectionPermit, accept};
 use crate::net::frames::write_value;
 use crate::net::handshake::refusal_log::RefusalLog;

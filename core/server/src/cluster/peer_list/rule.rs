@@ -4,7 +4,7 @@ use raftbare_service::bootstrap;
 use raftbare_service::engine::{Member, MemberState};
 
 use super::waiting::Wait;
-use crate::cluster::troubles::{
+use crate::cluster::problem_table::{
     BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, LISTS_DIFFER, NO_LEADER, PEERS_MISSING, TWO_CLUSTERS,
     WRONG_PEER,
 };

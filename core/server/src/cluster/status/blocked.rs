@@ -2,8 +2,9 @@
 
 use raftbare::{NodeId, Role};
 
-use super::{Status, named_trouble};
-use crate::cluster::troubles::{HUNG, LONG_COMMAND, LONG_WORK};
+use super::problem_kind::kind_of;
+use super::{Status, detailed_trouble};
+use crate::cluster::problem_table::{HUNG, Kind, LONG_COMMAND, LONG_WORK};
 use crate::{FaultTolerance, Problem, Trouble};
 
 impl Status {
@@ -13,11 +14,9 @@ impl Status {
             return false;
         }
         let node = NodeId::new(self.id);
-        self.problems
-            .retain(|it| !named_trouble::is(it, LONG_COMMAND));
+        self.problems.retain(|it| kind_of(*it) != Kind::LongCommand);
         self.problems.extend(index.map(|index| {
-            let text = format!("is still applying command {index}, whose SQL can be interrupted");
-            let trouble = named_trouble::intern(LONG_COMMAND, text);
+            let trouble = detailed_trouble::new(LONG_COMMAND, &[("index", &index)]);
             Problem::Troubled { node, trouble }
         }));
         true

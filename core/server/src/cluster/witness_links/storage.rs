@@ -3,7 +3,7 @@
 use raftbare::replica::Trouble;
 use raftbare_service::witness::Engine;
 
-use crate::cluster::troubles::{STORAGE_FAILED, STORAGE_SLOW};
+use crate::cluster::problem_table::{STORAGE_FAILED, STORAGE_SLOW};
 
 /// Ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

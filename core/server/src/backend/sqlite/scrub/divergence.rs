@@ -7,8 +7,8 @@ use raftbare::NodeId;
 use raftbare_service::decode;
 
 use super::Checksums;
-use crate::cluster::status::named_trouble::intern;
-use crate::cluster::troubles::TABLE_DIFFERS;
+use crate::cluster::problem_table::TABLE_DIFFERS;
+use crate::cluster::status::detailed_trouble;
 use crate::net::frames::Frame;
 use crate::net::peers::Peers;
 use crate::{Problem, Trouble};
@@ -118,8 +118,5 @@ fn at(recent: &VecDeque<Checksums>, index: u64) -> Option<&Checksums> {
 }
 
 fn trouble(table: &str) -> Trouble {
-    let text = format!(
-        "differs from this node in the table {table:?}. Backups of both nodes show which is wrong"
-    );
-    intern(TABLE_DIFFERS, text)
+    detailed_trouble::new(TABLE_DIFFERS, &[("table", &format!("{table:?}"))])
 }

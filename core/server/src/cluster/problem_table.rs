@@ -1,0 +1,424 @@
+//! The table of problems. The status, the log, the metrics and the doctor take each label, fact and remedy from here.
+//!
+//! Labels appear in JSON and in metrics. Alerts and scripts depend on them, so a released label never changes. Facts can.
+//!
+//! A remedy must be safe whatever the other nodes hold. If the right step depends on them, the remedy is `DOCTOR`.
+//!
+//! A [`Kind`] has one [`Row`] for each way in which it arises. The row begins with its source:
+//!
+//! | Source | The row describes | Its fact |
+//! |---|---|---|
+//! | `problem(Variant)` | a variant of [`Problem`] | is a sentence, with the variant's fields in braces |
+//! | `trouble(PATH)` | a [`Trouble`] of another crate | completes a sentence that begins with "node 3" |
+//! | `define(NAME)` | the trouble `NAME`, which the row defines | completes that sentence, too |
+//! | `detailed(NAME)` | the troubles made from the row `NAME` at run time | completes that sentence, with details in braces |
+//! | `named(NAME)` | what the user of the row `NAME` has found | is a sentence, with details in braces |
+
+mod row;
+
+use raftbare::replica::{Problem, Trouble};
+use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
+
+use crate::Action::{
+    Backup, CheckDisk, CheckNetwork, CorrectAllBinaries, CorrectBinary, CorrectSettings,
+    InstallVersion, MountVolume, ReduceLoad, Resync, Start, Stop, Wait,
+};
+use row::{DOCTOR, at_node, at_receiver, here, table};
+pub(crate) use row::{Details, Source, Target};
+
+/// One way in which a kind of problem arises.
+pub(crate) type Row = row::Row<Kind>;
+
+table! {
+    // A node's thread and disk.
+    Hung = "hung" {
+        define(HUNG) => DOCTOR,
+            "hangs: one call has blocked its thread for over 3 s. The cause can be a loop, a lock or I/O in `apply` or in a \
+             read, or a log that nobody reads. A restart applies the same command again";
+    }
+    LongWork = "long_work" {
+        define(LONG_WORK) => here(Wait),
+            "has served no request for over 3 s, because it works through slow commands, or migrates, replaces or closes \
+             its database. A restart repeats that work, and a step of SCHEMA that never ends needs a corrected binary";
+    }
+    LongCommand = "long_command" {
+        detailed(LONG_COMMAND) => DOCTOR, "is still applying command {index}, whose SQL can be interrupted";
+    }
+    Paused = "paused" {
+        trouble(Trouble::PAUSED) => here(Wait),
+            "stood still for over 500 ms, as with a stop signal, a debugger, swapping, or a paused virtual machine";
+    }
+    Starved = "starved" {
+        trouble(Trouble::STARVED) => at_node(ReduceLoad), "waited over 500 ms for a processor";
+    }
+    Busy = "busy" {
+        trouble(Trouble::BUSY) => at_node(ReduceLoad), "was busy for over 500 ms in one call of `apply` or of a read";
+    }
+    StoreStalled = "store_stalled" {
+        problem(StoreStalled) => here(CheckDisk), "the store of this node does not finish a batch";
+    }
+    StalledDisk = "stalled_disk" {
+        trouble(Trouble::STALLED_DISK) => at_node(CheckDisk), "does not finish a write";
+    }
+    SlowDisk = "slow_disk" {
+        trouble(Trouble::SLOW_DISK) => at_node(CheckDisk), "needs over 500 ms for a write";
+    }
+    StoreMissing = "store_missing" {
+        define(STORE_MISSING) => at_node(Backup),
+            "has lost its store while running, so its writes are not durable unless the store is moved back, and its memory \
+             can be the last copy";
+    }
+
+    // Elections, replication and links.
+    NoLeader = "no_leader" {
+        problem(NoLeader) => DOCTOR, "no leader is known";
+        define(NO_LEADER) => DOCTOR, "cannot join, because the cluster has no leader";
+    }
+    MemberSilent = "member_silent" {
+        problem(MemberSilent(_)) => DOCTOR, "node {node} does not answer: it is down, blocked or cut off";
+    }
+    Unreachable = "unreachable" {
+        problem(Unreachable { .. }) => at_node(Start),
+            "this node cannot connect to node {node}. Its log has the address and the reason";
+    }
+    RefusedBy = "refused_by" {
+        problem(RefusedBy { .. }) => DOCTOR, "node {node} refuses the connections of this node, whose log has the reason";
+    }
+    LinkLost = "link_lost" {
+        problem(LinkLost { .. }) => at_receiver(CheckNetwork), "node {to} does not hear node {node}";
+    }
+    Lagging = "lagging" {
+        trouble(Trouble::LAGGING) => at_node(ReduceLoad), "is over 5 s behind the leader";
+    }
+    MemberRejectsEntries = "member_rejects_entries" {
+        problem(MemberTakesNothing(_)) => at_node(CorrectSettings),
+            "node {node} rejects log entries. Its limits may be lower than the leader's";
+    }
+    MemberRejectsSnapshot = "member_rejects_snapshot" {
+        problem(MemberRejectsSnapshot(_)) => DOCTOR, "the snapshot of this node arrives at node {node} with a wrong checksum";
+    }
+    SnapshotDamaged = "snapshot_damaged" {
+        problem(SnapshotDamaged) => DOCTOR, "the leader's snapshot arrives with a wrong checksum";
+    }
+    MemberLostData = "member_lost_data" {
+        problem(MemberLostData(_)) => DOCTOR, "node {node} has lost data, so its vote does not count";
+    }
+    LostData = "lost_data" {
+        problem(LostData) => DOCTOR, "this node has lost data and is excluded";
+    }
+
+    // Bootstrap and joining. A node with a peer list has the node ID 0 until it has joined.
+    NotBootstrapped = "not_bootstrapped" {
+        problem(NotFounded) => DOCTOR, "the cluster does not exist until all first nodes are up for the first time";
+        define(PEERS_MISSING) => DOCTOR,
+            "has no data, and waits for all listed peers, because a peer that does not answer may have the data. Its log \
+             names the missing peers";
+        define(LISTS_DIFFER) => at_node(CorrectSettings),
+            "cannot bootstrap a cluster, because the peer lists differ. All nodes need the same list, and its log shows \
+             both lists";
+        define(BOOTSTRAP_FORBIDDEN) => at_node(MountVolume),
+            "finds no data at any listed peer, and not all nodes allow a bootstrap. Only the first start of a new cluster \
+             needs `--allow-bootstrap true`, or `allow_bootstrap(true)`, on all nodes";
+        define(CLAIMED) => at_node(MountVolume),
+            "has no data, but an unlisted node of an existing cluster expects a member at its address. It joins only listed \
+             peers, and bootstraps no new cluster while that node runs. The log has its address";
+        define(BOOTSTRAPPING) => here(Wait), "waits while the cluster bootstraps";
+    }
+    NotJoined = "not_joined" {
+        problem(NotJoined) => DOCTOR,
+            "this node is not a member of a cluster yet. Unless it is joining, it needs `join` with the address of a member";
+        define(NO_ADDRESS) => at_node(CorrectSettings),
+            "does not know which of the listed peers it is, and waits until a name resolves to this machine, or `address` \
+             is set. Its log has the names";
+        define(WRONG_PEER) => at_node(CorrectSettings),
+            "waits, because a listed address does not lead to the expected peer. Its log has the address and the reason";
+        define(JOINING) => here(Wait), "is joining the cluster. If this lasts, its log has the reason";
+    }
+    TwoClusters = "two_clusters" {
+        define(TWO_CLUSTERS) => DOCTOR, "finds two different clusters among its listed peers. Its log has the addresses";
+    }
+    ListedElsewhere = "listed_elsewhere" {
+        define(LISTED_ELSEWHERE) => DOCTOR,
+            "is also listed by another cluster, at the same address. Either its volume is missing, and its present data \
+             directory has the only copy of recent writes, or the other cluster is retired or has a wrong address";
+    }
+    NeverJoined = "never_joined" {
+        define(NEVER_JOINED) => DOCTOR,
+            "has `join`, but is the only member of a cluster of its own, as after `restore`. Only one node of a cluster can \
+             be restored, and that node needs no `join`";
+    }
+    NeverAMember = "never_a_member" {
+        define(NOT_A_MEMBER) => here(CorrectSettings),
+            "is in `first_nodes`, but was never a member of this cluster, as after `restore`. It must use `join` and a new \
+             data directory, or be taken out of `first_nodes`";
+    }
+
+    // Upgrades and rollbacks.
+    NotUpgraded = "not_upgraded" {
+        problem(NotUpgraded { .. }) => at_node(InstallVersion { version: 0 }),
+            "version {version} waits for node {node}, which runs an older binary or does not answer. If you are rolling \
+             back, ignore this";
+    }
+    Outdated = "outdated" {
+        problem(Outdated { .. }) => here(InstallVersion { version: 0 }),
+            "this node votes, but has no state, because its binary is too old";
+    }
+    CommandUnreadable = "command_unreadable" {
+        problem(CommandUnreadable { .. }) => here(CorrectBinary),
+            "this node votes, but cannot read command {index}. It needs the binary that has written it, or a newer one";
+    }
+    RollbackClosing = "rollback_closing" {
+        trouble(RollbackWindow::CLOSING) => DOCTOR,
+            "has filled half of the log that it keeps for a rollback, and will then take a snapshot that the old binary \
+             cannot read. If you want to roll back, do so now";
+    }
+    RollbackClosed = "rollback_closed" {
+        trouble(RollbackWindow::CLOSED) => DOCTOR,
+            "has a snapshot that the old binary cannot read, although the new version is not finalized";
+    }
+    DowngradeFailed = "downgrade_failed" {
+        trouble(RollbackWindow::DOWNGRADE_FAILED) => at_node(CorrectBinary),
+            "cannot store its state in the old format, because `downgrade` fails or loses data";
+    }
+    ReplayFailed = "replay_failed" {
+        trouble(RollbackWindow::REPLAY_FAILED) => at_node(CorrectBinary),
+            "holds the upgrade, because its new binary has failed at a command that another member has applied";
+    }
+
+    // Poison commands.
+    CommandPanicked = "command_panicked" {
+        problem(CommandPanicked { .. }) => DOCTOR, "the state machine has panicked at entry {index}";
+    }
+    CommandNotSkipped = "command_not_skipped" {
+        problem(CommandNotSkipped { .. }) => here(Wait),
+            "this node has applied the skipped command {index}, and needs the state of another running member";
+    }
+    SkipBlocked = "skip_blocked" {
+        define(MAY_BE_ACKNOWLEDGED) => DOCTOR,
+            "cannot rule out that the command which panics was acknowledged, so the cluster does not skip it";
+    }
+    MemberHalted = "member_halted" {
+        problem(MemberStalled { .. }) => DOCTOR, "node {node} applies no commands";
+    }
+
+    // The consistency check.
+    StatesDiffer = "states_differ" {
+        problem(StatesDiffer { .. }) => DOCTOR,
+            "node {node} and this node diverged between log indexes {after} and {at}. `apply` must be deterministic \
+             (`check` helps; use no HashMap)";
+    }
+    Diverged = "diverged" {
+        trouble(ConsistencyCheck::DIVERGED) => at_node(Resync),
+            "has diverged from the majority of the servers, so its reads and backups can be wrong";
+    }
+    Quarantined = "quarantined" {
+        trouble(ConsistencyCheck::QUARANTINED) => at_node(Resync),
+            "is quarantined, because it has diverged: it votes, but does not serve";
+    }
+    DivergenceUndecided = "divergence_undecided" {
+        trouble(ConsistencyCheck::UNDECIDED) => DOCTOR,
+            "differs from another member, and no majority shows which state is right. A recently copied state does not \
+             count. If their backups show the right state, `resync --from` can name its node";
+    }
+    KeepsState = "keeps_state" {
+        trouble(ConsistencyCheck::KEEPS_STATE) => at_node(CorrectBinary),
+            "has panicked at a command that another server has applied, and no majority shows whose state is right. So it \
+             keeps its own state, unless `resync --from` names that server. Copy its data directory while it is stopped: if \
+             it misses too many writes, the leader's snapshot replaces its state";
+    }
+    SnapshotWithheld = "snapshot_withheld" {
+        trouble(ConsistencyCheck::WITHHOLDS) => DOCTOR,
+            "has diverged, so it sends no snapshot to a member that needs one. A server of the majority must take over. \
+             Only if all those are lost for good, `resync --from` can name this node as its own source";
+    }
+
+    // Witnesses.
+    WitnessInUse = "witness_in_use" {
+        problem(WitnessInUse { .. }) => DOCTOR,
+            "witness {node} stands in for a server, or has not heard that the server has caught up. This node must keep \
+             running: no other server can be elected with the witness, and new writes can lack a copy";
+    }
+    WitnessAhead = "witness_ahead" {
+        problem(WitnessAhead { .. }) => at_node(Start),
+            "this node cannot be elected, because it may lack entries that node {node} has committed with the witness";
+    }
+    WitnessForeign = "witness_foreign" {
+        problem(WitnessForeign { .. }) => DOCTOR,
+            "another witness answers in place of witness {node}, and may be a voter of another cluster. Either the ID, \
+             device or address is wrong, or the servers were restored or have started without their volumes";
+    }
+    WitnessWaits = "witness_waits" {
+        problem(WitnessWaits { .. }) => at_node(CorrectSettings),
+            "the witness waits for node {node}, which must run with raftbare 0.1.4 or newer, and with the same witness";
+    }
+    WitnessStorageSlow = "witness_storage_slow" {
+        define(STORAGE_SLOW) => at_node(CheckDisk), "needs over 300 ms to store a vote, which delays a failover";
+    }
+    WitnessStorageFailed = "witness_storage_failed" {
+        define(STORAGE_FAILED) => at_node(CheckDisk),
+            "cannot write to its data directory, so its next vote can fail. The log of this witness has the error";
+    }
+    WitnessSuperseded = "witness_superseded" {
+        define(SUPERSEDED) => DOCTOR,
+            "no longer votes for this server. Unless the witness was replaced, its cluster was recovered on another server, \
+             and this server may hold the only copy of recent writes";
+    }
+    WitnessSurplus = "witness_surplus" {
+        define(SURPLUS) => DOCTOR,
+            "is one witness too many: the servers alone are no majority, so every write needs a witness and can lack a copy";
+    }
+    WitnessIdUsed = "witness_id_used" {
+        define(ID_USED) => here(CorrectSettings),
+            "is configured as the witness, but its node ID is used up, so the two servers tolerate no failure. Both servers \
+             must give the witness a node ID that was never used";
+    }
+    RecoveredElsewhere = "recovered_elsewhere" {
+        define(RECOVERED_ELSEWHERE) => here(Stop),
+            "no longer votes for this server, because its cluster was recovered on another server, where the clients now \
+             belong. This server may hold the only copy of recent writes";
+    }
+    RecoveryUnfinished = "recovery_unfinished" {
+        define(RECOVERY_UNFINISHED) => DOCTOR,
+            "no longer votes, because a `recover` on this server has dismissed it and did not finish";
+    }
+    ConnectivityCheckFails = "connectivity_check_fails" {
+        define(CHECK_FAILS) => at_node(CheckNetwork),
+            "leads although its connectivity check fails, and will not give way if it loses its network. Its cable or its \
+             `connectivity_check` is at fault";
+    }
+
+    // SQLite.
+    FetchingDatabase = "fetching_database" {
+        problem(FetchingDatabase { .. }) => here(Wait),
+            "this node copies the database of node {node}. Its log shows the progress";
+    }
+    NoDonor = "no_donor" {
+        define(NO_DONOR) => DOCTOR,
+            "finds no member whose database is new enough to replace its own. Files `state.sqlite*` that were moved aside \
+             can be the last copy. To use them, stop the node, exchange all its `state.sqlite*` files for them, and start \
+             it again";
+    }
+    DatabaseCorrupt = "database_corrupt" {
+        define(SENT_DAMAGED) => DOCTOR,
+            "has sent a damaged database, so this node keeps its own file, which may be the last healthy copy, and tries \
+             the other members";
+        detailed(CORRUPT_PAGE) => DOCTOR, "has a corrupt page in the table {table} or its indexes";
+    }
+    TableDiffers = "table_differs" {
+        detailed(TABLE_DIFFERS) => DOCTOR,
+            "differs from this node in the table {table}. Backups of both nodes show which is wrong";
+    }
+    SqliteVersionsDiffer = "sqlite_versions_differ" {
+        detailed(OTHER_SQLITE) => here(CorrectAllBinaries),
+            "runs SQLite {version}, but this node runs {own_version}. Versions can choose other query plans and format \
+             numbers differently, so the nodes can diverge";
+    }
+    StepHeldBack = "step_held_back" {
+        define(CASCADES) => here(CorrectAllBinaries),
+            "has a new step in SCHEMA whose DROP TABLE would change or orphan rows, so its version is not finalized. That \
+             step must begin with `PRAGMA foreign_keys=OFF;`. Its log names the step, the tables and an alternative";
+        detailed(STEP_HELD_BACK) => here(CorrectAllBinaries),
+            "holds back step {step} of SCHEMA, which fails on its rows: {error}. The cluster keeps the old tables until the \
+             step is corrected, or commands repair the rows. The old binary still works";
+    }
+    StepFailed = "step_failed" {
+        detailed(STEP_FAILED) => here(CorrectAllBinaries),
+            "has halted at {step}. If no member gets past the step, all nodes need a corrected or empty step. A step cannot \
+             be skipped, and the old binary does not help";
+    }
+    StepDiffers = "step_differs" {
+        define(STEP_DIFFERS) => here(CorrectAllBinaries),
+            "has a different text for a step of SCHEMA than this node, so no further version is finalized. The log of this \
+             node names the step";
+    }
+    StepsNotCompared = "steps_not_compared" {
+        define(NO_HASHES) => here(CorrectAllBinaries),
+            "cannot compare the steps of SCHEMA, so the new version is not finalized until it runs raftbare 0.1.5 or newer";
+    }
+
+    // Only the doctor finds these, by comparing what the nodes say.
+    PeerAbsent = "peer_absent" {
+        named(PEER_ABSENT) => DOCTOR,
+            "{address} is in the peer list, but is no member and does not answer: {reason}. If it is retired, take it off \
+             the list. If it exits because it was removed, follow the step for lost data";
+    }
+    ServerMissing = "server_missing" {
+        named(SERVER_MISSING) => DOCTOR,
+            "the witness has only one server, so no write has a copy until a second server joins";
+    }
+    DuplicateNode = "duplicate_node" {
+        named(DUPLICATE_NODE) => DOCTOR,
+            "node {other} answers at its own address, and also at {address}, the address of node {node}. If that is a \
+             second process with a copy of its data directory, stop it at once: it can vote twice. Otherwise, correct the \
+             addresses";
+    }
+    MemberDisplaced = "member_displaced" {
+        named(MEMBER_DISPLACED) => DOCTOR, "node {node} is still a member, but node {other} has taken its place at {address}";
+    }
+    VolumeMissing = "volume_missing" {
+        named(VOLUME_MISSING) => DOCTOR, "node {node} is missing: the node at {address} has an empty data directory";
+    }
+    WrongPeer = "wrong_peer" {
+        named(NOT_THE_MEMBER) => DOCTOR, "{address} does not lead to node {node}: {reason}";
+        named(NOT_A_PEER) => DOCTOR, "{address} is no peer: {reason}";
+    }
+    Removed = "removed" {
+        named(REMOVED) => DOCTOR,
+            "node {node} is running, but was removed. After `recover`, its data directory can have writes that the cluster \
+             lacks";
+    }
+    Unknown = "unknown" {
+        named(NO_QUORUM) => DOCTOR,
+            "too few voters answer. The doctor cannot know whether the others are down, or cut off and still serving, nor \
+             which writes they have";
+        named(ONLY_COPY_MISSING) => DOCTOR,
+            "node {node} has committed with the witness, so it can have the only copy of recent writes. The doctor cannot \
+             know whether it is down, or cut off and still serving";
+        named(NOT_SERVING) => DOCTOR, "{name} does not serve, and the doctor cannot know why. An election may be under way";
+        named(ASK_A_MEMBER) => DOCTOR,
+            "the doctor cannot know more from here: node {node} has data, but reports only to members";
+        named(NO_DATA) => DOCTOR, "no node that answers has data. The doctor cannot know whether a cluster has existed";
+    }
+
+    // A problem that has no row: an application's own trouble, or a label of a newer release.
+    Other = "other" {
+        named(OTHER) => DOCTOR, "{text}";
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A label may be added here, but never changed or removed.
+    const RELEASED: &str = "\
+        busy command_not_skipped command_panicked command_unreadable connectivity_check_fails database_corrupt diverged \
+        divergence_undecided downgrade_failed duplicate_node fetching_database hung keeps_state lagging link_lost \
+        listed_elsewhere long_command long_work lost_data member_displaced member_halted member_lost_data \
+        member_rejects_entries member_rejects_snapshot member_silent never_a_member never_joined no_donor no_leader \
+        not_bootstrapped not_joined not_upgraded other outdated paused peer_absent quarantined recovered_elsewhere \
+        recovery_unfinished refused_by removed replay_failed rollback_closed rollback_closing server_missing skip_blocked \
+        slow_disk snapshot_damaged snapshot_withheld sqlite_versions_differ stalled_disk starved states_differ step_differs \
+        step_failed step_held_back steps_not_compared store_missing store_stalled table_differs two_clusters unknown \
+        unreachable volume_missing witness_ahead witness_foreign witness_id_used witness_in_use witness_storage_failed \
+        witness_storage_slow witness_superseded witness_surplus witness_waits wrong_peer";
+
+    #[test]
+    fn the_released_labels_stay() {
+        for label in RELEASED.split(' ') {
+            assert_eq!(Kind::of_label(label).label(), label);
+        }
+        assert_eq!(Kind::of_label("of_a_newer_release"), Kind::Other);
+    }
+
+    /// Troubles are equal if their texts are, so a repeated text would hide a row.
+    #[test]
+    fn each_trouble_has_its_own_row() {
+        let mut troubles = std::collections::HashSet::new();
+        for row in ROWS {
+            if let Source::Trouble(trouble) = row.source {
+                assert!(troubles.insert(trouble), "{}", row.fact);
+            }
+        }
+    }
+}
