@@ -1,5 +1,7 @@
 //! The public error types: [`Error`] for a failed request, and [`Stop`] for a node that cannot run.
 
+pub(crate) mod sqlite_failure;
+
 use std::fmt;
 use std::io::{self, ErrorKind};
 use std::panic::AssertUnwindSafe;
@@ -39,9 +41,6 @@ pub enum Error {
     Applied(String),
 }
 
-/// The beginning of the message of a command that SQLite has failed. The extended result code follows.
-pub(crate) const SQLITE_CODE: &str = "the command has failed with SQLite code ";
-
 impl Error {
     /// Returns SQLite's [extended result code](https://sqlite.org/rescode.html), if a command has failed with one. For
     /// example, 2067 is `SQLITE_CONSTRAINT_UNIQUE`.
@@ -50,15 +49,10 @@ impl Error {
     #[must_use]
     #[doc(alias = "extended_code")]
     pub fn sqlite_code(&self) -> Option<i32> {
-        let Self::Invalid(reason) = self else {
-            return None;
-        };
-        reason
-            .strip_prefix(SQLITE_CODE)?
-            .split_once(',')?
-            .0
-            .parse()
-            .ok()
+        match self {
+            Self::Invalid(reason) => sqlite_failure::decode(reason),
+            _ => None,
+        }
     }
 
     pub(crate) fn unreadable_answer(_: FormatError) -> Self {

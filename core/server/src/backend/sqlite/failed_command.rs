@@ -1,7 +1,7 @@
 //! Encodes the failure of a database command as an answer, which the session table stores like any other answer.
 
 use super::authorizer;
-use crate::error::SQLITE_CODE;
+use crate::error::sqlite_failure;
 
 /// The prefix of a failure, followed by the reason. A command whose own answer begins with these bytes also fails.
 pub(super) const MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xffraftbare failure";
@@ -16,11 +16,8 @@ pub(super) fn open(answer: Vec<u8>) -> Result<Vec<u8>, String> {
 
 /// Returns the reason that the sender of a failed command gets. Release 0.1.4 names no code.
 pub(super) fn reason(error: &rusqlite::Error, names_code: bool) -> String {
-    let cause = authorizer::explain(error);
-    match extended_code(error).filter(|_| names_code) {
-        Some(code) => format!("{SQLITE_CODE}{code}, and has changed nothing: {cause}"),
-        None => format!("the command has failed, and has changed nothing: {cause}"),
-    }
+    let code = extended_code(error).filter(|_| names_code);
+    sqlite_failure::encode(code, &authorizer::explain(error))
 }
 
 fn extended_code(error: &rusqlite::Error) -> Option<i32> {
