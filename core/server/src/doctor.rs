@@ -6,6 +6,7 @@
 
 mod census;
 mod diagnosis;
+mod health;
 mod missing;
 mod observation;
 mod reported;
@@ -15,7 +16,10 @@ mod tests;
 
 use crate::Action;
 use census::{Census, Server};
-pub use diagnosis::{Cause, Condition, Diagnosis, Health, Step};
+pub use diagnosis::{Cause, Condition, Diagnosis, Step};
+pub use health::Health;
+#[cfg(feature = "ctl")]
+pub(crate) use health::NodeHealth;
 pub use observation::{Answer, MemberView, Observation, View};
 
 /// Diagnoses a cluster. The first observation is that of the node which has asked the others.
@@ -42,11 +46,10 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
             None => missing::cluster(observations, &servers, &mut diagnosis),
         }
     }
-    let serves = servers.iter().any(|it| it.serves());
-    diagnosis.health = match (serves, diagnosis.causes.is_empty()) {
-        (true, true) => Health::Healthy,
-        (true, false) => Health::Degraded,
-        (false, _) => Health::Unavailable,
+    diagnosis.health = match Health::of(servers.iter().map(|it| it.health())) {
+        // The doctor knows more than the servers that answer: who is missing, and what they say about each other.
+        Health::Healthy if !diagnosis.causes.is_empty() => Health::Degraded,
+        health => health,
     };
     if diagnosis.health != Health::Healthy && diagnosis.steps.is_empty() {
         diagnosis.step(Step::new(Action::Wait.here(), ""));

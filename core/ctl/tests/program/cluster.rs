@@ -83,6 +83,7 @@ async fn a_node_that_copies_the_database_is_shown_as_joining() {
     eventually(&one, "status", 4, "node 4 is joining: it does not have");
     let output = eventually(&one, "status", 4, "node 4 is still joining");
     assert!(!output.contains("doctor") && !output.contains("unreachable"));
+    eventually(&one, "doctor", 4, "node 4 answers, but gives no status");
     // A node reports a peer after three seconds.
     tokio::time::sleep(Duration::from_secs(5)).await;
     let output = eventually(&four, "status", 5, "copies the database");

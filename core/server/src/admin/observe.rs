@@ -1,6 +1,6 @@
 //! Collects the [observations](Observation) for the doctor.
 //!
-//! It avoids the handshake of a link, which a node of another cluster would take as a claim, and might stop at.
+//! It avoids the handshake of a link, which could make a node of another cluster shut down.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use super::protocol::{Request, Session};
+use super::protocol::{Reply, Request, Session};
 use crate::doctor::{Answer, Observation, View};
 use crate::net::handshake::{Details, Hello, PeerInfo, dial};
+use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::util::tasks::task;
 
@@ -88,20 +89,24 @@ impl Observer {
             }
         };
         let mut view = View::of_handshake(&peer, nodes);
-        if let Some(own) = &self.own {
-            match dial(address, &Hello::Admin(self.own.clone()), &details, tls).await {
-                Ok((stream, Ok(_), _)) => {
-                    if let Ok(mut session) = Session::begin(stream).await {
-                        view = session
-                            .request(Request::View, VIEW_TIMEOUT)
-                            .await
-                            .unwrap_or(view);
-                    }
-                }
-                Ok((_, Err(refusal), _)) => view.add_refusal(&refusal, own),
-                _ => {}
-            }
+        let Some(own) = &self.own else {
+            return Answer::Server(view);
+        };
+        match dial(address, &Hello::Admin(self.own.clone()), &details, tls).await {
+            Ok((stream, Ok(_), _)) => match request_view(stream).await {
+                Ok(full) => view = full,
+                Err(reason) => view.add_missing_status(reason),
+            },
+            Ok((_, Err(refusal), _)) => view.add_refusal(&refusal, own),
+            // Releases before 0.1.5 hang up at this handshake.
+            Err(error) if error.kind() == ErrorKind::UnexpectedEof => {}
+            Err(error) => view.add_missing_status(error),
         }
         Answer::Server(view)
     }
+}
+
+async fn request_view(stream: Stream) -> Reply<View> {
+    let mut session = Session::begin(stream).await?;
+    session.request(Request::View, VIEW_TIMEOUT).await
 }

@@ -375,6 +375,7 @@ table! {
             "node {node} has committed with the witness, so it can have the only copy of recent writes. The doctor cannot \
              know whether it is down, or cut off and still serving";
         named(NOT_SERVING) => DOCTOR, "{name} does not serve, and the doctor cannot know why. An election may be under way";
+        named(NO_STATUS) => DOCTOR, "this node answers, but gives no status: {reason}";
         named(ASK_A_MEMBER) => DOCTOR,
             "the doctor cannot know more from here: node {node} has data, but reports only to members";
         named(NO_DATA) => DOCTOR, "no node that answers has data. The doctor cannot know whether a cluster has existed";

@@ -9,7 +9,7 @@ use super::output::{Failure, Outcome, print};
 use super::target::Target;
 use crate::admin::protocol::{MemberReport, NodeReport, Request, State};
 use crate::cluster::problem_table::Kind;
-use crate::doctor::Health;
+use crate::doctor::{Health, NodeHealth};
 use crate::{FaultTolerance, Finding};
 
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -28,7 +28,8 @@ impl ShowStatus {
     pub(super) async fn run(self, service: &str) -> Outcome {
         let mut session = self.target.connect(service).await?;
         let members: Vec<MemberReport> = session.request(Request::Cluster, PATIENCE).await?;
-        let (health, asked) = (health(&members), session.node.id);
+        let health = Health::of(members.iter().map(node_health));
+        let asked = session.node.id;
         let source = leader(&members).or_else(|| members.iter().find(|it| it.id == asked));
         let tolerance = fault_tolerance(source.map(|it| &it.node));
         if self.json {
@@ -45,7 +46,9 @@ impl ShowStatus {
             }
             print(format_args!("Fault tolerance: {tolerance}."));
             print(summary(health));
-            if !members.iter().all(|it| is_fine(it) || is_joining(it))
+            if !members
+                .iter()
+                .all(|it| node_health(it).is_fine() || is_joining(it))
                 && let Some(command) = self.target.doctor_command("status")
             {
                 print(format_args!("For the steps in order, run: {command}"));
@@ -71,18 +74,17 @@ pub(super) fn exit(health: Health) -> Outcome {
     }
 }
 
-fn health(members: &[MemberReport]) -> Health {
-    let serves = |it: &MemberReport| !it.is_witness && it.node.state == State::Ok;
-    match (members.iter().any(serves), members.iter().all(is_fine)) {
-        (false, _) => Health::Unavailable,
-        (true, false) => Health::Degraded,
-        (true, true) => Health::Healthy,
+fn node_health(member: &MemberReport) -> NodeHealth {
+    let serves = match member.node.state {
+        State::Ok if member.is_witness => None,
+        State::Ok => Some(true),
+        State::OlderVersion => None,
+        State::NotServing | State::Unreachable => Some(false),
+    };
+    NodeHealth {
+        serves,
+        has_problems: problems(member).next().is_some(),
     }
-}
-
-fn is_fine(member: &MemberReport) -> bool {
-    matches!(member.node.state, State::Ok | State::OlderVersion)
-        && problems(member).next().is_none()
 }
 
 /// Returns whether a learner responds, but gives no status because it does not know the other members yet.

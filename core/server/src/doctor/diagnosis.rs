@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::Health;
 use crate::cluster::problem_table::Kind;
 use crate::{Action, Finding, Remedy};
 
@@ -18,19 +19,6 @@ pub struct Diagnosis {
     pub clusters: Vec<Vec<String>>,
     /// The steps, in a safe order.
     pub steps: Vec<Step>,
-}
-
-/// The state of a cluster as a whole.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Health {
-    /// Nothing is wrong.
-    Healthy,
-    /// A server serves, but something is wrong.
-    Degraded,
-    /// No server is known to serve.
-    #[default]
-    Unavailable,
 }
 
 /// Something that is wrong.

@@ -296,11 +296,9 @@ pub(super) fn cluster(
     diagnosis: &mut Diagnosis,
 ) {
     for server in servers {
-        for problem in server
-            .problems
-            .iter()
-            .filter(|it| ![Kind::NoLeader, Kind::Unreachable].contains(&it.known_kind()))
-        {
+        for problem in server.problems.iter().filter(|it| {
+            ![Kind::NoLeader, Kind::Unreachable, Kind::Unknown].contains(&it.known_kind())
+        }) {
             diagnosis.reported_cause(problem, server.node(), server.quote(problem));
             if problem.remedy.action == Action::CorrectSettings
                 || problem.known_kind() == Kind::RefusedBy

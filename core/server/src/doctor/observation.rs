@@ -1,13 +1,15 @@
 //! [`Observation`]: the input of the doctor. It is also a message of the admin protocol.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use raftbare::replica::{Payload, Problem};
 use raftbare_service::RawMachine;
 use raftbare_service::engine::{Engine, MemberState, Membership};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::problem_table::Kind;
+use super::health::NodeHealth;
+use crate::cluster::problem_table::{Kind, NO_STATUS};
 use crate::cluster::status::problem_kind::shown;
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::{Finding, Status};
@@ -70,7 +72,7 @@ pub struct View {
     pub halted_at: Option<u64>,
     /// Whether the node runs a new binary whose upgrade is held.
     pub is_upgrade_held: bool,
-    /// The node's problems.
+    /// The node's problems. After only a handshake, the asking node adds why it has got no more.
     pub problems: Vec<Finding>,
     /// The absolute path of the node's admin socket.
     pub socket: Option<String>,
@@ -149,6 +151,17 @@ impl View {
             Refusal::OtherCluster(_) | Refusal::IdUsed(_) => self.refuses = Some(asking.store),
             _ => {}
         }
+        self.add_missing_status(refusal);
+    }
+
+    /// Adds that this server gives no status, although its release has one. `status` counts such a server as not serving.
+    pub(crate) fn add_missing_status(&mut self, reason: impl Display) {
+        self.problems.push(Finding {
+            kind: NO_STATUS.kind.label().into(),
+            node: Some(self.id).filter(|id| *id != 0),
+            fact: NO_STATUS.fact_with(&[("reason", &reason)]),
+            remedy: NO_STATUS.advice.action.here(),
+        });
     }
 
     pub(crate) fn of_status(status: &Status, membership: &Membership, serves: bool) -> Self {
@@ -190,6 +203,13 @@ impl View {
             }),
             problems: shown(problems).map(Finding::of).collect(),
             ..Self::default()
+        }
+    }
+
+    pub(super) fn health(&self) -> NodeHealth {
+        NodeHealth {
+            serves: self.serves,
+            has_problems: !self.problems.is_empty(),
         }
     }
 

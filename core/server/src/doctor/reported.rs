@@ -91,6 +91,8 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         Kind::Hung => by.reports(&[Kind::LongCommand]),
         Kind::StoreStalled => census.has(id, &[&[Kind::StalledDisk]]),
         Kind::Quarantined => true,
+        // The node gives no status. Whatever the other nodes report about it is more specific.
+        Kind::Unknown => true,
         Kind::StatesDiffer | Kind::DivergenceUndecided => census
             .problems()
             .any(|it| it.1.remedy.action == Action::Resync),

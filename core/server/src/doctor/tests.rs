@@ -347,3 +347,13 @@ fn a_removal_that_can_finalize_an_upgrade_is_announced() {
     ));
     assert!(!warns(cluster("sss").down(3)));
 }
+
+#[test]
+fn a_member_without_a_status_is_healthy_only_if_its_release_has_none() {
+    let older = || cluster("ssl").with(3, |it| it.serves = None);
+    let joining = || older().with(3, |it| it.add_missing_status("it has no state"));
+    assert_eq!(diagnose(&older().0).health, Health::Healthy);
+    assert_eq!(diagnose(&joining().0).health, Health::Degraded);
+    joining().gives("unknown: Wait");
+    joining().down(2).gives("member_silent: Start2");
+}
