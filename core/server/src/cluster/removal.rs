@@ -21,7 +21,7 @@ pub(crate) fn remember(store: &Path, node: &Node, stop: &Stop) {
         && node.config().voters.contains(&node.id())
         && let Err(error) = replace(&store.join(MARKER), &[])
     {
-        warn!(%error, "cannot store that this node was removed, so keep it off");
+        warn!(%error, "cannot write the removal marker: do not restart this node");
     }
 }
 

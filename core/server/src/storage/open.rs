@@ -94,11 +94,7 @@ pub(crate) fn failure(error: impl Into<StoreError>) -> Stop {
         // After a failed fsync, the kernel may evict the data from the page cache at any time. Until then, reads still return
         // the data, so a restarted process would trust data that is not on disk.
         Cause::Other => stop
-            .map_text(|it| {
-                format!(
-                    "{it}. Recent data may be missing on the disk although they can still be read"
-                )
-            })
+            .map_text(|it| format!("{it}. Recent writes may be only in the page cache"))
             .advise(Action::RestartMachine),
         _ => advise(stop, cause),
     }
