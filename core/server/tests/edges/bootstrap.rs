@@ -5,7 +5,7 @@ use std::fs;
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until};
-use raftbare_server::{Builder, Problem, Service, Stop, StopKind, restore};
+use raftbare_server::{Builder, Finding, Problem, Service, Stop, StopKind, restore};
 use tokio::time::timeout;
 
 use crate::numbers::{Cluster, Numbers, agree, prepared, push, running};
@@ -35,10 +35,10 @@ async fn stop_of(builder: Builder<Numbers>) -> Stop {
     }
 }
 
-fn problems_with(node: &Service<Numbers>, text: &str) -> Vec<String> {
-    let problems = node.status().problems;
-    let texts = problems.iter().map(Problem::to_string);
-    texts.filter(|it| it.contains(text)).collect()
+fn problems_of_kind(node: &Service<Numbers>, kind: &str) -> Vec<Finding> {
+    let mut findings = node.status().findings();
+    findings.retain(|it| it.kind == kind);
+    findings
 }
 
 #[tokio::test]
@@ -64,7 +64,7 @@ async fn a_node_that_is_reached_late_stops_once_and_then_reports_it() {
     assert_volume_is_missing(&timeout(TIMEOUT, empty.stopped()).await.unwrap());
 
     let established = cluster.builder(1).start().await.unwrap();
-    let is_reported = || !problems_with(&established, "another cluster").is_empty();
+    let is_reported = || !problems_of_kind(&established, "listed_elsewhere").is_empty();
     until("the node reports the other cluster", is_reported).await;
     assert_eq!(established.write(push(10)).await, Ok(1));
     logged("delete neither data directory").await;
@@ -117,7 +117,7 @@ async fn a_restored_node_with_join_says_that_it_has_not_joined() {
     cluster[1].backup(&backup).await.unwrap();
     restore(backup, 2, cluster.path(2)).unwrap();
     cluster.start(2).await;
-    assert_eq!(problems_with(&cluster[2], "has `join`").len(), 1);
+    assert_eq!(problems_of_kind(&cluster[2], "never_joined").len(), 1);
 }
 
 #[tokio::test]
@@ -129,7 +129,7 @@ async fn a_restored_node_is_not_stopped_by_its_former_cluster() {
     cluster.start(1).await;
     let node = &cluster[1];
     until("the node reports the former cluster", || {
-        !problems_with(node, "another cluster").is_empty()
+        !problems_of_kind(node, "listed_elsewhere").is_empty()
     })
     .await;
     assert_eq!(node.write(push(1)).await, Ok(1));
@@ -174,7 +174,7 @@ async fn first_nodes_that_a_restored_cluster_lacks_are_reported_on_both_sides() 
     (1..=3).for_each(|id| fs::remove_dir_all(cluster.path(id)).unwrap());
     restore(backup, 1, cluster.path(1)).unwrap();
     cluster.start_all().await;
-    let strangers = |cluster: &Cluster| problems_with(&cluster[1], "`first_nodes`");
+    let strangers = |cluster: &Cluster| problems_of_kind(&cluster[1], "never_a_member");
     until("node 1 names both", || strangers(&cluster).len() == 2).await;
     until("node 2 knows that it must join", || {
         let problems = cluster[2].status().problems;
@@ -184,7 +184,7 @@ async fn first_nodes_that_a_restored_cluster_lacks_are_reported_on_both_sides() 
 
     cluster.initial = vec![1];
     for id in [2, 3] {
-        assert!(strangers(&cluster)[0].starts_with(&format!("node {id} ")));
+        assert_eq!(strangers(&cluster)[0].node, Some(id));
         cluster.kill(id).await;
         cluster.start(id).await;
     }

@@ -103,9 +103,11 @@ async fn acknowledged_writes_survive_a_binary_that_panics_at_the_first_one() {
     node.shutdown().await.unwrap();
 
     let node = start(true).await;
-    let says_why = |it: &Problem| it.to_string().contains("does not skip it");
     until("the node waits", || {
-        node.status().problems.iter().any(says_why)
+        node.status()
+            .findings()
+            .iter()
+            .any(|it| it.kind == "skip_blocked")
     })
     .await;
     assert_invalid(

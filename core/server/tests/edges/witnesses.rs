@@ -11,7 +11,8 @@ use raftbare_kit::log::logged;
 use raftbare_kit::proxy::Link;
 use raftbare_kit::wait::{TIMEOUT, until, until_ok, until_some};
 use raftbare_server::{
-    Member, Problem, Service, StopKind, Witness, WitnessBuilder, recover, recover_without_witness,
+    Finding, Member, Problem, Service, StopKind, Witness, WitnessBuilder, recover,
+    recover_without_witness,
 };
 use tokio::time::timeout;
 
@@ -135,16 +136,17 @@ pub(crate) async fn await_problem(node: &Service<Numbers>, problem: Problem) {
     .await;
 }
 
-/// Waits for a problem with this text. No problem may then advise erasing anything.
-async fn await_advice(node: &Service<Numbers>, text: &str) {
-    let says = |text| {
-        node.status()
-            .problems
-            .iter()
-            .any(|it| it.to_string().contains(text))
-    };
-    until(text, || says(text)).await;
-    assert!(!says("erase"), "{:?}", node.status().problems);
+/// Waits for a problem of this kind. No problem may then advise erasing anything.
+async fn await_advice(node: &Service<Numbers>, kind: &str) {
+    until(kind, || {
+        node.status().findings().iter().any(|it| it.kind == kind)
+    })
+    .await;
+    let status = node.status();
+    let texts = status.problems.iter().map(Problem::to_string);
+    for text in texts.chain(status.findings().iter().map(Finding::to_string)) {
+        assert!(!text.contains("erase"), "{text}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -257,11 +259,7 @@ async fn a_recovery_makes_the_witness_leave_first() {
         Ok(_) = cluster[1].write(push(3)) => panic!("the old leader acknowledges a write"),
         () = await_problem(&cluster[1], Problem::NoLeader) => {}
     }
-    await_advice(
-        &cluster[1],
-        "because its cluster was recovered on another server",
-    )
-    .await;
+    await_advice(&cluster[1], "recovered_elsewhere").await;
     cluster.kill(1).await;
     let refused = recovery_refusal(&cluster, 1, StopKind::Removed).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
@@ -280,7 +278,7 @@ async fn a_recovery_makes_the_witness_leave_first() {
         "{refused}"
     );
     start_server(&mut cluster, 1).await;
-    await_advice(&cluster[1], "Unless the witness was replaced").await;
+    await_advice(&cluster[1], "witness_superseded").await;
     cluster.kill(1).await;
 
     recover_without_witness(5, cluster.path(5), &[2, 4]).unwrap();
@@ -316,7 +314,7 @@ async fn only_the_server_that_has_dismissed_the_witness_can_repeat_an_interrupte
     let refused = recovery_refusal(&cluster, 1, StopKind::Removed).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
     start_server(&mut cluster, 2).await;
-    await_advice(&cluster[2], "dismissed it and did not finish").await;
+    await_advice(&cluster[2], "recovery_unfinished").await;
     cluster.kill(2).await;
     cluster.builder(2).recover(&[1, 3]).await.unwrap();
     cluster.resume(2).await;
@@ -354,7 +352,8 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
         ("stranger", Problem::WitnessForeign { witness }),
     ] {
         let witness = witness_in(&cluster, directory).start().await.unwrap();
-        await_advice(&cluster[1], &problem.to_string()).await;
+        await_problem(&cluster[1], problem).await;
+        await_advice(&cluster[1], &Finding::of(problem).kind).await;
         cluster[1].write(push(1)).await.unwrap();
         cluster.kill(2).await;
         // Elapsed time is the subject: no write succeeds for five election timeouts.

@@ -112,6 +112,19 @@ pub(crate) async fn until_version<M: StateMachine + Send>(node: &Service<M>, ver
 }
 
 /// Returns whether a problem in the status of a node contains this text.
+pub(crate) fn has_problem<M: StateMachine + Send>(node: &Service<M>, kind: &str) -> bool {
+    node.status().findings().iter().any(|it| it.kind == kind)
+}
+
+/// Returns whether `node` reports a problem of this kind about node `id`.
+pub(crate) fn blames<M: StateMachine + Send>(node: &Service<M>, id: u64, kind: &str) -> bool {
+    let findings = node.status().findings();
+    findings
+        .iter()
+        .any(|it| it.kind == kind && it.node == Some(id))
+}
+
+/// Searches the texts of the problems, for details that their kinds do not have.
 pub(crate) fn reports<M: StateMachine + Send>(node: &Service<M>, text: &str) -> bool {
     let problems = node.status().problems;
     problems.iter().any(|it| it.to_string().contains(text))

@@ -8,7 +8,8 @@ use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Service, StopKind, recover, restore, restore_unsealed};
 
 use crate::cluster::{
-    Cluster, Node, assert_stop, compact, database, names, reports, running, start, until_snapshot,
+    Cluster, Node, assert_stop, compact, database, has_problem, names, running, start,
+    until_snapshot,
 };
 use crate::scripts::{Scripts, add, ballast, script};
 
@@ -181,7 +182,6 @@ async fn the_file_of_a_killed_node_is_restored_only_if_the_loss_is_accepted() {
 
 #[tokio::test]
 async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
-    const NO_SOURCE: &str = "finds no member whose database is new enough";
     let (cluster, nodes) = running::<3>().await;
     nodes[0].write(add("milk")).await.unwrap();
     compact(&cluster, &nodes[0], &[1, 2, 3]).await;
@@ -194,8 +194,8 @@ async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
         nodes.push(start(&cluster, id).await);
     }
     for node in &nodes {
-        until("the problem is reported", || reports(node, NO_SOURCE)).await;
-        assert!(!reports(node, "copies the database"));
+        until("the problem is reported", || has_problem(node, "no_donor")).await;
+        assert!(!has_problem(node, "fetching_database"));
     }
 
     // The file must survive although it comes back too early, under the running node.
@@ -204,7 +204,7 @@ async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
     nodes.push(start(&cluster, 3).await);
     for node in &nodes {
         assert_eq!(names(node).await, "milk");
-        assert!(!reports(node, NO_SOURCE));
+        assert!(!has_problem(node, "no_donor"));
     }
 }
 

@@ -10,7 +10,9 @@ use raftbare_server::restore;
 use raftbare_server::sqlite::rusqlite::Connection;
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Node, compact, database, names, reports, running, start};
+use crate::cluster::{
+    Cluster, Node, blames, compact, database, has_problem, names, reports, running, start,
+};
 use crate::scripts::{add, script, with_steps};
 
 /// Zeroes the root page of a table that the commands of these tests do not use. The node must be stopped.
@@ -66,15 +68,16 @@ async fn lead(id: u64, nodes: [&Node; 2]) {
 }
 
 const STAMPS: &str = "SELECT count(*) FROM stamps";
-const DAMAGED: &str = "has sent a damaged database";
-
 #[tokio::test]
 async fn a_lagging_member_copies_a_follower_if_the_leader_is_damaged() {
     let (_cluster, [_one, _two, three]) = with_lagging_member(&[1]).await;
     assert_eq!(names(&three).await, "milk,tea");
     assert_eq!(three.query(STAMPS.into()).await.unwrap(), "0");
-    logged(&format!("node 1 {DAMAGED}")).await;
-    until("the problem ends", || !reports(&three, DAMAGED)).await;
+    logged("node 1 has sent a damaged database").await;
+    until("the problem ends", || {
+        !has_problem(&three, "database_corrupt")
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -82,9 +85,8 @@ async fn a_lagging_member_keeps_its_file_if_all_others_are_damaged() {
     let (cluster, [one, _two, three]) = with_lagging_member(&[1, 2]).await;
     let applied = one.status().applied;
     for id in [1, 2] {
-        let problem = format!("node {id} {DAMAGED}");
         until("a copy has arrived", || {
-            reports(&three, &problem) || three.status().applied >= applied
+            blames(&three, id, "database_corrupt") || three.status().applied >= applied
         })
         .await;
     }

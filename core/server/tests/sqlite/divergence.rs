@@ -3,7 +3,7 @@
 use raftbare_kit::wait::{until, until_some};
 use raftbare_server::sqlite::rusqlite::Connection;
 
-use crate::cluster::{Node, assert_invalid, compact, names, reports, running, start};
+use crate::cluster::{Node, assert_invalid, blames, compact, has_problem, names, running, start};
 use crate::scripts::{add, script};
 
 const DATA: &str = "SELECT data FROM items WHERE name = 'milk'";
@@ -18,7 +18,7 @@ async fn diverge_at_2(node: &Node) {
 async fn a_replacement_does_not_copy_a_diverged_leader() {
     let (cluster, [one, two, three]) = running().await;
     diverge_at_2(&one).await;
-    let is_named = |it: &Node| reports(it, "node 2 has diverged");
+    let is_named = |it: &Node| blames(it, 2, "diverged");
     until("node 2 is named", || {
         [&one, &two, &three].into_iter().all(is_named)
     })
@@ -44,7 +44,7 @@ async fn a_replacement_does_not_copy_a_diverged_leader() {
     let old = Connection::open(file).unwrap();
     assert_eq!(old.query_one(DATA, [], |row| row.get(0)), Ok(1));
     assert_eq!(two.query(DATA.into()).await.unwrap(), "0");
-    let is_clear = |it: &Node| !is_named(it) && !reports(it, "diverged between");
+    let is_clear = |it: &Node| !is_named(it) && !has_problem(it, "states_differ");
     until("the alarms end", || {
         [&one, &two, &four].into_iter().all(is_clear)
     })
@@ -56,7 +56,10 @@ async fn a_replacement_does_not_copy_a_diverged_leader() {
 async fn of_two_databases_the_operator_names_the_right_one() {
     let (cluster, [one, two]) = running().await;
     diverge_at_2(&one).await;
-    until("nobody can tell", || reports(&one, "no majority shows")).await;
+    until("nobody can tell", || {
+        has_problem(&one, "divergence_undecided")
+    })
+    .await;
     assert_invalid(two.resync(1).await, "--from");
     let mut watch = one.watch_query(DATA.into());
     assert_eq!(watch.next().await.unwrap(), "0");
@@ -65,5 +68,5 @@ async fn of_two_databases_the_operator_names_the_right_one() {
     one.shutdown().await.unwrap();
     let one: Node = start(&cluster, 1).await;
     assert_eq!(one.query(DATA.into()).await.unwrap(), "1");
-    until("the alarm ends", || !reports(&two, "diverged between")).await;
+    until("the alarm ends", || !has_problem(&two, "states_differ")).await;
 }

@@ -6,13 +6,13 @@ use raftbare_server::sqlite::{Database, Sqlite};
 use raftbare_server::{Problem, Service, StopKind};
 
 use crate::cluster::{
-    Cluster, assert_invalid, assert_stop, deploy, redeploy, refusal, reports, running, start,
-    until_problem, until_version,
+    Cluster, assert_invalid, assert_stop, blames, deploy, has_problem, redeploy, refusal, running,
+    start, until_problem, until_version,
 };
 use crate::scripts::{FILLS_SAMPLE, Scripts, add, script, with_steps};
 
 const TABLES: &str = Scripts::<1>::SCHEMA[0];
-const DIFFERS: &str = "has a different text for a step of SCHEMA";
+const DIFFERS: &str = "step_differs";
 
 with_steps!(Plain, TABLES, "CREATE INDEX by_data ON items (data)");
 with_steps!(
@@ -40,8 +40,7 @@ async fn a_step_is_not_finalized_while_its_texts_differ() {
     assert_eq!(two.write(add("milk")).await, Ok(1));
     assert_eq!(two.status().version, 1);
     until("the problem is reported", || {
-        let of_one = format!("node 1 {DIFFERS}");
-        reports(&one, DIFFERS) && reports(&two, &of_one) && reports(&three, &of_one)
+        has_problem(&one, DIFFERS) && blames(&two, 1, DIFFERS) && blames(&three, 1, DIFFERS)
     })
     .await;
     logged("step 2 of SCHEMA has a different text on node 1").await;
@@ -50,7 +49,7 @@ async fn a_step_is_not_finalized_while_its_texts_differ() {
     one.shutdown().await.unwrap();
     let one = start::<Spaced>(&cluster, 1).await;
     until_version(&one, 2).await;
-    until("the problem ends", || !reports(&two, DIFFERS)).await;
+    until("the problem ends", || !has_problem(&two, DIFFERS)).await;
 }
 
 #[tokio::test]
@@ -60,7 +59,7 @@ async fn a_binary_that_has_panicked_is_not_finalized() {
     two.shutdown().await.unwrap();
     let two = start::<Plain>(&cluster, 2).await;
     one.write(script(&["panic at 2"])).await.unwrap();
-    let holds = || reports(&two, "holds the upgrade");
+    let holds = || has_problem(&two, "replay_failed");
     until("node 2 holds the upgrade", holds).await;
 
     one.shutdown().await.unwrap();
@@ -81,7 +80,7 @@ async fn a_new_cluster_finalizes_only_the_steps_that_are_equal() {
     );
     assert_eq!(one.write(add("milk")).await, Ok(1));
     assert_eq!(one.status().version, 1);
-    until("the problem is reported", || reports(&two, DIFFERS)).await;
+    until("the problem is reported", || has_problem(&two, DIFFERS)).await;
 }
 
 #[tokio::test]
@@ -106,7 +105,7 @@ async fn different_corrections_of_a_failed_step_are_reported() {
     until_version(&one, 2).await;
     until_version(&two, 2).await;
     until("the problem is reported", || {
-        reports(&one, DIFFERS) && reports(&two, DIFFERS)
+        has_problem(&one, DIFFERS) && has_problem(&two, DIFFERS)
     })
     .await;
     two.shutdown().await.unwrap();
@@ -130,7 +129,7 @@ async fn white_space_that_changes_the_meaning_of_a_step_is_a_difference() {
         let one: Service<Sqlite<A>> = start.0.await.unwrap();
         let _two: Service<Sqlite<B>> = start.1.await.unwrap();
         until("the comparison has a result", || {
-            reports(&one, DIFFERS) || one.status().version == 2
+            has_problem(&one, DIFFERS) || one.status().version == 2
         })
         .await;
         assert!(one.status().version < 2);
@@ -175,7 +174,7 @@ async fn a_held_step_waits_for_the_operator() {
         .await
         .unwrap();
     until("the steps are equal", || {
-        !reports(&two, DIFFERS) && one.status().is_upgrade_held
+        !has_problem(&two, DIFFERS) && one.status().is_upgrade_held
     })
     .await;
     assert_eq!(two.write(add("tea")).await, Ok(2));
