@@ -34,6 +34,9 @@ pub(crate) trait Backend<M> {
         true
     }
 
+    /// Handles the body of a frame with the checksums of a peer's tables.
+    fn on_table_checksums(&mut self, _body: &[u8]) {}
+
     fn before_turn(
         &mut self,
         engine: &mut Engine<M, Payload>,

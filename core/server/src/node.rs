@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, Diagnostics, Engine, Output, RequestId};
+use raftbare_service::engine::{Change, Diagnostics, Engine, Output, PeerFrame, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
@@ -264,17 +264,22 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Passes a peer's frame to the engine, unless the backend holds it back.
     fn on_frame(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
-        let is_accepted = self.backend.accepts_frame(&self.engine, bytes);
         self.diagnostics.on_packet(from, bytes);
         self.witness_policy.policy.on_packet(from, now_ms);
-        self.maintenance
-            .check()
-            .on_packet(&self.engine, from, bytes);
-        self.tolerance.on_frame(from, bytes, now_ms);
-        if is_accepted {
-            self.engine.receive(from, bytes, now_ms);
-            let node = self.engine.replica().node();
-            self.recording.record(|it| it.record_receive(node, bytes));
+        let check = self.maintenance.check();
+        match PeerFrame::decode(bytes) {
+            PeerFrame::Health(_) => {}
+            PeerFrame::FaultTolerance(body) => self.tolerance.on_frame(from, body, now_ms),
+            PeerFrame::TableChecksums(body) => self.backend.on_table_checksums(body),
+            PeerFrame::Announcement(_) => check.on_packet(&self.engine, from, bytes),
+            PeerFrame::Engine(packet) => {
+                check.on_packet(&self.engine, from, packet);
+                if self.backend.accepts_frame(&self.engine, packet) {
+                    self.engine.receive(from, packet, now_ms);
+                    let node = self.engine.replica().node();
+                    self.recording.record(|it| it.record_receive(node, packet));
+                }
+            }
         }
     }
 

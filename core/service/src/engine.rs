@@ -108,6 +108,8 @@ pub use crate::maintenance::poison_recovery::PoisonRecovery;
 pub use crate::maintenance::session_expiry::SessionExpiry;
 pub use crate::maintenance::witness_policy::WitnessPolicy;
 #[doc(hidden)]
+pub use crate::peer_frame::PeerFrame;
+#[doc(hidden)]
 pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::state::membership::{Member, MemberState, Membership};
 pub use crate::state::metadata::{MetadataRows, SessionRow};

@@ -34,7 +34,7 @@
 
 // The layers, from the bottom. A module imports only from earlier rows.
 //
-// codec, random               serialization, and a seeded generator
+// codec, random, peer_frame   serialization, a seeded generator, and the tags of frames
 // bootstrap                   when a node without data may create a cluster
 // predecessor, machine, raw   the traits that users implement
 // driver                      timers, storage jobs, snapshots and apply, around a Raft replica
@@ -55,6 +55,7 @@ pub mod driver;
 pub mod engine;
 mod machine;
 mod maintenance;
+mod peer_frame;
 mod predecessor;
 mod random;
 mod raw;

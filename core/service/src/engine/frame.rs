@@ -11,12 +11,7 @@ use super::error::RequestId;
 use super::members::{Change, Progress};
 use super::reports::Report;
 use crate::codec::format::{self, FormatError};
-
-/// The first byte of a frame. No envelope of a replica begins with this byte.
-///
-/// Other layers use variants that the engine drops: 0x40 for health, 0x41 for fault tolerance, 0x42 for checksums of tables,
-/// 0x43 for the consistency check.
-const TAG: u8 = 0x27;
+use crate::peer_frame::TAG;
 
 /// A packet for another node. [Encode](Self::encode) it, and pass the bytes to the receiver's
 /// [`Engine::receive`](super::Engine::receive).
@@ -39,6 +34,8 @@ impl<P: Payload> Packet<'_, P> {
 }
 
 /// Requests to the leader, its responses, and reports. The order of variants and fields is a wire format.
+///
+/// The variants from 0x40 on belong to [`PeerFrame`](crate::peer_frame::PeerFrame).
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Frame<'a> {
     Write {

@@ -11,6 +11,7 @@ use raftbare::replica::{Payload, Problem};
 use raftbare::{LogPosition, Node, NodeId};
 
 use crate::engine::Engine;
+use crate::peer_frame::PeerFrame;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 use crate::state::membership::MemberState;
@@ -107,16 +108,28 @@ impl Diagnostics {
 
     /// Call this with each packet from another node, and with no bytes when a part of a packet arrives.
     pub fn on_packet(&mut self, from: NodeId, bytes: &[u8]) {
-        let (mut report, now_ms) = (HealthReport::decode(bytes), self.stall_log.now_ms);
-        if let Some(report) = &mut report {
-            for change in core::mem::take(&mut report.changes) {
-                self.history.merge(change, now_ms);
-            }
+        self.on_bytes(from);
+        match PeerFrame::decode(bytes) {
+            PeerFrame::Health(body) => self.on_report(from, body),
+            PeerFrame::Engine([]) => self.peers.on_part(from),
+            _ => {}
         }
-        self.peers.on_packet(from, report, now_ms);
-        if bytes.is_empty() {
-            self.peers.on_part(from);
+    }
+
+    /// Records that a peer was heard.
+    pub(crate) fn on_bytes(&mut self, from: NodeId) {
+        self.peers.on_bytes(from, self.stall_log.now_ms);
+    }
+
+    /// Records the body of a [`PeerFrame::Health`], after [`on_bytes`](Self::on_bytes). A damaged report is dropped.
+    pub(crate) fn on_report(&mut self, from: NodeId, body: &[u8]) {
+        let Some(mut report) = HealthReport::decode(body) else {
+            return;
+        };
+        for change in core::mem::take(&mut report.changes) {
+            self.history.merge(change, self.stall_log.now_ms);
         }
+        self.peers.on_report(from, report);
     }
 
     /// Call this when a shutdown begins.

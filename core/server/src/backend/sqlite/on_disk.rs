@@ -286,9 +286,13 @@ impl<D: Database> SqliteBackend<D> {
 }
 
 impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
+    fn on_table_checksums(&mut self, body: &[u8]) {
+        self.divergence.receive(body);
+    }
+
     fn accepts_frame(&mut self, engine: &SqliteEngine<D>, frame: &[u8]) -> bool {
         let Some((from, snapshot)) = engine.replica().snapshot_in(frame) else {
-            return !self.divergence.receive(frame);
+            return true;
         };
         let index = snapshot.position().index.get();
         // Entries that were applied since the last sync are in the log, and then the replica needs no snapshot.

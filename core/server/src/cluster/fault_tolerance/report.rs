@@ -2,12 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftbare_service::engine::PeerFrame;
 use serde::{Deserialize, Serialize};
 
 use super::FaultTolerance;
-
-/// The engine's frame tag, followed by a variant that no engine knows. So releases before 0.1.5 drop a report.
-const PREFIX: [u8; 2] = [0x27, 0x41];
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Report {
@@ -38,12 +36,12 @@ pub(super) struct Assessment {
 
 impl Report {
     pub(super) fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, PREFIX.to_vec()).expect("a Vec has room")
+        postcard::to_extend(self, PeerFrame::FAULT_TOLERANCE.to_vec()).expect("a Vec has room")
     }
 
     /// Trailing bytes are ignored, so that later releases can append fields.
-    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        postcard::from_bytes(bytes.strip_prefix(&PREFIX)?).ok()
+    pub(super) fn decode(body: &[u8]) -> Option<Self> {
+        postcard::from_bytes(body).ok()
     }
 
     pub(super) fn reaches(&self, id: u64) -> bool {

@@ -249,7 +249,7 @@ mod tests {
                 }),
                 ..Report::default()
             };
-            tracker.on_frame(leader, &report.encode(), now_ms);
+            tracker.on_frame(leader, &report.encode()[2..], now_ms);
             let (tolerance, lags) = tracker.ask_leader(2, now_ms);
             assert_eq!((tolerance.survives_any_loss(), lags), expected);
         }

@@ -10,10 +10,9 @@ use super::ConsistencyCheck;
 use super::checksums::{Point, Sample};
 use crate::codec::format;
 use crate::engine::Engine;
+use crate::peer_frame::PeerFrame;
 use crate::raw::RawMachine;
 
-/// To the engine, and to releases before 0.1.5, this is an unknown kind of frame.
-const PREFIX: [u8; 2] = [0x27, 0x43];
 const PERIOD_MS: u64 = 1_000;
 
 /// The order of the fields is a wire format. Later releases can append fields.
@@ -63,7 +62,7 @@ impl ConsistencyCheck {
                     .map(|it| it.at),
                 is_copy: self.own.is_copy,
             };
-            let mut bytes = PREFIX.to_vec();
+            let mut bytes = PeerFrame::ANNOUNCEMENT.to_vec();
             if format::write(&announcement, &mut bytes).is_ok() {
                 engine.frames.push((to, bytes));
             }
@@ -82,10 +81,10 @@ impl ConsistencyCheck {
         {
             self.expect_copy(snapshot.position().index.get());
         }
-        let Some(Ok(theirs)) = bytes
-            .strip_prefix(&PREFIX)
-            .map(postcard::from_bytes::<Announcement>)
-        else {
+        let PeerFrame::Announcement(body) = PeerFrame::decode(bytes) else {
+            return;
+        };
+        let Ok(theirs) = postcard::from_bytes::<Announcement>(body) else {
             return;
         };
         if !engine.replica().node().config().contains(from) {

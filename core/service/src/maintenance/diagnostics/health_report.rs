@@ -6,9 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::leader_change::{ClockCheck, LeaderChange, TermEnd};
 use crate::codec::format::{self, FormatError};
-
-/// The frame tag, followed by a variant that no engine knows. So the engine of every release drops a health report.
-const PREFIX: [u8; 2] = [0x27, 0x40];
+use crate::peer_frame::PeerFrame;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct HealthReport {
@@ -32,16 +30,15 @@ impl HealthReport {
     pub(super) const INTERVAL_MS: u64 = 200;
 
     pub(super) fn encode(&self) -> Result<Vec<u8>, FormatError> {
-        let mut bytes = PREFIX.to_vec();
+        let mut bytes = PeerFrame::HEALTH.to_vec();
         let clock = self.term_end.map(|it| it.clock).unwrap_or_default();
         format::write(&(self, self.sent_ms, clock), &mut bytes)?;
         Ok(bytes)
     }
 
-    /// Decodes a report. Trailing bytes are ignored, so that later releases can append fields.
-    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut this, rest) =
-            postcard::take_from_bytes::<Self>(bytes.strip_prefix(&PREFIX)?).ok()?;
+    /// Decodes the body of a [`PeerFrame::Health`]. Trailing bytes are ignored, so that later releases can append fields.
+    pub(super) fn decode(body: &[u8]) -> Option<Self> {
+        let (mut this, rest) = postcard::take_from_bytes::<Self>(body).ok()?;
         let clock: ClockCheck;
         (this.sent_ms, clock) = postcard::from_bytes(rest).unwrap_or_default();
         this.term_end = this.term_end.map(|it| TermEnd { clock, ..it });

@@ -32,8 +32,8 @@ impl Peers {
     /// A health report is valid for this long.
     const FRESH_MS: u64 = 1_500;
 
-    /// Records that bytes have arrived from a peer, with the health report if they were a report.
-    pub(super) fn on_packet(&mut self, from: NodeId, report: Option<HealthReport>, now_ms: u64) {
+    /// Records that bytes have arrived from a peer.
+    pub(super) fn on_bytes(&mut self, from: NodeId, now_ms: u64) {
         let peer = self.0.entry(from).or_insert(Peer {
             heard_ms: now_ms,
             silence: Episode::default(),
@@ -45,8 +45,12 @@ impl Peers {
         if len_ms >= Self::SILENT_MS {
             peer.silence = Episode::until(now_ms, len_ms);
         }
-        if let Some(report) = report {
-            peer.report = Some((now_ms, report));
+    }
+
+    /// Records that the last bytes of a peer were this health report.
+    pub(super) fn on_report(&mut self, from: NodeId, report: HealthReport) {
+        if let Some(peer) = self.0.get_mut(&from) {
+            peer.report = Some((peer.heard_ms, report));
         }
     }
 

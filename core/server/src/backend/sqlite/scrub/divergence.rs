@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use raftbare::NodeId;
 use raftbare_service::decode;
+use raftbare_service::engine::PeerFrame;
 
 use super::Checksums;
 use crate::cluster::problem_table::TABLE_DIFFERS;
@@ -13,8 +14,6 @@ use crate::net::frames::Frame;
 use crate::net::peers::Peers;
 use crate::{Problem, Trouble};
 
-/// The start of a frame with a node ID and its [`Checksums`]. To the engine, it is an unknown kind of frame.
-const PREFIX: [u8; 2] = [0x27, 0x42];
 /// The number of checksums that are kept for each node, because nodes reach an index at different times.
 const RECENT: usize = 64;
 const SCHEMA: &str = "sqlite_schema";
@@ -45,7 +44,8 @@ impl Divergence {
     /// Records checksums of this node, and sends them to the other servers.
     pub(crate) fn record(&mut self, own: Checksums, servers: &[NodeId]) {
         self.members.retain(|id, _| servers.contains(id));
-        let bytes = postcard::to_allocvec(&(PREFIX, self.id.get(), &own)).unwrap_or_default();
+        let frame = (PeerFrame::TABLE_CHECKSUMS, self.id.get(), &own);
+        let bytes = postcard::to_allocvec(&frame).unwrap_or_default();
         for id in servers {
             let frame = Frame::new(|it| it.extend(&bytes));
             self.peers.links.send(id.get(), frame);
@@ -55,11 +55,10 @@ impl Divergence {
         self.own.truncate(RECENT);
     }
 
-    /// Returns whether the frame has checksums, and so is not for the engine.
-    pub(crate) fn receive(&mut self, frame: &[u8]) -> bool {
-        let decoded = frame.strip_prefix(&PREFIX).and_then(decode);
-        let Some((from, theirs)): Option<(u64, Checksums)> = decoded else {
-            return false;
+    /// Handles the body of a [`PeerFrame::TableChecksums`]: a node ID and that node's [`Checksums`].
+    pub(crate) fn receive(&mut self, body: &[u8]) {
+        let Some((from, theirs)) = decode::<(u64, Checksums)>(body) else {
+            return;
         };
         let own = at(&self.own, theirs.total.index);
         let member = self.members.entry(NodeId::new(from)).or_default();
@@ -68,7 +67,6 @@ impl Divergence {
         if let Some(own) = own {
             member.compare(own);
         }
-        true
     }
 
     /// Adds the tables to the alarms that are among the problems.
