@@ -17,6 +17,7 @@ use std::task::Poll;
 
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
+use raftbare_service::control_plane::DatabaseFrames;
 use raftbare_service::engine::{ConsistencyCheck, Engine, Options};
 
 use crate::inbox::{Callback, Export, InboxSender, Input};
@@ -27,16 +28,7 @@ use crate::{Problem, Stop};
 /// Performs all potentially slow work on the state: reads, snapshots and state transfers.
 ///
 /// The methods run on the node's thread, so they only start that work, and do not wait for it.
-pub(crate) trait Backend<M> {
-    /// Returns whether the engine may receive this frame from a peer now. A backend can hold a frame back, and deliver it
-    /// later.
-    fn accepts_frame(&mut self, _engine: &Engine<M, Payload>, _frame: &[u8]) -> bool {
-        true
-    }
-
-    /// Handles the body of a frame with the checksums of a peer's tables.
-    fn on_table_checksums(&mut self, _body: &[u8]) {}
-
+pub(crate) trait Backend<M>: DatabaseFrames<M, Payload> {
     fn before_turn(
         &mut self,
         engine: &mut Engine<M, Payload>,

@@ -5,12 +5,11 @@
 pub(crate) mod address_book;
 pub(crate) mod bootstrap;
 pub(crate) mod discovery;
-pub(crate) mod fault_tolerance;
 pub(crate) mod join;
 pub(crate) mod peer_list;
 pub(crate) mod problem_table;
 pub(crate) mod problems;
-pub(crate) mod quorum_probe;
+pub(crate) mod quorum;
 pub(crate) mod reachability;
 pub(crate) mod removal;
 pub(crate) mod status;

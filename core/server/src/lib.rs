@@ -137,7 +137,6 @@ pub use admin::restore::restore_unsealed;
 pub use backend::sqlite;
 pub use builder::Builder;
 pub use client::{Client, Watch, WatchQuery};
-pub use cluster::fault_tolerance::FaultTolerance;
 pub use cluster::status::{Finding, Member, Status};
 #[doc(hidden)]
 pub use compat::{custom, internal, simulated};
@@ -146,6 +145,8 @@ pub use error::{Error, Stop, StopKind};
 pub use net::tls::Tls;
 pub use raftbare::Role;
 pub use raftbare::replica::{Problem, Trouble};
+#[doc(inline)]
+pub use raftbare_service::control_plane::FaultTolerance;
 pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode, encode};
 // The core has an `Action`, too, and an application can import all names of both crates.

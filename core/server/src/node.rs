@@ -3,18 +3,18 @@
 //! May import `service` and the modules before it in `lib.rs`.
 
 mod calls;
-mod commit_notice;
+pub(crate) mod connectivity;
 mod divergence;
 mod inquiries;
 mod jobs;
-mod maintenance;
 pub(crate) mod network;
 mod panic_guard;
+mod poison_log;
 mod shared_runtime;
 mod shutdown;
 pub(crate) mod start;
 mod store_watch;
-pub(crate) mod witness_policy;
+mod turn;
 mod witness_task;
 
 use std::collections::HashMap;
@@ -24,34 +24,30 @@ use std::time::{Duration, Instant};
 
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, Diagnostics, Engine, Output, PeerFrame, RequestId};
+use raftbare_service::control_plane::ControlPlane;
+use raftbare_service::engine::{Change, Engine, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
 use crate::backend::Backend;
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
-use crate::cluster::fault_tolerance::ToleranceTracker;
 use crate::cluster::problems;
-use crate::cluster::quorum_probe::QuorumProbe;
+use crate::cluster::quorum::Quorum;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
 use crate::inbox::{Callback, Export, Input, LastStep, ReadProbe, VisitContext};
 use crate::machine_type::MachineType;
-use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
-use crate::node::commit_notice::CommitNotice;
+use crate::node::connectivity::ConnectivityChecker;
 use crate::node::divergence::Divergence;
-use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
-use crate::node::shutdown::Shutdown;
+use crate::node::poison_log::PoisonLog;
 use crate::node::store_watch::StoreWatch;
-use crate::node::witness_policy::PolicyRunner;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{Kind, RequestCounts, Work};
-use crate::telemetry::recorder::EventKind;
 use crate::telemetry::watch_feed::Recorders;
 use crate::telemetry::watchdog::Watchdog;
 use crate::util::tasks::discard;
@@ -63,8 +59,6 @@ const INPUTS_PER_TURN: usize = 1_024;
 pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
 /// How often a leader looks for the result of a connectivity check.
 const CHECK_POLL: Duration = Duration::from_millis(5);
-/// How often a node checks during a graceful shutdown whether it can stop.
-const SHUTDOWN_POLL: Duration = Duration::from_millis(20);
 
 /// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
 struct Node<M> {
@@ -79,6 +73,7 @@ struct Node<M> {
     /// Counters of completed calls, for the metrics.
     requests: RequestCounts,
     engine: Engine<M, Payload>,
+    control: ControlPlane,
     machine: MachineType,
     /// The instant at which the engine's clock reads 0.
     started: Instant,
@@ -86,11 +81,9 @@ struct Node<M> {
     disk: Disk,
     store_dir: PathBuf,
     backend: Box<dyn Backend<M>>,
-    maintenance: LoggedMaintenance,
+    poison_log: PoisonLog,
     divergence: Divergence,
-    witness_policy: PolicyRunner,
-    diagnostics: Diagnostics,
-    tolerance: ToleranceTracker,
+    connectivity: ConnectivityChecker,
     gauges: Gauges,
     watchdog: Watchdog,
     store_watch: StoreWatch,
@@ -100,13 +93,10 @@ struct Node<M> {
     network: Network,
     address_book: AddressBook,
     status: watch::Sender<Status>,
-    /// The leadership handover of a graceful shutdown. While it is set, the node accepts no new calls.
-    shutdown: Option<Shutdown>,
     /// Backups and state transfers that are queued but not started.
     exports: Vec<Export>,
     bootstrap: Bootstrap,
-    quorum_probe: QuorumProbe,
-    commit_notice: CommitNotice,
+    quorum: Quorum,
     /// Problems found in the last round of peer discovery.
     discovery_problems: Vec<Problem>,
     recording: Recorders,
@@ -135,16 +125,10 @@ impl<M: StateMachine + Send> Node<M> {
     /// Waits for an input or the next deadline, handles a bounded batch of inputs, and runs a turn.
     fn run_once(&mut self) -> Result<(), Stop> {
         let now_ms = self.now_ms();
-        let end_ms = self
-            .engine
-            .deadline(now_ms)
-            .min(self.diagnostics.deadline())
-            .min(self.commit_notice.deadline());
+        let end_ms = self.control.deadline(&self.engine, now_ms);
         let mut wait = Duration::from_millis(end_ms.saturating_sub(now_ms));
-        if self.shutdown.is_some() {
-            wait = wait.min(SHUTDOWN_POLL);
-        }
-        if self.witness_policy.awaits_check() {
+        // Writes may wait for the result of a check, and its thread sends no input.
+        if self.control.witness_policy_mut().wants_check() {
             wait = wait.min(CHECK_POLL);
         }
         let responses = std::mem::take(&mut self.last_steps);
@@ -164,11 +148,8 @@ impl<M: StateMachine + Send> Node<M> {
         }
         // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
         let now_ms = self.now_ms();
-        if let Some(shutdown) = &mut self.shutdown {
-            let is_free = shutdown.step(self.engine.replica_mut(), now_ms);
-            if is_free && self.pending_calls.is_empty() && self.stale_reads.is_empty() {
-                return Err(shutdown.finish(self.engine.replica()));
-            }
+        if let Some(stop) = self.poll_shutdown(now_ms) {
+            return Err(stop);
         }
         self.turn(now_ms)?;
         let time = begun.elapsed();
@@ -192,14 +173,13 @@ impl<M: StateMachine + Send> Node<M> {
                 drop(permit);
             }
             Input::FrameProgress(from) => {
-                self.diagnostics.on_packet(from, &[]);
-                self.witness_policy.policy.on_packet(from, now_ms);
-                self.engine.replica_mut().handle_partial_envelope(from);
+                self.control
+                    .on_partial_frame(&mut self.engine, from, now_ms);
             }
-            Input::Call(call, then) if self.shutdown.is_none() => {
+            Input::Call(call, then) if !self.control.is_shutting_down() => {
                 self.submit_call(call, then, now_ms);
             }
-            Input::Calls(calls) if self.shutdown.is_none() => {
+            Input::Calls(calls) if !self.control.is_shutting_down() => {
                 let submit = |(call, then)| self.submit_call(call, then, now_ms);
                 calls.into_iter().for_each(submit);
             }
@@ -228,18 +208,22 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Checksum(checksum, time) => {
                 self.work.checksums += time;
                 self.divergence.checksum_time = time;
-                self.maintenance.check().record(&mut self.engine, checksum);
+                self.control
+                    .consistency_check_mut()
+                    .record(&mut self.engine, checksum);
             }
             Input::IdleChecksum(checksum, time) => {
                 self.work.checksums += time;
                 self.divergence.checksum_time = time;
-                self.maintenance.check().record_idle(&self.engine, checksum);
+                self.control
+                    .consistency_check_mut()
+                    .record_idle(&self.engine, checksum);
             }
             Input::UnstableChecksums => {
                 info!(
                     "equal states have different checksums, as with a HashMap, so this node never counts as diverged"
                 );
-                self.maintenance.check().set_unstable();
+                self.control.consistency_check_mut().set_unstable();
             }
             Input::Resync(from, reply) => self.begin_resync(from, reply, now_ms),
             Input::WakeBackend => {}
@@ -251,35 +235,20 @@ impl<M: StateMachine + Send> Node<M> {
                 busy: self.work.turns,
                 store_times: self.disk.times(),
             }),
-            Input::ShutDown => {
-                self.diagnostics.on_shutdown();
-                let status = self.status.borrow().clone();
-                self.shutdown
-                    .get_or_insert_with(|| Shutdown::begin(&status, now_ms));
-            }
+            Input::ShutDown => self.begin_shutdown(now_ms),
             Input::Abort => return Err(Stop::shut_down()),
         }
         Ok(())
     }
 
-    /// Passes a peer's frame to the engine, unless the backend holds it back.
     fn on_frame(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
-        self.diagnostics.on_packet(from, bytes);
-        self.witness_policy.policy.on_packet(from, now_ms);
-        let check = self.maintenance.check();
-        match PeerFrame::decode(bytes) {
-            PeerFrame::Health(_) => {}
-            PeerFrame::FaultTolerance(body) => self.tolerance.on_frame(from, body, now_ms),
-            PeerFrame::TableChecksums(body) => self.backend.on_table_checksums(body),
-            PeerFrame::Announcement(_) => check.on_packet(&self.engine, from, bytes),
-            PeerFrame::Engine(packet) => {
-                check.on_packet(&self.engine, from, packet);
-                if self.backend.accepts_frame(&self.engine, packet) {
-                    self.engine.receive(from, packet, now_ms);
-                    let node = self.engine.replica().node();
-                    self.recording.record(|it| it.record_receive(node, packet));
-                }
-            }
+        let backend = &mut *self.backend;
+        let is_received = self
+            .control
+            .on_frame(&mut self.engine, backend, from, bytes, now_ms);
+        if is_received {
+            let node = self.engine.replica().node();
+            self.recording.record(|it| it.record_receive(node, bytes));
         }
     }
 
@@ -302,88 +271,6 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    /// Runs one turn of the engine: fires timers, sends messages, starts I/O jobs and completes calls.
-    fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
-        let times = self.gauges.read(now_ms, &self.watchdog);
-        let leader_change = self.diagnostics.step(&mut self.engine, now_ms, times);
-        self.backend
-            .before_turn(&mut self.engine, self.maintenance.check(), now_ms)?;
-        self.step_resync(now_ms);
-        self.maintenance.step(&mut self.engine, now_ms);
-        self.witness_policy
-            .step(&mut self.engine, &self.network.links, now_ms);
-        self.commit_notice.step(self.engine.replica_mut(), now_ms);
-        let send = |to: NodeId, frame: Frame| {
-            if !self.witness_links.send(to.get(), frame.content()) {
-                self.network.links.send(to.get(), frame);
-            }
-        };
-        let (mut answers, mut held) = (Vec::new(), Vec::new());
-        let is_timeout = self.engine.is_timer_due(now_ms);
-        let outputs = self.engine.outputs(now_ms, |output| match output {
-            Output::Send(to, packet) => {
-                let frame = Frame::new(|bytes| {
-                    packet.encode(bytes).expect("a Vec has room");
-                });
-                // While recording, a message is held back until it is recorded, so that no recording shows it arriving
-                // before it was sent.
-                match self.recording.recorders.is_empty() {
-                    true => send(to, frame),
-                    false => held.push((to, frame)),
-                }
-            }
-            Output::Answer(id, answer) => answers.push((id, answer)),
-        });
-        outputs.map_err(Stop::of_engine)?;
-        let node = self.engine.replica().node();
-        self.recording
-            .record(|it| it.record_turn(node, is_timeout, &held));
-        if let Some(sentence) = leader_change.map(|it| it.to_string()) {
-            info!("{sentence}");
-            self.recording
-                .record(|it| it.record(node, EventKind::Note, Some(&sentence)));
-        }
-        if !self.recording.is_partitioned() {
-            held.into_iter().for_each(|(to, frame)| send(to, frame));
-        }
-        self.mark_copy();
-        self.start_jobs();
-        self.start_exports();
-        self.backend.after_turn(&self.engine, now_ms)?;
-        self.step_consistency_check(now_ms);
-        self.assess_tolerance(now_ms);
-        // Publish first, so that a caller who gets a result finds its effects in the status.
-        self.publish(false);
-        self.finish_resync();
-        self.backend.resume_reads(&self.engine);
-        self.quorum_probe.step(&mut self.engine, &answers, now_ms);
-        self.complete_calls(answers);
-        Ok(())
-    }
-
-    /// Updates the fault tolerance and reports to the other servers, if that is due.
-    fn assess_tolerance(&mut self, now_ms: u64) {
-        let replica = self.engine.replica();
-        if !self.tolerance.is_due(replica, now_ms) {
-            return;
-        }
-        let can_serve = problems::exclusion(&self.status.borrow()).is_none();
-        let applied = can_serve.then(|| self.engine.applied());
-        let sources = (&self.witness_links, &self.diagnostics);
-        let lacks_store = self.store_watch.problem(replica.node().id()).is_some();
-        let report = self
-            .tolerance
-            .step(replica, (applied, lacks_store), sources, now_ms);
-        // Without a membership, a peer can be a predecessor, which would log each report as an error.
-        if self.address_book.membership().members().is_empty() || self.recording.is_partitioned() {
-            return;
-        }
-        for to in replica.servers() {
-            let frame = Frame::new(|bytes| bytes.extend(&report));
-            self.network.links.send(to.get(), frame);
-        }
-    }
-
     /// Updates the [`Status`]. `has_discovered` means that peer discovery may have changed addresses.
     fn publish(&mut self, has_discovered: bool) {
         let has_new_membership = self.address_book.update(&self.engine, &self.network.peers);
@@ -392,7 +279,7 @@ impl<M: StateMachine + Send> Node<M> {
         }
         let (engine, links) = (&self.engine, (&self.network.links, &self.witness_links));
         let has_new_addresses = has_new_membership || has_discovered;
-        let consistency_check = self.maintenance.steps.consistency_check();
+        let consistency_check = self.control.consistency_check();
         let (node, bootstrap) = (engine.replica().node(), &mut self.bootstrap);
         bootstrap.update(node);
         let is_initial_member = bootstrap.initial_cluster().is_some();
@@ -402,15 +289,11 @@ impl<M: StateMachine + Send> Node<M> {
             &self.discovery_problems,
         );
         bootstrap.add_problems(node, self.address_book.membership(), &mut problems);
-        problems.extend(engine.problems().chain(self.maintenance.problems(engine)));
-        problems.extend(consistency_check.verdicts(node.id()));
-        problems.extend(self.diagnostics.problems());
-        problems.extend(engine.rollback_problems());
+        problems.extend(self.control.problems(engine));
         self.witness_links
             .add_problems(engine.replica(), &mut problems);
         self.backend.add_problems(&mut problems);
         problems.extend(self.store_watch.problem(node.id()));
-        problems.extend(self.witness_policy.problem(node.id()));
         self.watchdog.on_turn();
         let mut new_version = None;
         // Do not log in here: a log that blocks would block all readers of the status.
@@ -422,8 +305,8 @@ impl<M: StateMachine + Send> Node<M> {
                 links,
                 has_new_addresses,
                 problems,
-            ) | status.update_changes(self.diagnostics.history())
-                | status.update_tolerance(&self.tolerance);
+            ) | status.update_changes(self.control.diagnostics().history())
+                | status.update_tolerance(&self.control);
             new_version = Some(status.version).filter(|it| *it > version);
             is_changed
         });

@@ -39,7 +39,8 @@
 //!
 //! # Maintenance
 //!
-//! The engine works without these parts, and a binary that does not call them does not contain them.
+//! The engine works without these parts, and a binary that does not call them does not contain them. `raftbare-server` calls
+//! all of them, in this order: diagnostics, maintenance, witness policy.
 //!
 //! - [`Maintenance::step`] recovers from poison commands, expires idle sessions, and compares the checksums that you
 //!   [record](ConsistencyCheck::record). It is required if your [guard](crate::driver::Options::guard) catches panics.

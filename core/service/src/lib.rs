@@ -42,6 +42,7 @@
 // engine                      requests on any node, membership changes, versions
 // maintenance                 optional background work
 // check, witness, compat      the determinism check, the witness, and deprecated names
+// control_plane               the steps of a server around its engine
 
 extern crate alloc;
 
@@ -49,6 +50,8 @@ pub mod bootstrap;
 mod check;
 mod codec;
 mod compat;
+#[doc(hidden)]
+pub mod control_plane;
 #[cfg(feature = "defmt")]
 mod defmt;
 pub mod driver;

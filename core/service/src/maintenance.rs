@@ -9,6 +9,8 @@
 //! | `diagnostics` | explains leader changes and health problems; not a part of [`Maintenance`] |
 //! | `witness_policy` | decides when a leader relies on its witness; not a part of [`Maintenance`] |
 //!
+//! A server calls all of them through its control plane, which fixes their order.
+//!
 //! May import `engine`, `state`, `driver` and `codec`. The engine re-exports these types, but never calls them.
 
 use raftbare::replica::Payload;

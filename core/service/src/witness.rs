@@ -16,7 +16,9 @@
 mod engine;
 mod frame;
 mod record;
+mod storage;
 
 pub use engine::{Engine, Step};
 pub use frame::{Card, Frame, Reader, Sealed};
 pub use record::{Record, Seat};
+pub use storage::Storage;

@@ -53,8 +53,8 @@ use world::World;
 /// `next_command` draws the next command of a client. Nodes crash between any two writes, disks are slow, clocks run at
 /// different speeds, and messages are lost, delayed or duplicated. Nothing runs before [`Simulate::run`].
 ///
-/// The nodes run the maintenance steps of a server: they finalize a version, expire sessions, check the consistency of
-/// their states, and diagnose leader changes. A server would also skip a poison command; here the panic fails the run.
+/// The nodes run the same steps as a server, without its I/O: for example, they finalize a version, expire sessions, and
+/// check the consistency of their states. A server would also skip a poison command; here the panic fails the run.
 pub fn simulate<M: StateMachine>(
     next_command: impl FnMut(&mut Random) -> M::Command + 'static,
 ) -> Simulate<M> {

@@ -104,7 +104,7 @@ fn the_nodes_run_the_maintenance_steps_of_a_server() {
         assert_eq!(world.run(), Ok(()), "seed {seed}");
         expired += world.expired_sessions();
         for (id, node) in world.cluster().processes() {
-            let check = node.maintenance.as_ref().unwrap().consistency_check();
+            let check = node.control.as_ref().unwrap().consistency_check();
             compared += (1..=5)
                 .filter(|&it| check.equal_at(NodeId::new(it)) > 0)
                 .count();

@@ -11,6 +11,7 @@ use std::task::Poll;
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::StateMachine;
+use raftbare_service::control_plane::DatabaseFrames;
 use raftbare_service::engine::{ConsistencyCheck, Done, Engine, Replicated};
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
@@ -139,6 +140,8 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         self.copy.load(index, || Some(spool), then);
     }
 }
+
+impl<M: StateMachine + Send> DatabaseFrames<M, Payload> for MemoryBackend<M> {}
 
 impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     fn before_turn(

@@ -15,7 +15,6 @@ use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::check_address;
 use crate::node::network::NetworkConfig;
 use crate::node::start::NodeConfig;
-use crate::node::witness_policy::PolicyRunner;
 use crate::protocol::MAX_FRAME;
 use crate::storage::open::{Open, STORE};
 use crate::telemetry::monitor::MAX_PROBES;
@@ -65,6 +64,7 @@ impl Settings {
             timeout: self.timeout,
             options,
             witness_policy,
+            connectivity_check: self.connectivity_check,
             open,
             allows_bootstrap: self.allows_bootstrap,
             has_quarantine: self.has_quarantine,
@@ -115,11 +115,10 @@ impl Settings {
         options
     }
 
-    fn witness_policy(&self) -> PolicyRunner {
+    fn witness_policy(&self) -> WitnessPolicy {
         let share_ms = u64::try_from(self.timeout.as_millis() * 3 / 4).unwrap_or(u64::MAX);
         let max_delay_ms = share_ms.min(WitnessPolicy::MAX_DELAY_MS);
-        let policy = WitnessPolicy::new(self.throttles_writes.then_some(max_delay_ms));
-        PolicyRunner::new(policy, self.connectivity_check.clone())
+        WitnessPolicy::new(self.throttles_writes.then_some(max_delay_ms))
     }
 
     /// Parses the configured witnesses, and checks that their node IDs and endpoints are unique.

@@ -13,8 +13,8 @@ use crate::admin::recover::Recovery;
 use crate::cluster::bootstrap;
 use crate::machine_type::MachineType;
 use crate::net::tls::Tls;
+use crate::node::connectivity::ConnectivityCheck;
 use crate::node::start::{RunNode, start};
-use crate::node::witness_policy::ConnectivityCheck;
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;
 use crate::service::handle::NodeHandle;

@@ -17,6 +17,7 @@
 mod row;
 
 use raftbare::replica::{Problem, Trouble};
+use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use crate::Action::{
@@ -194,7 +195,7 @@ table! {
             "this node has applied the skipped command {index}, and needs the state of another running member";
     }
     SkipBlocked = "skip_blocked" {
-        define(MAY_BE_ACKNOWLEDGED) => DOCTOR,
+        trouble(ControlPlane::SKIP_BLOCKED) => DOCTOR,
             "cannot rule out that the command which panics was acknowledged, so the cluster does not skip it";
     }
     MemberHalted = "member_halted" {
@@ -282,7 +283,7 @@ table! {
             "no longer votes, because a `recover` on this server has dismissed it and did not finish";
     }
     ConnectivityCheckFails = "connectivity_check_fails" {
-        define(CHECK_FAILS) => at_node(CheckNetwork),
+        trouble(ControlPlane::CHECK_FAILS) => at_node(CheckNetwork),
             "leads although its connectivity check fails, and will not give way if it loses its network. Its cable or its \
              `connectivity_check` is at fault";
     }

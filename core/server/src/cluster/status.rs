@@ -9,10 +9,10 @@ pub(crate) mod problem_kind;
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
+use raftbare_service::control_plane::{ControlPlane, FaultTolerance};
 use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
 use serde::Serialize;
 
-use crate::cluster::fault_tolerance::{FaultTolerance, ToleranceTracker};
 use crate::cluster::problem_table::Kind;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
@@ -229,8 +229,8 @@ impl Status {
     }
 
     /// Refreshes the fault tolerance. Returns whether it differs.
-    pub(crate) fn update_tolerance(&mut self, tracker: &ToleranceTracker) -> bool {
-        let (tolerance, is_lagging) = tracker.result();
+    pub(crate) fn update_tolerance(&mut self, control: &ControlPlane) -> bool {
+        let (tolerance, is_lagging) = (control.fault_tolerance(), control.is_lagging());
         let is_new = (tolerance, is_lagging) != (&self.fault_tolerance, self.is_lagging);
         if is_new {
             (self.fault_tolerance, self.is_lagging) = (tolerance.clone(), is_lagging);

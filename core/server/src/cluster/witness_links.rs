@@ -12,19 +12,20 @@ use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
 use raftbare::witness::Record;
 use raftbare_service::engine::{MemberState, Membership};
+use raftbare_service::witness::Storage;
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
 use tracing::warn;
 
-use crate::cluster::problem_table::{ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SURPLUS};
+use crate::cluster::problem_table::{
+    ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, STORAGE_FAILED, STORAGE_SLOW, SURPLUS,
+};
 
 mod endpoint;
 mod serial;
-mod storage;
 mod verify_witness;
 
 pub(crate) use endpoint::{WitnessEndpoint, WitnessStream};
-pub(crate) use storage::Storage;
 pub(crate) use verify_witness::{Verdict, WitnessReport, is_of_cluster};
 
 /// The most messages queued for a link. Further messages are dropped, and the next heartbeat makes up for them.
@@ -146,7 +147,12 @@ impl WitnessLinks {
                     .retain(|it| ![problem, Problem::MemberSilent(NodeId::new(id))].contains(it));
                 problems.push(problem);
             }
-            let (node, trouble) = (NodeId::new(id), Storage::of(report.store_ms).trouble());
+            let node = NodeId::new(id);
+            let trouble = match Storage::of(report.store_ms) {
+                Storage::Healthy | Storage::Unknown => None,
+                Storage::Slow => Some(STORAGE_SLOW),
+                Storage::Failed => Some(STORAGE_FAILED),
+            };
             problems.extend(trouble.map(|trouble| Problem::Troubled { node, trouble }));
         }
         add_surplus(replica, problems);

@@ -5,12 +5,13 @@ use std::path::Path;
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica};
+use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{self, Membership};
 use raftbare_service::witness::Record;
 
 use crate::Stop;
 use crate::cluster::witness_links::{self, Verdict};
-use crate::cluster::{bootstrap, problem_table, problems};
+use crate::cluster::{bootstrap, problems};
 use crate::doctor::View;
 use crate::net::handshake::encode;
 use crate::net::handshake::verify_peer::Identity;
@@ -83,8 +84,9 @@ impl Peer {
 
 /// Returns the problem of a node that prevents an automatic skip.
 #[must_use]
+#[deprecated = "`ControlPlane::problems` includes this problem"]
 pub fn skip_blocked(node: NodeId) -> Problem {
-    let trouble = problem_table::MAY_BE_ACKNOWLEDGED;
+    let trouble = ControlPlane::SKIP_BLOCKED;
     Problem::Troubled { node, trouble }
 }
 

@@ -16,7 +16,7 @@ impl<M: StateMachine + Send> Node<M> {
         let begun = match call {
             // The answer to a write would come from the diverged state, too.
             Call::Write(_) | Call::ClientWrite(_) | Call::Read | Call::Query { is_fresh: true }
-                if self.maintenance.check().is_quarantined() =>
+                if self.control.consistency_check().is_quarantined() =>
             {
                 Err(Error::Quarantined)
             }

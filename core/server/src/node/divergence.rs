@@ -64,7 +64,7 @@ impl Divergence {
 impl<M: StateMachine + Send> Node<M> {
     /// Stores whether the state is an unconfirmed copy. Call this before a batch can store the copy.
     pub(super) fn mark_copy(&mut self) {
-        let is_copy = self.maintenance.check().has_unconfirmed_copy();
+        let is_copy = self.control.consistency_check().has_unconfirmed_copy();
         if mem::replace(&mut self.divergence.has_copy_marker, is_copy) != is_copy {
             self.disk
                 .begin(Task::MarkCopied(self.store_dir.clone(), is_copy));
@@ -73,7 +73,7 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Stores a changed verdict, and asks for a checksum if writes have ended. Call this after each turn.
     pub(super) fn step_consistency_check(&mut self, now_ms: u64) {
-        let (check, own) = (self.maintenance.check(), &mut self.divergence);
+        let (check, own) = (self.control.consistency_check_mut(), &mut self.divergence);
         if own.has_marker != check.diverged_at().is_some() {
             own.has_marker = !own.has_marker;
             markers::set_diverged_at(&self.store_dir, check.diverged_at());
@@ -95,11 +95,11 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     pub(super) fn begin_resync(&mut self, from: Option<u64>, reply: ResyncReply, now_ms: u64) {
-        match self
-            .maintenance
-            .check()
-            .begin_resync(&self.engine, from.map(NodeId::new), now_ms)
-        {
+        match self.control.consistency_check_mut().begin_resync(
+            &self.engine,
+            from.map(NodeId::new),
+            now_ms,
+        ) {
             Ok(()) => {
                 self.divergence.resync = Some(Resync {
                     from,
@@ -116,7 +116,7 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Advances a resync. Call this before each turn, after the backend.
     pub(super) fn step_resync(&mut self, now_ms: u64) {
-        let Some(donor) = self.maintenance.check().resync_donor() else {
+        let Some(donor) = self.control.consistency_check().resync_donor() else {
             return;
         };
         let Some(mut resync) = self.divergence.resync.take() else {
@@ -126,12 +126,14 @@ impl<M: StateMachine + Send> Node<M> {
             Poll::Pending => {}
             Poll::Ready(Ok(())) => {
                 info!(%donor, old_state = ?resync.file, "a resync has replaced the state");
-                self.maintenance
-                    .check()
+                self.control
+                    .consistency_check_mut()
                     .on_resynced(&mut self.engine, self.machine.backend.has_database);
             }
             Poll::Ready(Err(reason)) => {
-                self.maintenance.check().cancel_resync(&mut self.engine);
+                self.control
+                    .consistency_check_mut()
+                    .cancel_resync(&mut self.engine);
                 // The node keeps that state, and repeated attempts must not fill the disk.
                 let _ = resync.file.map(fs::remove_file);
                 let id = self.engine.replica().node().id();
@@ -147,7 +149,7 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Replies to a resync that has ended. Call this once the status is published.
     pub(super) fn finish_resync(&mut self) {
-        if let Some(result) = self.maintenance.check().take_resync_result()
+        if let Some(result) = self.control.consistency_check_mut().take_resync_result()
             && let Some(Resync {
                 from, reply, file, ..
             }) = self.divergence.resync.take()

@@ -15,10 +15,10 @@ impl<M: StateMachine + Send> Node<M> {
                 self.disk.times(),
                 &self.work,
                 &self.status.borrow(),
-                &self.diagnostics,
+                self.control.diagnostics(),
             ))),
-            Inquiry::Read(_) if self.shutdown.is_some() => {}
-            Inquiry::Read(probe) if self.maintenance.check().is_quarantined() => {
+            Inquiry::Read(_) if self.control.is_shutting_down() => {}
+            Inquiry::Read(probe) if self.control.consistency_check().is_quarantined() => {
                 let _ = probe.sender.send(false);
             }
             Inquiry::Read(probe) => match self.engine.read(now_ms) {

@@ -17,7 +17,7 @@ impl<M: StateMachine + Send> Node<M> {
         while let Some(job) = self.engine.next_job() {
             match job {
                 Job::Store(batch) => self.disk.begin(Task::Store(batch)),
-                Job::SendChunk(..) if self.maintenance.check().withhold_snapshot() => {}
+                Job::SendChunk(..) if self.control.consistency_check_mut().withhold_snapshot() => {}
                 Job::SendChunk(to, chunk) => self.disk.begin(Task::SendChunk(to, chunk)),
                 Job::SaveCopy(new) | Job::Save(new, _) => {
                     self.backend.save_snapshot(&mut self.engine, new);
@@ -58,7 +58,7 @@ impl<M: StateMachine + Send> Node<M> {
             let log = replica.node().log();
             match log.get_position_and_config(replica.applied()) {
                 _ if !export.is_for_new_cluster
-                    && self.maintenance.check().diverged_at().is_some() =>
+                    && self.control.consistency_check().diverged_at().is_some() =>
                 {
                     let error = io::Error::other("this node has diverged from the majority");
                     let _ = export.sender.send(Err(error));

@@ -1,70 +1,43 @@
-//! [`Shutdown`]: hands over the leadership, and says so if that fails.
+//! The node's part in a graceful shutdown: it finishes the pending calls, and warns if the cluster depends on it.
 
-use raftbare::replica::Replica;
-use raftbare_service::driver::GracefulShutdown;
+use raftbare_service::StateMachine;
+use raftbare_service::control_plane::Departure;
 use tracing::warn;
 
-use crate::cluster::fault_tolerance::has_committed_in_term;
-use crate::storage::disk::Payload;
-use crate::{Status, Stop};
-
-/// An upper bound for the duration of an election while a majority is up.
-const ELECTION_MS: u64 = 1_000;
-/// How long a leader with a witness repeats the transfer to a server that was able to take over, but is slow.
-const RETRY_MS: u64 = 2_000;
+use super::Node;
+use crate::Stop;
 
 const NO_HANDOVER: &str = "no other server has taken over the leadership, so the service may be down until this node is \
                            back. Keep its data directory, which can hold the only copy of recent writes";
 
-/// A graceful shutdown in progress.
-pub(super) struct Shutdown {
-    handover: GracefulShutdown,
-    /// When this node was last seen leading other servers.
-    led_ms: Option<u64>,
-    retry_until_ms: u64,
-}
-
-impl Shutdown {
-    pub(super) fn begin(status: &Status, now_ms: u64) -> Self {
-        let (id, tolerance) = (status.id, &status.fault_tolerance);
+impl<M: StateMachine + Send> Node<M> {
+    /// Begins a graceful shutdown, unless one is in progress. From then on, the node accepts no new calls.
+    pub(super) fn begin_shutdown(&mut self, now_ms: u64) {
+        if self.control.is_shutting_down() {
+            return;
+        }
+        // This is a copy, because a log that blocks must not hold the lock of the status.
+        let status = self.status.borrow().clone();
+        let id = status.id;
+        let tolerance = &status.fault_tolerance;
         let is_critical = tolerance.critical_members.iter().any(|it| it.contains(&id));
         if is_critical && !status.is_only_server() {
             warn!(id, "this node shuts down although {tolerance}");
         }
-        let retries =
-            tolerance.survives_any_loss() && status.members.iter().any(|it| it.is_witness);
-        Self {
-            handover: GracefulShutdown::new(now_ms, ELECTION_MS),
-            led_ms: None,
-            retry_until_ms: if retries { now_ms + RETRY_MS } else { 0 },
-        }
+        self.control.begin_shutdown(&self.engine, now_ms);
     }
 
-    /// Call this before each turn. Returns whether the node can stop.
-    pub(super) fn step(&mut self, replica: &mut Replica<Payload>, now_ms: u64) -> bool {
-        let is_free = self.handover.hand_over(replica, now_ms);
-        let node = replica.node();
-        if node.role().is_leader() {
-            self.led_ms = replica.servers().next().map(|_| now_ms);
-            if is_free && now_ms < self.retry_until_ms {
-                self.handover = GracefulShutdown::new(now_ms, ELECTION_MS);
-                return self.handover.hand_over(replica, now_ms);
-            }
-            return is_free;
+    /// Advances a graceful shutdown. Returns the reason to stop, once the leadership is handed over and no call is pending.
+    pub(super) fn poll_shutdown(&mut self, now_ms: u64) -> Option<Stop> {
+        let departure = self.control.poll_shutdown(&mut self.engine, now_ms)?;
+        if !self.pending_calls.is_empty() || !self.stale_reads.is_empty() {
+            return None;
         }
-        // If the successor had to commit its first entry with a witness, that witness would refuse to vote for this node.
-        let is_needed = node.peers().any(|id| replica.is_witness(id))
-            && !has_committed_in_term(node)
-            && self.led_ms.is_some_and(|it| now_ms < it + ELECTION_MS);
-        is_free && !is_needed
-    }
-
-    pub(super) fn finish(&self, replica: &Replica<Payload>) -> Stop {
-        let node = replica.node();
-        if self.led_ms.is_none() || node.leader_id().is_some_and(|it| it != node.id()) {
-            return Stop::shut_down();
+        if departure == Departure::Clean {
+            return Some(Stop::shut_down());
         }
-        warn!(id = node.id().get(), "{NO_HANDOVER}");
-        Stop::shut_down().map_text(|it| format!("{it}, but {NO_HANDOVER}"))
+        let id = self.engine.replica().node().id().get();
+        warn!(id, "{NO_HANDOVER}");
+        Some(Stop::shut_down().map_text(|it| format!("{it}, but {NO_HANDOVER}")))
     }
 }

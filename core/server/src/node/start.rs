@@ -1,6 +1,7 @@
 //! Starts a node in three steps: opens the store, decides whether to bootstrap, and starts the threads.
 
 use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher as _, RandomState};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,8 +11,10 @@ use std::time::{Duration, Instant};
 use raftbare::replica::Snapshot;
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
+use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{
-    Diagnostics, Engine, Membership, NodeInfo, Options, PoisonRecovery, membership_in_log,
+    Engine, Maintenance, Membership, NodeInfo, Options, PoisonRecovery, WitnessPolicy,
+    membership_in_log,
 };
 use tokio::sync::{oneshot, watch};
 use tracing::info;
@@ -20,10 +23,8 @@ use crate::admin_server::{AdminConfig, AdminServer};
 use crate::backend::{self, Backend, BackendContext};
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
-use crate::cluster::fault_tolerance::ToleranceTracker;
 use crate::cluster::join::{self, join};
 use crate::cluster::peer_list::waiting;
-use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::{Receiver, channel};
@@ -31,12 +32,12 @@ use crate::inbox::{InboxSender, Input};
 use crate::machine_type::MachineType;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
 use crate::node::Node;
+use crate::node::connectivity::{ConnectivityCheck, ConnectivityChecker};
 use crate::node::divergence::Divergence;
-use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
+use crate::node::poison_log::PoisonLog;
 use crate::node::store_watch::StoreWatch;
-use crate::node::witness_policy::PolicyRunner;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
 use crate::service::handle::NodeHandle;
@@ -66,7 +67,8 @@ pub(crate) struct NodeConfig {
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
     pub(crate) holds_upgrades: bool,
-    pub(crate) witness_policy: PolicyRunner,
+    pub(crate) witness_policy: WitnessPolicy,
+    pub(crate) connectivity_check: Option<ConnectivityCheck>,
     /// Opens the store. It runs on the node's thread.
     pub(crate) open: Open,
     pub(crate) allows_bootstrap: bool,
@@ -215,8 +217,9 @@ fn create_node<M: StateMachine + Send>(
         let _ = channels.inbox.send(Input::Failed(stop));
     }
     start_recording(&mut recording, config.record, &network, node)?;
-    // Before the bootstrap, so that the history shows a single node taking the lead.
-    let diagnostics = Diagnostics::new(node, 0);
+    let maintenance = Maintenance::new(poison_recovery);
+    let seed = RandomState::new().hash_one(());
+    let mut control = ControlPlane::new(node, maintenance, config.witness_policy, seed);
 
     let bootstrap = decide_bootstrap(
         &network,
@@ -262,8 +265,9 @@ fn create_node<M: StateMachine + Send>(
     let watchdog = watchdog.map_err(|error| Stop::cannot_start("a thread", error))?;
     let inquire = move |it| drop(channels.inbox.send(Input::Inquiry(it)));
     channels.monitor.attach(Box::new(inquire));
-    let mut maintenance = LoggedMaintenance::new(poison_recovery);
-    maintenance.check().set_quarantine(config.has_quarantine);
+    control
+        .consistency_check_mut()
+        .set_quarantine(config.has_quarantine);
     let node = Node {
         engine,
         machine: config.machine,
@@ -271,11 +275,10 @@ fn create_node<M: StateMachine + Send>(
         inbox: channels.inputs,
         disk,
         backend,
-        divergence: Divergence::start(&store_dir, maintenance.check()),
-        maintenance,
-        witness_policy: config.witness_policy,
-        diagnostics,
-        tolerance: ToleranceTracker::new(),
+        divergence: Divergence::start(&store_dir, control.consistency_check_mut()),
+        control,
+        poison_log: PoisonLog::default(),
+        connectivity: ConnectivityChecker::new(config.connectivity_check),
         gauges: Gauges::start(),
         watchdog,
         store_watch: StoreWatch::start(&store_dir, network.links.runtime()),
@@ -288,12 +291,10 @@ fn create_node<M: StateMachine + Send>(
         read_probes: HashMap::new(),
         last_steps: Vec::new(),
         requests: RequestCounts::default(),
-        shutdown: None,
         stale_reads: Vec::new(),
         exports: Vec::new(),
         bootstrap,
-        commit_notice: Default::default(),
-        quorum_probe: QuorumProbe::new(connections.quorum.clone()),
+        quorum: connections.quorum.clone(),
         discovery_problems: Vec::new(),
         recording,
         work: Work::default(),

@@ -16,7 +16,7 @@ use tracing::info;
 
 use crate::Status;
 use crate::backend::state_transfer;
-use crate::cluster::quorum_probe::Quorum;
+use crate::cluster::quorum::Quorum;
 use crate::inbox::batcher::Batcher;
 use crate::inbox::{Call, Callback, InboxSender, Input, export};
 use crate::machine_type::MachineType;

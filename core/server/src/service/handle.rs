@@ -9,7 +9,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
 use crate::cluster::problems::exclusion;
-use crate::cluster::quorum_probe::Quorum;
+use crate::cluster::quorum::Quorum;
 use crate::inbox::{Call, Completion, InboxSender, Input, VisitContext, visit};
 use crate::machine_type::MachineType;
 use crate::net::peers::Peers;

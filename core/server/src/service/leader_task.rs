@@ -13,7 +13,7 @@ use tracing::info;
 
 use super::Service;
 use crate::Error;
-use crate::cluster::quorum_probe::Leadership;
+use crate::cluster::quorum::Leadership;
 
 /// The shortest lease still covers several renewals.
 const LEASES: RangeInclusive<Duration> = Duration::from_millis(500)..=Duration::from_secs(3_600);

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftbare_service::witness::Engine;
+use raftbare_service::witness::{Engine, Storage};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -16,7 +16,6 @@ use tracing::{info, warn};
 use super::files;
 use super::voter::Voter;
 use crate::Action;
-use crate::cluster::witness_links::Storage;
 use crate::storage::data_dir;
 use crate::util::tasks::job;
 

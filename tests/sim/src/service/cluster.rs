@@ -233,6 +233,7 @@ impl<M: RawMachine + Default> Cluster<M> {
             return false;
         };
         let donated = self.donated_state(process);
+        let witness_ms = self.reaches_witness(id).then_some(self.board.flash_ms);
         self.copy_for_resync(id);
         let host = self.hosts.get_mut(&id).expect("it exists");
         let process = host.process.as_mut().expect("it runs");
@@ -240,7 +241,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         if let Some((index, snapshot)) = donated {
             self.adoptions += usize::from(process.adopt(index, &snapshot));
         }
-        let turn = process.turn(&host.config, &mut host.disk, &mut self.random);
+        let turn = process.turn(&host.config, &mut host.disk, witness_ms, &mut self.random);
         host.leader_changes.extend(turn.leader_change);
         if turn.has_shut_down || turn.stop.is_some() {
             host.process = None;
@@ -259,13 +260,19 @@ impl<M: RawMachine + Default> Cluster<M> {
         true
     }
 
+    fn is_cut(&self, a: u64, b: u64) -> bool {
+        self.network.cuts.contains(&(a, b)) || self.network.cuts.contains(&(b, a))
+    }
+
+    /// A real server learns this from its pings, which are not simulated.
+    fn reaches_witness(&self, id: u64) -> bool {
+        self.hosts[&id].config.has_witness && self.board.is_up() && !self.is_cut(id, WITNESS)
+    }
+
     /// Returns the process of node `id`, if node `to` can get its state.
     fn donor(&self, id: u64, to: u64) -> Option<&Process<M>> {
-        let is_cut = [(id, to), (to, id)]
-            .iter()
-            .any(|it| self.network.cuts.contains(it));
         self.running(id)
-            .filter(|it| it.has_run && !is_cut && !it.has_diverged())
+            .filter(|it| it.has_run && !self.is_cut(id, to) && !it.has_diverged())
     }
 
     /// Returns the index and the snapshot of a state that would take this process past a poison command. The transfer

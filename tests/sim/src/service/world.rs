@@ -50,9 +50,8 @@ impl<'a, M: StateMachine> World<'a, M> {
     ) -> Self {
         let config = Config {
             has_disk_jitter: true,
-            has_maintenance: true,
+            is_server: true,
             has_checksums: true,
-            has_diagnostics: true,
             ..Config::default()
         };
         let mut cluster = Cluster::new(seed, config);
@@ -98,8 +97,7 @@ impl<'a, M: StateMachine> World<'a, M> {
         let voters: Vec<_> = self.ids().map(NodeId::new).collect();
         self.cluster.start(id);
         let process = self.cluster.process(id);
-        let maintenance = process.maintenance.as_mut().expect("it is on");
-        let limits = maintenance.session_expiry_mut();
+        let limits = process.control().maintenance_mut().session_expiry_mut();
         (limits.max_sessions, limits.idle_ms) = (0, Self::SESSION_MS);
         // Discarding its cached answers renews a session, so only some leaders do that.
         if id.is_multiple_of(2) {

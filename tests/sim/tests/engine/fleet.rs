@@ -92,7 +92,7 @@ impl Fleet {
     pub(crate) fn with(binaries: [Binary; 3], configure: impl FnOnce(&mut Config)) -> Self {
         let mut config = Config {
             disk_ms: 10,
-            has_maintenance: true,
+            is_server: true,
             ..Config::default()
         };
         let driver = &mut config.options.driver;

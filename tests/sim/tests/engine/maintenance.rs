@@ -8,14 +8,17 @@ use raftbare_sim::service::cluster::bytes_of;
 use crate::fleet::{Fleet, version};
 
 fn leader_limits(fleet: &mut Fleet) -> &mut SessionExpiry {
-    let maintenance = fleet.process(1).maintenance.as_mut().unwrap();
-    maintenance.session_expiry_mut()
+    fleet
+        .process(1)
+        .control()
+        .maintenance_mut()
+        .session_expiry_mut()
 }
 
 fn check(fleet: &mut Fleet, index: u64, values: [u32; 3]) {
     for (id, value) in (1..).zip(values) {
         let node = fleet.process(id);
-        let check = node.maintenance.as_mut().unwrap().consistency_check_mut();
+        let check = node.control.as_mut().unwrap().consistency_check_mut();
         check.record(&mut node.engine, Checksum { index, value });
         fleet.pass(3_000);
     }

@@ -197,8 +197,8 @@ fn with_downgrade_a_hold_outlasts_the_log_and_seeds_an_old_binary() {
     assert_eq!(fleet.adoptions, 1);
     write(&mut fleet, 60);
     assert_eq!(fleet.problems(2), []);
-    let maintenance = fleet.process(1).maintenance.as_ref().unwrap();
-    assert!(maintenance.consistency_check().equal_at(NodeId::new(3)) > 250);
+    let check = fleet.process(1).control().consistency_check();
+    assert!(check.equal_at(NodeId::new(3)) > 250);
     roll_back(&mut fleet, 312);
 }
 

@@ -255,7 +255,7 @@ fn a_pause_that_stops_the_clock_is_no_lost_link() {
 #[test]
 fn an_older_program_ignores_pulses_and_leaves_the_cause_unknown() {
     let mut cluster = servers(4, 3);
-    cluster.process(1).diagnostics = None;
+    cluster.process(1).control = None;
     work(&mut cluster, 6_000);
     assert_eq!(cluster.leadership(), Some((1, 1)));
     strike(&mut cluster, Cause::Pause, 1, 2_000);
@@ -271,8 +271,7 @@ fn damaged_pulses_are_dropped() {
     for len in 0..2_000 {
         let rest = (0..len % 40).map(|_| cluster.random.next_u64() as u8 | 0x80);
         let bytes: Vec<_> = [0x27, 0x40].into_iter().chain(rest).collect();
-        let diagnostics = cluster.process(1).diagnostics.as_mut().unwrap();
-        diagnostics.on_packet(NodeId::new(2), &bytes);
+        cluster.send(2, 1, bytes);
         work(&mut cluster, 1);
     }
     assert_eq!(cluster.host(1).leader_changes.len(), 1);

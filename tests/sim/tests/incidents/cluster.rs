@@ -1,4 +1,4 @@
-//! A cluster with diagnostics and the timeouts of `raftbare-server`, under a light load.
+//! A cluster with the control plane and the timeouts of `raftbare-server`, under a light load.
 
 use raftbare_service::{Context, StateMachine};
 use raftbare_sim::service::cluster::{self, Config, Thread};
@@ -21,7 +21,7 @@ pub(crate) type Cluster = cluster::Cluster<Count>;
 /// Returns a cluster that node 1 leads.
 pub(crate) fn servers(seed: u64, nodes: u64) -> Cluster {
     let mut cluster = Cluster::new(seed, Config::with_stable_leadership());
-    cluster.config.has_diagnostics = true;
+    cluster.config.is_server = true;
     cluster.config.options.driver.election_ms = 400;
     cluster.network.delay_ms = (1, 3);
     for id in 1..=nodes {

@@ -5,4 +5,5 @@
 
 mod causes;
 mod cluster;
+mod control_plane;
 mod troubles;

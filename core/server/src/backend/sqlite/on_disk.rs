@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
+use raftbare_service::control_plane::DatabaseFrames;
 use raftbare_service::engine::{Checksum, ConsistencyCheck, Done, Finalization, marker};
 use tracing::warn;
 
@@ -33,7 +34,7 @@ use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::Files;
 use crate::storage::database::wal::check_library;
-use crate::storage::disk::Disk;
+use crate::storage::disk::{Disk, Payload};
 use crate::storage::markers;
 use crate::storage::spool::Spool;
 use crate::util::progress::LongWork;
@@ -285,12 +286,12 @@ impl<D: Database> SqliteBackend<D> {
     }
 }
 
-impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
+impl<D: Database> DatabaseFrames<Sqlite<D>, Payload> for SqliteBackend<D> {
     fn on_table_checksums(&mut self, body: &[u8]) {
         self.divergence.receive(body);
     }
 
-    fn accepts_frame(&mut self, engine: &SqliteEngine<D>, frame: &[u8]) -> bool {
+    fn accepts_packet(&mut self, engine: &SqliteEngine<D>, frame: &[u8]) -> bool {
         let Some((from, snapshot)) = engine.replica().snapshot_in(frame) else {
             return true;
         };
@@ -302,7 +303,9 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         }
         has_it
     }
+}
 
+impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     fn before_turn(
         &mut self,
         engine: &mut SqliteEngine<D>,

@@ -3,9 +3,11 @@
 use core::cell::Cell;
 
 use raftbare::StableLeadership;
+use raftbare_service::control_plane::Subscribers;
 use raftbare_service::engine::{Options, WitnessPolicy};
 
-/// The settings of a host. Changes to `disk_ms`, `is_disk_full`, `is_connected` and `binary` apply at once, the others from the next start on.
+/// The settings of a host. Changes to `disk_ms`, `is_disk_full`, `is_connected`, `subscribers` and `binary` apply at once,
+/// the others from the next start on.
 #[derive(Debug, Clone)]
 pub struct Config {
     /// The seed is replaced at each start.
@@ -19,19 +21,19 @@ pub struct Config {
     pub has_disk_jitter: bool,
     /// Storing a batch fails.
     pub is_disk_full: bool,
-    /// The node catches panics, runs `Maintenance`, and takes the state of another node if it must.
-    pub has_maintenance: bool,
-    /// The node computes checksums for the consistency check. This needs maintenance and a second copy of the state.
+    /// The node runs the `ControlPlane` of a server, and catches panics. Otherwise it runs only the engine, as firmware does.
+    pub is_server: bool,
+    /// The node computes checksums for the consistency check. This needs a server with a second copy of the state.
     pub has_checksums: bool,
     /// The node is quarantined while it has diverged.
     pub has_quarantine: bool,
-    /// The node holds upgrades. This needs maintenance.
+    /// The node holds upgrades. This needs a server.
     pub holds_upgrades: bool,
-    /// The node runs `Diagnostics`.
-    pub has_diagnostics: bool,
+    /// The watches and leases of a server, for which it probes its quorum.
+    pub subscribers: Subscribers,
     /// The node treats [`WITNESS`](super::WITNESS) as a witness.
     pub has_witness: bool,
-    /// The argument of `WitnessPolicy::new`. A node with a witness and diagnostics runs that policy.
+    /// The argument of `WitnessPolicy::new`. Servers run that policy.
     pub max_throttle_ms: Option<u64>,
     /// The result of the node's connectivity check. `None`: the check hangs.
     pub is_connected: Option<bool>,
@@ -46,11 +48,11 @@ impl Default for Config {
             disk_ms: 0,
             has_disk_jitter: false,
             is_disk_full: false,
-            has_maintenance: false,
+            is_server: false,
             has_checksums: false,
             has_quarantine: false,
             holds_upgrades: false,
-            has_diagnostics: false,
+            subscribers: Subscribers::default(),
             has_witness: false,
             max_throttle_ms: Some(WitnessPolicy::MAX_DELAY_MS),
             is_connected: Some(true),

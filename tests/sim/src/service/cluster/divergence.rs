@@ -2,8 +2,9 @@
 
 use raftbare::NodeId;
 use raftbare_service::RawMachine;
+use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::driver::ReplicatedState as _;
-use raftbare_service::engine::{Checksum, ConsistencyCheck, Maintenance, Replicated, ResyncError};
+use raftbare_service::engine::{Checksum, ConsistencyCheck, Replicated, ResyncError};
 
 use super::{BINARY, Cluster, Config, Disk, Process, bytes_of, digest, snapshot_of};
 
@@ -11,9 +12,7 @@ const IDLE_MS: u64 = 1_000;
 
 impl<M: RawMachine + Default> Process<M> {
     pub(super) fn check(&self) -> Option<&ConsistencyCheck> {
-        self.maintenance
-            .as_ref()
-            .map(Maintenance::consistency_check)
+        self.control.as_ref().map(ControlPlane::consistency_check)
     }
 
     /// Returns whether this node knows that it has diverged from the majority.
@@ -29,8 +28,8 @@ impl<M: RawMachine + Default> Process<M> {
     /// Begins a resync from the majority, or from this node. Its result appears in `resync_result`.
     pub fn resync(&mut self, from: Option<u64>) -> Result<(), ResyncError> {
         self.resync_result = None;
-        let maintenance = self.maintenance.as_mut().expect("a resync needs it");
-        maintenance.consistency_check_mut().begin_resync(
+        let control = self.control.as_mut().expect("a resync needs it");
+        control.consistency_check_mut().begin_resync(
             &self.engine,
             from.map(NodeId::new),
             self.now_ms,
@@ -38,14 +37,14 @@ impl<M: RawMachine + Default> Process<M> {
     }
 
     pub(super) fn withhold_snapshot(&mut self) -> bool {
-        (self.maintenance.as_mut()).is_some_and(|it| it.consistency_check_mut().withhold_snapshot())
+        (self.control.as_mut()).is_some_and(|it| it.consistency_check_mut().withhold_snapshot())
     }
 
     pub(super) fn step_check(&mut self, config: &Config, disk: &mut Disk) {
-        let (Some(maintenance), Some(copy)) = (&mut self.maintenance, &self.copy) else {
+        let (Some(control), Some(copy)) = (&mut self.control, &self.copy) else {
             return;
         };
-        let check = maintenance.consistency_check_mut();
+        let check = control.consistency_check_mut();
         if config.has_checksums && check.poll_idle(&self.engine, IDLE_MS, self.now_ms) {
             let (index, value) = (copy.index, digest(&bytes_of(&copy.state)) as u32);
             check.record_idle(&self.engine, Checksum { index, value });
@@ -74,7 +73,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         BINARY.set(host.config.binary);
         let process = host.process.as_mut()?;
         let (engine, mut state) = (&mut process.engine, Replicated::default());
-        let check = process.maintenance.as_mut()?.consistency_check_mut();
+        let check = process.control.as_mut()?.consistency_check_mut();
         match donated {
             Some((index, _)) if index > engine.replica().applied().get() => {}
             Some((index, bytes)) if engine.can_resync_at(index) && state.load(&bytes).is_ok() => {

@@ -1,4 +1,4 @@
-//! [`Process`]: a running node, with the event loop of a server.
+//! [`Process`]: a running node, with the event loop of a server or of firmware.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -9,10 +9,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use raftbare::NodeId;
 use raftbare::replica::Problem;
 use raftbare_service::RawMachine;
-use raftbare_service::driver::{GracefulShutdown, ReplicatedState as _};
+use raftbare_service::control_plane::{ControlPlane, LocalHealth, TurnInputs};
+use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::{
-    Diagnostics, Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery,
-    Replicated, RequestId, ResyncError, Stop, Times, WitnessPolicy, version_in_snapshot,
+    Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery, Replicated,
+    RequestId, ResyncError, Stop, Times, WitnessPolicy, version_in_snapshot,
 };
 use raftbare_service::witness::{Frame, Reader};
 
@@ -48,10 +49,24 @@ pub(super) struct Turn {
 }
 
 #[derive(Debug)]
+struct RunningJob {
+    job: Job<Vec<u8>>,
+    started_ms: u64,
+    /// `None`: the job takes the current [`Config::disk_ms`], so a test can end a stall of the disk.
+    duration_ms: Option<u64>,
+}
+
+impl RunningJob {
+    fn has_ended(&self, config: &Config, now_ms: u64) -> bool {
+        self.started_ms + self.duration_ms.unwrap_or(config.disk_ms) <= now_ms
+    }
+}
+
+#[derive(Debug)]
 pub struct Process<M> {
     pub engine: Engine<M, Vec<u8>>,
-    pub maintenance: Option<Maintenance>,
-    pub diagnostics: Option<Diagnostics>,
+    /// `None` unless the node is a server.
+    pub control: Option<ControlPlane>,
     pub copy: Option<ReadCopy<M>>,
     pub thread: Thread,
     /// The clock of the process, which starts at 0, and how far it has jumped ahead.
@@ -74,18 +89,15 @@ pub struct Process<M> {
     deadline_ms: u64,
     is_scheduled: bool,
     times: Times,
-    /// Each job with its start, and its duration unless that is the current `Config::disk_ms`.
-    jobs: Vec<(u64, Option<u64>, Job<Vec<u8>>)>,
-    shutdown: Option<GracefulShutdown>,
+    jobs: Vec<RunningJob>,
     witness_reader: Reader,
-    witness_policy: Option<WitnessPolicy>,
 }
 
 impl<M: RawMachine + Default> Process<M> {
     pub(super) fn start(id: u64, config: &Config, disk: &Disk, seed: u64, now_ms: u64) -> Self {
         let mut options = config.options.clone();
         options.driver.seed = seed;
-        if config.has_maintenance {
+        if config.is_server {
             options.driver.guard = Some(guard);
         }
         let copy = options.driver.has_copy.then(ReadCopy::default);
@@ -98,11 +110,10 @@ impl<M: RawMachine + Default> Process<M> {
         if config.holds_upgrades {
             engine.hold_upgrades();
         }
-        let recovery = (config.has_maintenance).then(|| PoisonRecovery::new(&mut engine, &[]));
         Self {
-            maintenance: recovery.map(|it| configure(Maintenance::new(it), config, disk)),
-            diagnostics: (config.has_diagnostics)
-                .then(|| Diagnostics::new(engine.replica().node(), 0)),
+            control: config
+                .is_server
+                .then(|| control_plane(&mut engine, config, disk, seed)),
             engine,
             copy,
             thread: Thread::Runs,
@@ -119,16 +130,13 @@ impl<M: RawMachine + Default> Process<M> {
             is_scheduled: true,
             times: Times::default(),
             jobs: Vec::new(),
-            shutdown: None,
             witness_reader: Reader::default(),
-            witness_policy: (config.has_witness && config.has_diagnostics)
-                .then(|| WitnessPolicy::new(config.max_throttle_ms)),
         }
     }
 
     /// The power fails. A batch that is being written is stored, or not.
     pub(super) fn crash(self, disk: &mut Disk, random: &mut Random) {
-        for (.., job) in self.jobs {
+        for RunningJob { job, .. } in self.jobs {
             if let Job::Store(batch) = job
                 && random.chance(500)
             {
@@ -137,26 +145,23 @@ impl<M: RawMachine + Default> Process<M> {
         }
     }
 
-    /// Begins a graceful shutdown. A leader hands over first.
-    pub fn shut_down(&mut self) {
-        self.shutdown = Some(GracefulShutdown::new(self.now_ms, 1_000));
-        (self.diagnostics.iter_mut()).for_each(Diagnostics::on_shutdown);
+    /// Returns the control plane of a server.
+    pub fn control(&mut self) -> &mut ControlPlane {
+        self.control.as_mut().expect("the node is a server")
     }
 
-    /// Returns the problems that the engine, the consistency check and the diagnostics report.
+    /// Begins the graceful shutdown of a server. A leader hands over first.
+    pub fn shut_down(&mut self) {
+        let control = self.control.as_mut().expect("the node is a server");
+        control.begin_shutdown(&self.engine, self.now_ms);
+    }
+
+    /// Returns the problems of the control plane, or else those of the engine.
     pub fn problems(&self) -> Vec<Problem> {
-        let divergence = self.check().into_iter().flat_map(|it| {
-            it.problems()
-                .chain(it.verdicts(self.engine.replica().node().id()))
-        });
-        let diagnosed = self.diagnostics.iter().flat_map(Diagnostics::problems);
-        (self
-            .engine
-            .problems()
-            .chain(self.engine.rollback_problems())
-            .chain(divergence)
-            .chain(diagnosed))
-        .collect()
+        match &self.control {
+            Some(control) => control.problems(&self.engine).collect(),
+            None => self.engine.problems().collect(),
+        }
     }
 
     /// Advances the clocks by a millisecond, and decides whether the thread gets a processor in it.
@@ -169,7 +174,6 @@ impl<M: RawMachine + Default> Process<M> {
         };
         self.is_scheduled = runs;
         self.started_ms += u64::from(self.thread == Thread::Suspended);
-        self.has_input |= self.shutdown.is_some();
         self.now_ms = (now_ms - self.started_ms) * config.clock_rate / 1_000 + self.skew_ms;
         self.times.process_ms += u64::from(others_run);
         self.times.queued_ms += u64::from(matches!(self.thread, Thread::Queued(_)) && !runs);
@@ -181,7 +185,7 @@ impl<M: RawMachine + Default> Process<M> {
         self.is_scheduled
             && (self.has_input
                 || !self.inbox.is_empty()
-                || self.jobs.iter().any(|it| has_ended(it, config, now_ms))
+                || self.jobs.iter().any(|it| it.has_ended(config, now_ms))
                 || self.deadline_ms <= now_ms)
     }
 
@@ -196,77 +200,116 @@ impl<M: RawMachine + Default> Process<M> {
         is_read
     }
 
-    /// Handles the inputs, runs the maintenance steps and the engine, and begins jobs, in the same order as a server.
-    pub(super) fn turn(&mut self, config: &Config, disk: &mut Disk, random: &mut Random) -> Turn {
-        let (mut turn, now_ms) = (Turn::default(), self.now_ms);
-        (self.has_input, self.has_run) = (false, true);
+    /// Handles the inputs, runs a turn, and begins jobs. `witness_ms` is the storage latency of the witness, if it answers.
+    pub(super) fn turn(
+        &mut self,
+        config: &Config,
+        disk: &mut Disk,
+        witness_ms: Option<u64>,
+        random: &mut Random,
+    ) -> Turn {
+        let mut turn = Turn::default();
+        let now_ms = self.now_ms;
+        self.has_input = false;
+        self.has_run = true;
         self.end_jobs(config, disk, &mut turn);
         for (from, bytes) in core::mem::take(&mut self.inbox) {
             self.receive(from, &bytes);
         }
-        let engine = &mut self.engine;
-        if (self.shutdown.as_mut()).is_some_and(|it| it.hand_over(engine.replica_mut(), now_ms)) {
+        if let Some(control) = &mut self.control
+            && control.poll_shutdown(&mut self.engine, now_ms).is_some()
+        {
             turn.has_shut_down = true;
             return turn;
         }
-        if let Some(diagnostics) = &mut self.diagnostics {
-            turn.leader_change = diagnostics.step(engine, now_ms, self.times);
-        }
-        if let Some(maintenance) = &mut self.maintenance {
-            maintenance.step(engine, now_ms);
-        }
-        if let Some(policy) = &mut self.witness_policy {
-            policy.step(engine, now_ms);
-            if let Some(is_connected) = config.is_connected.filter(|_| policy.wants_check()) {
-                policy.on_check(is_connected, now_ms, now_ms);
+        self.run_engine(config, witness_ms, &mut turn);
+        self.panic = PANIC.take().or(self.panic.take());
+        if let Some(copy) = &mut self.copy {
+            for checksum in copy.follow(&self.engine, config.has_checksums) {
+                let control = self.control.as_mut().expect("checksums need a server");
+                control
+                    .consistency_check_mut()
+                    .record(&mut self.engine, checksum);
                 self.has_input = true;
             }
         }
-        let result = engine.outputs(now_ms, |output| match output {
+        self.check_connectivity(config);
+        self.step_check(config, disk);
+        self.begin_jobs(config, random);
+        self.deadline_ms = match &self.control {
+            Some(control) => control.deadline(&self.engine, now_ms),
+            None => self.engine.deadline(now_ms),
+        };
+        turn
+    }
+
+    fn run_engine(&mut self, config: &Config, witness_ms: Option<u64>, turn: &mut Turn) {
+        let can_serve = self.engine.stall().is_none() && !self.is_quarantined();
+        let emit = |output: Output<'_, Vec<u8>>| match output {
             Output::Send(to, packet) => {
                 let mut bytes = Vec::new();
                 packet.encode(&mut bytes).expect("a vector has room");
                 turn.packets.push((to, bytes));
             }
             Output::Answer(request, answer) => turn.answers.push((request, answer)),
-        });
-        turn.stop = result.err();
-        self.panic = PANIC.take().or(self.panic.take());
-        if let Some(copy) = &mut self.copy {
-            for checksum in copy.follow(engine, config.has_checksums) {
-                let maintenance = self.maintenance.as_mut().expect("checksums need it");
-                maintenance.consistency_check_mut().record(engine, checksum);
-                self.has_input = true;
-            }
+        };
+        let Some(control) = &mut self.control else {
+            turn.stop = self.engine.outputs(self.now_ms, emit).err();
+            return;
+        };
+        let inputs = TurnInputs {
+            now_ms: self.now_ms,
+            times: self.times,
+            subscribers: config.subscribers,
+        };
+        let local_health = || LocalHealth {
+            can_serve,
+            lacks_store: false,
+            witnesses: witness_ms
+                .map(|ms| (WITNESS, Some(ms)))
+                .into_iter()
+                .collect(),
+            may_send_reports: true,
+        };
+        match control.turn(&mut self.engine, inputs, local_health, emit) {
+            Ok(events) => turn.leader_change = events.leader_change,
+            Err(stop) => turn.stop = Some(stop),
         }
-        self.step_check(config, disk);
-        self.begin_jobs(config, random);
-        let deadlines = self.diagnostics.iter().map(Diagnostics::deadline);
-        self.deadline_ms = deadlines.fold(self.engine.deadline(now_ms), u64::min);
-        turn
+    }
+
+    /// Answers the witness policy at once, unless the check hangs.
+    fn check_connectivity(&mut self, config: &Config) {
+        if let Some(policy) = self.control.as_mut().map(ControlPlane::witness_policy_mut)
+            && policy.wants_check()
+            && let Some(is_connected) = config.is_connected
+        {
+            policy.on_check(is_connected, self.now_ms, self.now_ms);
+            self.has_input = true;
+        }
     }
 
     fn receive(&mut self, from: u64, bytes: &[u8]) {
-        let (engine, sender) = (&mut self.engine, NodeId::new(from));
-        if from == WITNESS {
-            let id = engine.replica().node().id().get();
-            for sealed in bytes.iter().filter_map(|&it| self.witness_reader.push(it)) {
-                if let Some(Frame::Reply(reply)) = sealed.open(SEAT.store, id) {
-                    engine.receive(sender, &reply, self.now_ms);
-                }
+        if from != WITNESS {
+            return self.on_frame(NodeId::new(from), bytes);
+        }
+        let id = self.engine.replica().node().id().get();
+        for &byte in bytes {
+            if let Some(sealed) = self.witness_reader.push(byte)
+                && let Some(Frame::Reply(reply)) = sealed.open(SEAT.store, id)
+            {
+                self.on_frame(NodeId::new(WITNESS), &reply);
             }
-            return;
         }
-        (self.diagnostics.iter_mut()).for_each(|it| it.on_packet(sender, bytes));
-        (self.witness_policy.iter_mut()).for_each(|it| it.on_packet(sender, self.now_ms));
-        if let Some(maintenance) = &mut self.maintenance {
-            maintenance
-                .consistency_check_mut()
-                .on_packet(engine, sender, bytes);
-        }
-        match bytes {
-            [] => engine.replica_mut().handle_partial_envelope(sender),
-            _ => engine.receive(sender, bytes, self.now_ms),
+    }
+
+    /// Empty bytes stand for a part of a frame.
+    fn on_frame(&mut self, from: NodeId, bytes: &[u8]) {
+        let engine = &mut self.engine;
+        match (&mut self.control, bytes) {
+            (Some(control), []) => control.on_partial_frame(engine, from, self.now_ms),
+            (Some(control), _) => _ = control.on_frame(engine, &mut (), from, bytes, self.now_ms),
+            (None, []) => engine.replica_mut().handle_partial_envelope(from),
+            (None, _) => engine.receive(from, bytes, self.now_ms),
         }
     }
 
@@ -294,12 +337,19 @@ impl<M: RawMachine + Default> Process<M> {
                 Job::Store(_) => None,
                 _ => Some(0),
             };
-            self.jobs.push((self.now_ms, duration_ms, job));
+            self.jobs.push(RunningJob {
+                job,
+                started_ms: self.now_ms,
+                duration_ms,
+            });
         }
     }
 
     fn end_jobs(&mut self, config: &Config, disk: &mut Disk, turn: &mut Turn) {
-        for (.., job) in (self.jobs).extract_if(.., |it| has_ended(it, config, self.now_ms)) {
+        for RunningJob { job, .. } in self
+            .jobs
+            .extract_if(.., |it| it.has_ended(config, self.now_ms))
+        {
             self.engine.finish(match job {
                 Job::Store(batch) if config.is_disk_full => Done::Failed(batch),
                 Job::Store(batch) => {
@@ -340,8 +390,16 @@ impl<M: RawMachine + Default> Process<M> {
     }
 }
 
-fn configure(mut maintenance: Maintenance, config: &Config, disk: &Disk) -> Maintenance {
-    let check = maintenance.consistency_check_mut();
+fn control_plane<M: RawMachine>(
+    engine: &mut Engine<M, Vec<u8>>,
+    config: &Config,
+    disk: &Disk,
+    seed: u64,
+) -> ControlPlane {
+    let maintenance = Maintenance::new(PoisonRecovery::new(engine, &[]));
+    let policy = WitnessPolicy::new(config.max_throttle_ms);
+    let mut control = ControlPlane::new(engine.replica().node(), maintenance, policy, seed);
+    let check = control.consistency_check_mut();
     check.set_quarantine(config.has_quarantine);
     if let Some(index) = disk.diverged_at {
         check.set_diverged_at(index);
@@ -349,11 +407,7 @@ fn configure(mut maintenance: Maintenance, config: &Config, disk: &Disk) -> Main
     if disk.is_copied {
         check.expect_copy(0);
     }
-    maintenance
-}
-
-fn has_ended<J>(job: &(u64, Option<u64>, J), config: &Config, now_ms: u64) -> bool {
-    job.0 + job.1.unwrap_or(config.disk_ms) <= now_ms
+    control
 }
 
 std::thread_local! {

@@ -37,7 +37,7 @@ impl World {
                 .get();
             let recovery = PoisonRecovery::new(&mut process.engine, &[])
                 .with_never_applied((1..=last).collect());
-            process.maintenance = Some(Maintenance::new(recovery));
+            *process.control().maintenance_mut() = Maintenance::new(recovery);
         }
     }
 

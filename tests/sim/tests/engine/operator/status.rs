@@ -2,8 +2,8 @@
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
+use raftbare_server::Finding;
 use raftbare_server::doctor::{Answer, Diagnosis, Observation, View, diagnose};
-use raftbare_server::{Finding, simulated};
 use raftbare_sim::service::cluster::WITNESS;
 
 use super::world::{BOARD, World, address};
@@ -23,16 +23,6 @@ impl World {
                 .peer
                 .problems(replica, &links.discovered(self.cluster.now_ms), record);
         problems.extend(process.problems());
-        let recovery = process
-            .maintenance
-            .as_ref()
-            .expect("servers have it")
-            .poison_recovery();
-        problems.extend(
-            recovery
-                .skip_blocker(&process.engine)
-                .map(simulated::skip_blocked),
-        );
         problems
     }
 

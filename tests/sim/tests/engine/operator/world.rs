@@ -106,11 +106,9 @@ impl World {
         let delay_ms = [1, 1, 10, 30][random.below(4) as usize];
         cluster.network.delay_ms = (delay_ms, delay_ms);
         DOWNGRADES.set(setup.downgrades);
-        (
-            config.has_maintenance,
-            config.has_checksums,
-            config.has_diagnostics,
-        ) = (true, true, true);
+        config.is_server = true;
+        config.has_checksums = true;
+        config.subscribers.watches = seed.is_multiple_of(2);
         (config.disk_ms, config.has_witness) = (DISK_MS, setup.servers == 2);
         (config.holds_upgrades, config.has_quarantine) = (setup.holds, setup.quarantines);
         let driver = &mut config.options.driver;

@@ -58,7 +58,7 @@ fn disturb(site: &mut Site, changes_members: bool) {
                 let _ = replica.transfer_leadership(NodeId::new(one));
             }
         }
-        17 if site.config.has_diagnostics && one != WITNESS => {
+        17 if site.config.is_server && one != WITNESS => {
             let results = [Some(true), Some(false), None];
             site.host(one).config.is_connected =
                 *site.random.pick(&results).expect("there are some");
@@ -73,8 +73,8 @@ fn run(seed: u64) -> [u64; 6] {
     let mut site = Site::new(seed, &[1, 2, WITNESS], |it| {
         it.options().snapshot_after = it.random.between(10, 200);
         it.options().keep_bytes = 2_000;
-        // With diagnostics, servers run the witness policy.
-        it.config.has_diagnostics = seed % 4 >= 2;
+        // Only servers run the witness policy.
+        it.config.is_server = seed % 4 >= 2;
         it.clients.every_ms = it.random.between(20, 80);
         it.clients.reads_per_mille = 400;
     });

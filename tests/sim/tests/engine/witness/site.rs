@@ -49,10 +49,8 @@ impl Site {
     /// Like [`pair`](Self::pair), with the timeouts and the witness policy of `raftbare-server`. It has run for a random time.
     pub(super) fn of_servers(seed: u64, tune: impl FnOnce(&mut Self)) -> Self {
         let mut site = Self::new(seed, &[1, 2, WITNESS], |it| {
-            (
-                it.config.has_diagnostics,
-                it.config.options.driver.election_ms,
-            ) = (true, 400);
+            it.config.is_server = true;
+            it.config.options.driver.election_ms = 400;
             tune(it);
         });
         let ms = site.random.below(600);

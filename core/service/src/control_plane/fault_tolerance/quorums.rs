@@ -1,10 +1,13 @@
 //! [`Evidence`]: what a leader knows about its voters, and which quorums remain after the loss of each.
 
-use std::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::FaultTolerance;
 use super::report::Report;
-use crate::cluster::witness_links::Storage;
+use crate::witness::Storage;
 
 #[derive(Debug)]
 pub(super) struct Evidence<'a> {
@@ -24,6 +27,7 @@ pub(super) struct Evidence<'a> {
 impl Evidence<'_> {
     pub(super) fn assess(&self) -> FaultTolerance {
         let critical = self.critical(&[Storage::Healthy]);
+        // Storage that was never probed makes the result unknown only if the result depends on it.
         let unprobed = self
             .voters()
             .find(|id| self.storage(*id) == Some(Storage::Unknown));
@@ -35,9 +39,10 @@ impl Evidence<'_> {
             ));
         }
         FaultTolerance {
-            reasons: match critical.is_empty() {
-                true => Vec::new(),
-                false => self.reasons(),
+            reasons: if critical.is_empty() {
+                Vec::new()
+            } else {
+                self.reasons()
             },
             critical_members: Some(critical),
         }
@@ -47,6 +52,7 @@ impl Evidence<'_> {
         self.configs[0].union(&self.configs[1]).copied()
     }
 
+    /// A witness sends no reports, so a member is up if any server reaches it.
     fn is_up(&self, id: u64) -> bool {
         id == self.leader || self.reports.values().any(|it| it.reaches(id))
     }
@@ -74,6 +80,7 @@ impl Evidence<'_> {
         let Some(report) = self.reports.get(&server) else {
             return false;
         };
+        // A witness that is in use can be ahead of every follower, and would then refuse its vote.
         let has_witnesses = server == self.leader || self.witness_in_use.is_none();
         let counts = |id: u64| {
             let is_fit = match self.storage(id) {
@@ -85,6 +92,7 @@ impl Evidence<'_> {
         let has_majority = |voters: &BTreeSet<u64>| {
             voters.is_empty() || 2 * voters.iter().filter(|id| counts(**id)).count() > voters.len()
         };
+        // A server that cannot serve reports no applied index, and `None` is less than any index.
         counts(server) && report.applied >= Some(self.due) && self.configs.iter().all(has_majority)
     }
 
@@ -125,6 +133,8 @@ impl Evidence<'_> {
 
 #[cfg(test)]
 mod tests {
+    use alloc::string::ToString;
+
     use super::*;
 
     #[derive(Debug, Clone, Copy, PartialEq)]

@@ -1,36 +1,29 @@
 //! [`Storage`]: the health of a witness's disk or flash.
 
-use raftbare::replica::Trouble;
-use raftbare_service::witness::Engine;
+use super::engine::Engine;
 
-use crate::cluster::problem_table::{STORAGE_FAILED, STORAGE_SLOW};
-
-/// Ordered from best to worst.
+/// The health of a witness's storage, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Storage {
+pub enum Storage {
+    /// A vote is stored in time.
     Healthy,
     /// The witness has just started, or runs release 0.1.4.
     Unknown,
+    /// Storing a vote would delay a failover.
     Slow,
+    /// The last write has failed.
     Failed,
 }
 
 impl Storage {
     /// Classifies an [`Engine::store_ms`].
-    pub(crate) fn of(store_ms: Option<u64>) -> Self {
+    #[must_use]
+    pub fn of(store_ms: Option<u64>) -> Self {
         match store_ms {
             None => Self::Unknown,
             Some(..=Engine::SLOW_STORE_MS) => Self::Healthy,
             Some(Engine::STORE_FAILED) => Self::Failed,
             Some(_) => Self::Slow,
-        }
-    }
-
-    pub(super) fn trouble(self) -> Option<Trouble> {
-        match self {
-            Self::Healthy | Self::Unknown => None,
-            Self::Slow => Some(STORAGE_SLOW),
-            Self::Failed => Some(STORAGE_FAILED),
         }
     }
 }

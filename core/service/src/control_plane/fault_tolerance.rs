@@ -7,11 +7,15 @@ mod quorums;
 mod report;
 mod tracker;
 
-use std::fmt;
+use alloc::string::{String, ToString};
+use alloc::vec;
+use alloc::vec::Vec;
+use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use tracker::{ToleranceTracker, has_committed_in_term};
+pub use tracker::LocalHealth;
+pub(super) use tracker::ToleranceTracker;
 
 /// Whether the cluster would survive the loss of one more member. It displays as one line.
 ///
@@ -35,7 +39,9 @@ impl FaultTolerance {
         self.critical_members.as_ref().is_some_and(Vec::is_empty)
     }
 
-    pub(crate) fn unknown(reason: impl Into<String>) -> Self {
+    /// This is not a stable API.
+    #[doc(hidden)]
+    pub fn unknown(reason: impl Into<String>) -> Self {
         Self {
             critical_members: None,
             reasons: vec![reason.into()],

@@ -1,12 +1,14 @@
 //! [`Report`]: the frame that servers exchange to assess their fault tolerance.
 
-use std::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 
-use raftbare_service::engine::PeerFrame;
 use serde::{Deserialize, Serialize};
 
 use super::FaultTolerance;
+use crate::peer_frame::PeerFrame;
 
+/// The order of the fields is a wire format.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Report {
     /// The sender's clock in milliseconds. It starts at a random value in each process.
@@ -46,5 +48,35 @@ impl Report {
 
     pub(super) fn reaches(&self, id: u64) -> bool {
         self.servers.contains(&id) || self.witnesses.contains_key(&id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_released_bytes_stay() {
+        let report = Report {
+            timestamp: 300,
+            echoes: [(2, 5)].into(),
+            servers: [2].into(),
+            witnesses: [(9, Some(7))].into(),
+            applied: Some(8),
+            lacks_store: true,
+            assessment: Some(Assessment {
+                term: 4,
+                lagging: [3].into(),
+                tolerance: FaultTolerance {
+                    critical_members: Some([1].into()),
+                    reasons: ["x".into()].into(),
+                },
+            }),
+        };
+        let bytes = [
+            0x27, 0x41, 0xac, 2, 1, 2, 5, 1, 2, 1, 9, 1, 7, 1, 8, 1, 1, 4, 1, 3, 1, 1, 1, 1, 1,
+            b'x',
+        ];
+        assert_eq!(report.encode(), bytes);
     }
 }
