@@ -77,6 +77,17 @@ pub(crate) enum Input {
     Abort,
 }
 
+impl Input {
+    /// Returns whether ordinary reads and writes cause this input.
+    pub(crate) fn is_routine(&self) -> bool {
+        match self {
+            Self::Call(call, _) => !matches!(call, Call::Change(_)),
+            Self::Frame(..) | Self::FrameProgress(_) | Self::Calls(_) | Self::DiskDone(_) => true,
+            _ => false,
+        }
+    }
+}
+
 /// Unlike a [`Call`], an inquiry neither counts in the metrics nor delays a shutdown.
 pub(crate) enum Inquiry {
     /// Asks for the metrics in Prometheus's text format.

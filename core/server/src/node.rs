@@ -10,6 +10,7 @@ mod jobs;
 pub(crate) mod network;
 mod panic_guard;
 mod poison_log;
+mod publish;
 mod shared_runtime;
 mod shutdown;
 pub(crate) mod start;
@@ -22,7 +23,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use raftbare::{NodeId, Role};
+use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{Change, Engine, RequestId};
@@ -32,7 +33,6 @@ use tracing::info;
 use crate::backend::Backend;
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
-use crate::cluster::problems;
 use crate::cluster::quorum::Quorum;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
@@ -43,6 +43,7 @@ use crate::node::connectivity::ConnectivityChecker;
 use crate::node::divergence::Divergence;
 use crate::node::network::Network;
 use crate::node::poison_log::PoisonLog;
+use crate::node::publish::LastRebuild;
 use crate::node::store_watch::StoreWatch;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
@@ -87,12 +88,11 @@ struct Node<M> {
     gauges: Gauges,
     watchdog: Watchdog,
     store_watch: StoreWatch,
-    /// The role and the term at the last turn. The watchdog can overwrite the role in the status.
-    last_role: (Role, u64),
     witness_links: WitnessLinks,
     network: Network,
     address_book: AddressBook,
     status: watch::Sender<Status>,
+    last_rebuild: LastRebuild,
     /// Backups and state transfers that are queued but not started.
     exports: Vec<Export>,
     bootstrap: Bootstrap,
@@ -166,6 +166,9 @@ impl<M: StateMachine + Send> Node<M> {
 
     fn handle_input(&mut self, input: Input) -> Result<(), Stop> {
         let now_ms = self.now_ms();
+        if !input.is_routine() {
+            self.last_rebuild.expire();
+        }
         match input {
             Input::Frame(..) | Input::FrameProgress(_) if self.recording.is_partitioned() => {}
             Input::Frame(from, bytes, permit) => {
@@ -194,7 +197,7 @@ impl<M: StateMachine + Send> Node<M> {
                     self.bootstrap_cluster(initial_cluster, now_ms);
                 }
                 self.discovery_problems = report.problems;
-                self.publish(true);
+                self.last_rebuild.expire_addresses();
             }
             Input::WitnessReport(id, report) => self.witness_links.set_report(id, report),
             Input::CancelChange(change) => self.engine.cancel_change(&change),
@@ -269,62 +272,6 @@ impl<M: StateMachine + Send> Node<M> {
                 .engine
                 .change_members(Change::Add { id, address, store }, now_ms);
         }
-    }
-
-    /// Updates the [`Status`]. `has_discovered` means that peer discovery may have changed addresses.
-    fn publish(&mut self, has_discovered: bool) {
-        let has_new_membership = self.address_book.update(&self.engine, &self.network.peers);
-        if has_new_membership {
-            self.sync_witness_links();
-        }
-        let (engine, links) = (&self.engine, (&self.network.links, &self.witness_links));
-        let has_new_addresses = has_new_membership || has_discovered;
-        let consistency_check = self.control.consistency_check();
-        let (node, bootstrap) = (engine.replica().node(), &mut self.bootstrap);
-        bootstrap.update(node);
-        let is_initial_member = bootstrap.initial_cluster().is_some();
-        let mut problems = problems::of(
-            engine.replica(),
-            is_initial_member,
-            &self.discovery_problems,
-        );
-        bootstrap.add_problems(node, self.address_book.membership(), &mut problems);
-        problems.extend(self.control.problems(engine));
-        self.witness_links
-            .add_problems(engine.replica(), &mut problems);
-        self.backend.add_problems(&mut problems);
-        problems.extend(self.store_watch.problem(node.id()));
-        self.watchdog.on_turn();
-        let mut new_version = None;
-        // Do not log in here: a log that blocks would block all readers of the status.
-        self.status.send_if_modified(|status| {
-            let version = status.version;
-            let is_changed = status.update(
-                engine,
-                consistency_check,
-                links,
-                has_new_addresses,
-                problems,
-            ) | status.update_changes(self.control.diagnostics().history())
-                | status.update_tolerance(&self.control);
-            new_version = Some(status.version).filter(|it| *it > version);
-            is_changed
-        });
-        let (role, term) = (node.role(), node.current_term().get());
-        let before = std::mem::replace(&mut self.last_role, (role, term));
-        if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
-            info!(%role, term, "the role of this node has changed");
-        }
-        if let Some(version) = new_version {
-            info!(version, "the cluster has finalized a version");
-        }
-    }
-
-    /// Tells the witness links and the replica which members are witnesses.
-    fn sync_witness_links(&mut self) {
-        let membership = self.address_book.membership();
-        self.witness_links
-            .follow(membership, self.engine.replica_mut());
     }
 
     fn now_ms(&self) -> u64 {

@@ -5,18 +5,16 @@ pub(crate) mod detailed_trouble;
 mod finding;
 mod json;
 pub(crate) mod problem_kind;
+mod update;
 
-use raftbare::replica::{Payload, Problem};
-use raftbare::{NodeId, Role};
-use raftbare_service::StateMachine;
-use raftbare_service::control_plane::{ControlPlane, FaultTolerance};
-use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
+use raftbare::Role;
+use raftbare::replica::Problem;
+use raftbare_service::control_plane::FaultTolerance;
+use raftbare_service::engine::LeaderChange;
 use serde::Serialize;
 
-use crate::cluster::problem_table::Kind;
-use crate::cluster::witness_links::WitnessLinks;
-use crate::net::links::Links;
 pub use finding::Finding;
+pub(crate) use update::Sources;
 
 /// A node and its cluster, as this node sees them.
 ///
@@ -51,6 +49,7 @@ pub struct Status {
     /// Problems that an operator should look at. The leader knows most about other members.
     ///
     /// [`findings`](Self::findings) adds what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
+    /// A new problem can take about 100 ms to appear here.
     #[serde(serialize_with = "json::problems")]
     pub problems: Vec<Problem>,
     /// The last eight leader changes, oldest first. Each displays as one sentence that gives the cause.
@@ -132,115 +131,16 @@ impl Status {
         }
     }
 
-    /// Refreshes the status from the engine. Returns whether watchers must be notified.
-    pub(crate) fn update<M: StateMachine, P: Payload>(
-        &mut self,
-        engine: &Engine<M, P>,
-        consistency_check: &ConsistencyCheck,
-        (links, witness_links): (&Links, &WitnessLinks),
-        has_new_addresses: bool,
-        problems: Vec<Problem>,
-    ) -> bool {
-        let node = engine.replica().node();
-        self.id = node.id().get();
-        // The applied index goes back while the state is rebuilt, but the published index must not.
-        let applied = engine.applied().max(self.applied);
-        self.version = engine.replicated().version().max(self.version);
-        let new = (
-            node.role(),
-            node.leader_id().map(NodeId::get),
-            node.current_term().get(),
-            applied,
-        );
-        let old = (self.role, self.leader, self.term, self.applied);
-        (self.role, self.leader, self.term, self.applied) = new;
-        let last = node.log().last_position().index.get();
-        self.last_entry = (node.log().last_position().term.get(), last);
-        self.new_voters = node.config().new_voters.iter().map(|it| it.get()).collect();
-        let is_witness = |id| engine.replica().is_witness(id);
-        let is_voter = |id| node.config().voters.contains(&NodeId::new(id));
-        let writes_left = |id| witness_links.get(id).and_then(|it| it.1.writes_left);
-        let lag = |id| match id == node.id() {
-            false if is_witness(id) => None,
-            true => node.role().is_leader().then_some(0),
-            false => Some(last.saturating_sub(node.match_index(id)?.get())),
-        };
-        let ids = || node.config().unique_nodes();
-        let has_new_members = has_new_addresses
-            || !ids()
-                .map(NodeId::get)
-                .eq(self.members.iter().map(|it| it.id));
-        let is_held = engine.is_upgrade_held();
-        let mut is_same = !has_new_members && self.is_upgrade_held == is_held;
-        (self.binary_version, self.is_upgrade_held) = (M::VERSION, is_held);
-        let skipped = || engine.replicated().skipped();
-        if !engine.is_rebuilding() && !skipped().eq(self.skipped_commands.iter().copied()) {
-            (self.skipped_commands, is_same) = (skipped().collect(), false);
-        }
-        for member in &mut self.members {
-            let lag = lag(NodeId::new(member.id));
-            member.equal_at = consistency_check.equal_at(NodeId::new(member.id));
-            is_same &= std::mem::replace(&mut member.lag, lag) == lag;
-            let (votes, left) = (is_voter(member.id), writes_left(member.id));
-            is_same &= (member.is_voter, member.writes_left) == (votes, left);
-            (member.is_voter, member.writes_left) = (votes, left);
-        }
-        if has_new_members {
-            let member = |id: NodeId| Member {
-                id: id.get(),
-                address: match witness_links.get(id.get()) {
-                    Some((endpoint, _)) => endpoint.to_string(),
-                    None => links.address(id.get()).unwrap_or_default(),
-                },
-                lag: lag(id),
-                equal_at: consistency_check.equal_at(id),
-                is_voter: is_voter(id.get()),
-                is_witness: is_witness(id),
-                writes_left: writes_left(id.get()),
-            };
-            self.members = ids().map(member).collect();
-        }
-        self.has_vote = node.config().voters.contains(&node.id());
-        debug_assert!(
-            problems
-                .iter()
-                .all(|it| problem_kind::kind_of(*it) != Kind::Other),
-            "one of these problems needs a row in the table: {problems:?}"
-        );
-        let has_same_problems = problems == self.problems;
-        self.problems = problems;
-        self.long_command = None;
-        old != new || !is_same || !has_same_problems
-    }
-
     /// Returns whether this node is the only member with data, as after `restore`.
     pub(crate) fn is_only_server(&self) -> bool {
         let servers = self.members.iter().filter(|it| !it.is_witness);
         servers.map(|it| it.id).eq([self.id])
     }
 
-    /// Refreshes the leader changes. Returns whether they differ.
-    pub(crate) fn update_changes(&mut self, history: &History) -> bool {
-        let is_same = history.changes().eq(self.leader_changes.iter().copied());
-        if !is_same {
-            self.leader_changes = history.changes().collect();
-        }
-        !is_same
-    }
-
-    /// Refreshes the fault tolerance. Returns whether it differs.
-    pub(crate) fn update_tolerance(&mut self, control: &ControlPlane) -> bool {
-        let (tolerance, is_lagging) = (control.fault_tolerance(), control.is_lagging());
-        let is_new = (tolerance, is_lagging) != (&self.fault_tolerance, self.is_lagging);
-        if is_new {
-            (self.fault_tolerance, self.is_lagging) = (tolerance.clone(), is_lagging);
-        }
-        is_new
-    }
-
     /// Marks the node as stopped.
     pub(crate) fn stop(&mut self) {
-        (self.role, self.leader) = (Role::Follower, None);
+        self.role = Role::Follower;
+        self.leader = None;
         self.fault_tolerance = FaultTolerance::unknown("this node has stopped");
     }
 }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use raftbare::NodeId;
 use raftbare::replica::Snapshot;
-use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{
@@ -37,6 +37,7 @@ use crate::node::divergence::Divergence;
 use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
 use crate::node::poison_log::PoisonLog;
+use crate::node::publish::LastRebuild;
 use crate::node::store_watch::StoreWatch;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
@@ -160,7 +161,7 @@ pub(crate) fn run<M: StateMachine + Send>(config: NodeConfig, started: oneshot::
     };
     let handle = NodeHandle::new(&connections, timeout, stop_receiver);
     node.sync_witness_links();
-    node.publish(false);
+    node.publish(0);
     let admin = AdminServer::start(&admin, &handle, &connections);
     // If the caller has gone, this drops the handle, which stops the node.
     drop(started.send(Ok((handle, connections))));
@@ -282,7 +283,7 @@ fn create_node<M: StateMachine + Send>(
         gauges: Gauges::start(),
         watchdog,
         store_watch: StoreWatch::start(&store_dir, network.links.runtime()),
-        last_role: (Role::Follower, 0),
+        last_rebuild: LastRebuild::new(),
         witness_links: WitnessLinks::new(witnesses, witness_task::spawner(connections.clone())),
         network,
         address_book: AddressBook::new(membership, last_index),

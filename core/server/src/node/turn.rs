@@ -40,7 +40,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.step_consistency_check(now_ms);
 
         // The status precedes all results, so that a caller who gets a result finds its effects in the status.
-        self.publish(false);
+        self.publish(now_ms);
         self.finish_resync();
         self.backend.resume_reads(&self.engine);
         self.quorum
