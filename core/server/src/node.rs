@@ -115,57 +115,70 @@ impl<M> fmt::Debug for Node<M> {
 impl<M: StateMachine + Send> Node<M> {
     /// Runs until the node is shut down or hits a fatal error.
     fn run(&mut self) -> Stop {
+        let mut idle_since = Instant::now();
         loop {
-            if let Err(stop) = self.run_once() {
-                return stop;
+            match self.run_once(idle_since) {
+                Ok(ended) => idle_since = ended,
+                Err(stop) => return stop,
             }
         }
     }
 
-    /// Waits for an input or the next deadline, handles a bounded batch of inputs, and runs a turn.
-    fn run_once(&mut self) -> Result<(), Stop> {
-        let now_ms = self.now_ms();
-        let end_ms = self.control.deadline(&self.engine, now_ms);
-        let mut wait = Duration::from_millis(end_ms.saturating_sub(now_ms));
+    /// Waits for an input or the next deadline, handles a bounded batch of inputs, and runs a turn. Returns when that ended.
+    ///
+    /// The clock is read once after each of these steps, and the next step takes that reading as its own time.
+    fn run_once(&mut self, idle_since: Instant) -> Result<Instant, Stop> {
+        let first = self.wait_for_input(self.engine_ms(idle_since));
+        let begun = Instant::now();
+        // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
+        let now_ms = self.handle_inputs(first, begun)?;
+        if let Some(stop) = self.poll_shutdown(now_ms) {
+            return Err(stop);
+        }
+        self.turn(now_ms)?;
+        let ended = Instant::now();
+        let busy = ended - begun;
+        self.work.turns += busy;
+        self.work.longest_turn = self.work.longest_turn.max(busy);
+        Ok(ended)
+    }
+
+    /// Sends the responses of the last turn, and serves the sockets until an input arrives or the next turn is due.
+    fn wait_for_input(&mut self, now_ms: u64) -> Option<Input> {
+        let deadline_ms = self.control.deadline(&self.engine, now_ms);
+        let mut wait = Duration::from_millis(deadline_ms.saturating_sub(now_ms));
         // Writes may wait for the result of a check, and its thread sends no input.
         if self.control.witness_policy_mut().wants_check() {
             wait = wait.min(CHECK_POLL);
         }
         let responses = std::mem::take(&mut self.last_steps);
-        let first = self.network.runtime().receive(responses, &self.inbox, wait);
-        let begun = Instant::now();
-        if let Some(input) = first {
-            self.handle_input(input)?;
-        }
-        for _ in 1..INPUTS_PER_TURN {
-            if begun.elapsed() >= INPUT_TIME && !self.is_election_due() {
-                break;
-            }
-            let Some(input) = self.inbox.try_recv() else {
+        self.network.runtime().receive(responses, &self.inbox, wait)
+    }
+
+    /// Handles `first` and the queued inputs, up to the limits of a turn. Returns the engine's time after the last input.
+    fn handle_inputs(&mut self, mut first: Option<Input>, begun: Instant) -> Result<u64, Stop> {
+        let mut now_ms = self.engine_ms(begun);
+        for _ in 0..INPUTS_PER_TURN {
+            let Some(input) = first.take().or_else(|| self.inbox.try_recv()) else {
                 break;
             };
-            self.handle_input(input)?;
+            self.handle_input(input, now_ms)?;
+            let now = Instant::now();
+            now_ms = self.engine_ms(now);
+            if now - begun >= INPUT_TIME && !self.is_election_due(now_ms) {
+                break;
+            }
         }
-        // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
-        let now_ms = self.now_ms();
-        if let Some(stop) = self.poll_shutdown(now_ms) {
-            return Err(stop);
-        }
-        self.turn(now_ms)?;
-        let time = begun.elapsed();
-        self.work.turns += time;
-        self.work.longest_turn = self.work.longest_turn.max(time);
-        Ok(())
+        Ok(now_ms)
     }
 
     /// Returns whether the next turn would start an election. If so, the inbox is drained beyond the time limit, because it
     /// can hold the leader's heartbeat.
-    fn is_election_due(&self) -> bool {
-        !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(self.now_ms())
+    fn is_election_due(&self, now_ms: u64) -> bool {
+        !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(now_ms)
     }
 
-    fn handle_input(&mut self, input: Input) -> Result<(), Stop> {
-        let now_ms = self.now_ms();
+    fn handle_input(&mut self, input: Input, now_ms: u64) -> Result<(), Stop> {
         if !input.is_routine() {
             self.last_rebuild.expire();
         }
@@ -274,7 +287,8 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn now_ms(&self) -> u64 {
-        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
+    /// Returns what the engine's clock reads at this instant, rounded down.
+    fn engine_ms(&self, instant: Instant) -> u64 {
+        u64::try_from((instant - self.started).as_millis()).unwrap_or(u64::MAX)
     }
 }

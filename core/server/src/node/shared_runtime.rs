@@ -8,18 +8,20 @@
 //! a flood of requests does not keep the node from its heartbeats.
 
 use std::io;
-use std::sync::Arc;
+use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::watch;
 use tokio::task::yield_now;
-use tokio::time::timeout;
+use tokio::time::{self, Sleep};
 
 use crate::inbox::LastStep;
 use crate::inbox::channel::Receiver;
+use crate::util::lock::lock;
 use crate::util::tasks::task;
 
 /// How often the network thread checks on the node thread. It takes over after one or two ticks.
@@ -44,6 +46,8 @@ pub(super) struct SharedRuntime {
     driver: watch::Sender<Driver>,
     /// Counts how often the runtime has begun or ceased to be idle. The number is odd while the runtime is idle.
     idle_changes: Arc<AtomicU64>,
+    /// Ends the wait of the node thread. Moving this timer to a later time is cheap, whereas a new timer can cost a system call.
+    wake_up: Mutex<Pin<Box<Sleep>>>,
 }
 
 impl SharedRuntime {
@@ -57,8 +61,13 @@ impl SharedRuntime {
             .on_thread_park(count.clone())
             .on_thread_unpark(count)
             .build()?;
+        let wake_up = {
+            let _context = runtime.enter();
+            Mutex::new(Box::pin(time::sleep(Duration::ZERO)))
+        };
         let until = Instant::now();
         Ok(Self {
+            wake_up,
             runtime,
             driver: watch::Sender::new(Driver::Network { until }),
             idle_changes,
@@ -120,14 +129,17 @@ impl SharedRuntime {
             }
             return inbox.recv_timeout(wait);
         }
+        let mut wake_up = lock(&self.wake_up);
         self.runtime.block_on(async {
             respond();
             let queued = inbox.try_recv();
-            if queued.is_none()
-                && !wait.is_zero()
-                && let Ok(input) = timeout(wait, inbox.recv()).await
-            {
-                return Some(input);
+            if queued.is_none() && !wait.is_zero() {
+                wake_up.as_mut().reset(time::Instant::now() + wait);
+                tokio::select! {
+                    biased;
+                    input = inbox.recv() => return Some(input),
+                    () = wake_up.as_mut() => {}
+                }
             }
             // The sockets can hold the heartbeat that resets the election timer. One pass polls them, and the next reads them.
             yield_now().await;
