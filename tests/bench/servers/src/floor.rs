@@ -1,11 +1,13 @@
 //! The least that one replicated request costs on this machine: the same four network hops and three fsyncs, and no protocol.
 //!
-//! The client and each node are one thread with blocking calls. Nothing is batched, so there is only one client.
+//! The client and each node are one thread with blocking calls. A node also has a disk thread, as every server must whose
+//! heartbeats are to survive a hung disk. Nothing is batched, so there is only one client.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -24,8 +26,9 @@ pub(crate) fn measure(directory: &Path, work: Work, seconds: f64) -> io::Result<
         near.set_nodelay(true)?;
         far.set_nodelay(true)?;
         let log = work.put.map(|_| Log::new(directory)).transpose()?;
+        let disk = log.map(Disk::start);
         // The thread ends when its client hangs up. If it fails, the client's read fails, too.
-        thread::spawn(move || serve(far, followers, log, len));
+        thread::spawn(move || serve(far, followers, disk.as_ref(), len));
         Ok(near)
     };
     let mut leader = node(vec![node(Vec::new())?, node(Vec::new())?])?;
@@ -43,7 +46,7 @@ pub(crate) fn measure(directory: &Path, work: Work, seconds: f64) -> io::Result<
 fn serve(
     mut client: TcpStream,
     mut followers: Vec<TcpStream>,
-    mut log: Option<Log>,
+    disk: Option<&Disk>,
     len: usize,
 ) -> io::Result<()> {
     let (mut request, wait) = (vec![0; len], |it: &mut TcpStream| it.read_exact(&mut [0]));
@@ -52,10 +55,33 @@ fn serve(
         followers
             .iter_mut()
             .try_for_each(|it| it.write_all(&request))?;
-        log.iter_mut().try_for_each(|it| it.append(&request))?;
+        disk.iter().try_for_each(|it| it.store(&request))?;
         followers.iter_mut().take(1).try_for_each(wait)?;
         client.write_all(&[0])?;
         followers.iter_mut().skip(1).try_for_each(wait)?;
+    }
+}
+
+/// A handle to a disk thread, which ends when the handle is dropped.
+struct Disk {
+    requests: Sender<Vec<u8>>,
+    results: Receiver<io::Result<()>>,
+}
+
+impl Disk {
+    fn start(mut log: Log) -> Self {
+        let (requests, queue) = channel::<Vec<u8>>();
+        let (report, results) = channel();
+        thread::spawn(move || queue.iter().try_for_each(|it| report.send(log.append(&it))));
+        Self { requests, results }
+    }
+
+    /// Returns when the disk thread has synced the request.
+    fn store(&self, request: &[u8]) -> io::Result<()> {
+        self.requests
+            .send(request.to_vec())
+            .map_err(io::Error::other)?;
+        self.results.recv().map_err(io::Error::other)?
     }
 }
 
