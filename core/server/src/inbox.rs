@@ -53,8 +53,8 @@ pub(crate) enum Input {
     Claimed(u64),
     /// A backup or a peer needs a copy of the state.
     Export(Export),
-    /// The read copy has been serialized as the next snapshot, which needs a binary of this version.
-    SnapshotEncoded(Box<(NewSnapshot, io::Result<Spool>, u32)>),
+    /// The read copy has been serialized as the next snapshot.
+    SnapshotEncoded(Box<EncodedSnapshot>),
     /// The read copy has computed a checksum, which took this long.
     Checksum(Checksum, Duration),
     /// The same, after writes have ended.
@@ -86,6 +86,13 @@ impl Input {
             _ => false,
         }
     }
+}
+
+pub(crate) struct EncodedSnapshot {
+    pub(crate) new: NewSnapshot,
+    pub(crate) spool: io::Result<Spool>,
+    /// The version of the binary that the snapshot needs.
+    pub(crate) version: u32,
 }
 
 /// Unlike a [`Call`], an inquiry neither counts in the metrics nor delays a shutdown.

@@ -1,10 +1,18 @@
 //! [`Node`]: the thread that owns the engine and the state, and the startup of a node's other threads.
 //!
+//! | File | Job |
+//! |---|---|
+//! | `launch`, `start` | start the thread; open the store and create the node on it |
+//! | this file | waits, and decides when a turn runs |
+//! | `inputs`, `calls`, `inquiries` | handle what arrives between two turns |
+//! | `turn`, `jobs`, `publish` | run a turn, start its I/O, and publish the status |
+//!
 //! May import `service` and the modules before it in `lib.rs`.
 
 mod calls;
 pub(crate) mod connectivity;
 mod divergence;
+mod inputs;
 mod inquiries;
 mod jobs;
 pub(crate) mod network;
@@ -23,12 +31,10 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::control_plane::ControlPlane;
-use raftbare_service::engine::{Change, Engine, RequestId};
+use raftbare_service::engine::{Engine, RequestId};
 use tokio::sync::watch;
-use tracing::info;
 
 use crate::backend::Backend;
 use crate::cluster::address_book::AddressBook;
@@ -36,9 +42,9 @@ use crate::cluster::bootstrap::Bootstrap;
 use crate::cluster::quorum::Quorum;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
-use crate::inbox::{Callback, Export, Input, LastStep, ReadProbe, VisitContext};
+use crate::inbox::{Export, Input, LastStep, ReadProbe};
 use crate::machine_type::MachineType;
-use crate::net::handshake::PeerInfo;
+use crate::node::calls::PendingCall;
 use crate::node::connectivity::ConnectivityChecker;
 use crate::node::divergence::Divergence;
 use crate::node::network::Network;
@@ -46,12 +52,10 @@ use crate::node::poison_log::PoisonLog;
 use crate::node::publish::LastRebuild;
 use crate::node::store_watch::StoreWatch;
 use crate::storage::disk::{Disk, Payload};
-use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
-use crate::telemetry::metrics::{Kind, RequestCounts, Work};
+use crate::telemetry::metrics::{RequestCounts, Work};
 use crate::telemetry::watch_feed::Recorders;
 use crate::telemetry::watchdog::Watchdog;
-use crate::util::tasks::discard;
 use crate::{Problem, Status, Stop};
 
 /// The most inputs between two turns, so that a busy leader still sends its heartbeats in time.
@@ -61,45 +65,66 @@ pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
 /// How often a leader looks for the result of a connectivity check.
 const CHECK_POLL: Duration = Duration::from_millis(5);
 
-/// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
+/// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn*.
+///
+/// | State | New calls | Ends |
+/// |---|---|---|
+/// | running | are submitted | with [`Input::ShutDown`], which leads to the next state |
+/// | shutting down | are dropped | when the leadership is handed over, and no call is pending |
+///
+/// An error ends either state at once. Dropping the node drops its pending calls, whose callers then get the reason.
+///
+/// Each accepted call is in one place until it completes: in `pending_calls`, in `stale_reads`, or with the backend. Only
+/// `pending_calls` and `read_probes` hold requests of the engine, and never the same one.
 struct Node<M> {
+    // Requests.
     /// Calls that were submitted to the engine and have no result yet.
-    pending_calls: HashMap<RequestId, (Kind, Callback)>,
+    pending_calls: HashMap<RequestId, PendingCall>,
     /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
-    stale_reads: Vec<(Kind, Callback)>,
+    stale_reads: Vec<PendingCall>,
     /// The reads of readiness probes that have no result yet.
     read_probes: HashMap<RequestId, ReadProbe>,
     /// Responses of completed calls, which leave when the node next waits for an input.
     last_steps: Vec<LastStep>,
-    /// Counters of completed calls, for the metrics.
-    requests: RequestCounts,
+
+    // The replicated state, and the steps around it that need no I/O.
     engine: Engine<M, Payload>,
     control: ControlPlane,
     machine: MachineType,
     /// The instant at which the engine's clock reads 0.
     started: Instant,
     inbox: Receiver<Input>,
+
+    // Storage. Fields are dropped in this order, so the store is closed before the listeners.
     disk: Disk,
     store_dir: PathBuf,
     backend: Box<dyn Backend<M>>,
-    poison_log: PoisonLog,
     divergence: Divergence,
-    connectivity: ConnectivityChecker,
+    store_watch: StoreWatch,
+    /// Backups and state transfers that are queued but not started.
+    exports: Vec<Export>,
+
+    // Observing this thread.
     gauges: Gauges,
     watchdog: Watchdog,
-    store_watch: StoreWatch,
+
+    // The other nodes.
+    connectivity: ConnectivityChecker,
     witness_links: WitnessLinks,
     network: Network,
     address_book: AddressBook,
-    status: watch::Sender<Status>,
-    last_rebuild: LastRebuild,
-    /// Backups and state transfers that are queued but not started.
-    exports: Vec<Export>,
     bootstrap: Bootstrap,
-    quorum: Quorum,
     /// Problems found in the last round of peer discovery.
     discovery_problems: Vec<Problem>,
+
+    // What the node tells the application and the operator.
+    status: watch::Sender<Status>,
+    last_rebuild: LastRebuild,
+    quorum: Quorum,
+    poison_log: PoisonLog,
     recording: Recorders,
+    /// Counters of completed calls, for the metrics.
+    requests: RequestCounts,
     work: Work,
     /// Keeps the HTTP port open until the node has stopped.
     #[cfg(feature = "http")]
@@ -176,115 +201,6 @@ impl<M: StateMachine + Send> Node<M> {
     /// can hold the leader's heartbeat.
     fn is_election_due(&self, now_ms: u64) -> bool {
         !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(now_ms)
-    }
-
-    fn handle_input(&mut self, input: Input, now_ms: u64) -> Result<(), Stop> {
-        if !input.is_routine() {
-            self.last_rebuild.expire();
-        }
-        match input {
-            Input::Frame(..) | Input::FrameProgress(_) if self.recording.is_partitioned() => {}
-            Input::Frame(from, bytes, permit) => {
-                self.on_frame(from, &bytes, now_ms);
-                drop(permit);
-            }
-            Input::FrameProgress(from) => {
-                self.control
-                    .on_partial_frame(&mut self.engine, from, now_ms);
-            }
-            Input::Call(call, then) if !self.control.is_shutting_down() => {
-                self.submit_call(call, then, now_ms);
-            }
-            Input::Calls(calls) if !self.control.is_shutting_down() => {
-                let submit = |(call, then)| self.submit_call(call, then, now_ms);
-                calls.into_iter().for_each(submit);
-            }
-            // The node is shutting down. Callers get the reason once it has stopped.
-            Input::Call(..) | Input::Calls(_) => {}
-            Input::DiskDone(done) => {
-                let done = (*done).map_err(failure)?;
-                discard(self.engine.finish(done.into()));
-            }
-            Input::Discovered(report) => {
-                if let Some(initial_cluster) = report.initial_cluster {
-                    self.bootstrap_cluster(initial_cluster, now_ms);
-                }
-                self.discovery_problems = report.problems;
-                self.last_rebuild.expire_addresses();
-            }
-            Input::WitnessReport(id, report) => self.witness_links.set_report(id, report),
-            Input::CancelChange(change) => self.engine.cancel_change(&change),
-            Input::Refused(refusal) => return Err(refusal.to_stop()),
-            Input::Claimed(member) => {
-                let node = self.engine.replica().node();
-                self.bootstrap.on_claim(node, member)?;
-            }
-            Input::Export(export) => self.exports.push(export),
-            Input::SnapshotEncoded(spooled) => self.save(spooled.0, spooled.1, spooled.2)?,
-            Input::Checksum(checksum, time) => {
-                self.work.checksums += time;
-                self.divergence.checksum_time = time;
-                self.control
-                    .consistency_check_mut()
-                    .record(&mut self.engine, checksum);
-            }
-            Input::IdleChecksum(checksum, time) => {
-                self.work.checksums += time;
-                self.divergence.checksum_time = time;
-                self.control
-                    .consistency_check_mut()
-                    .record_idle(&self.engine, checksum);
-            }
-            Input::UnstableChecksums => {
-                info!(
-                    "equal states have different checksums, as with a HashMap, so this node never counts as diverged"
-                );
-                self.control.consistency_check_mut().set_unstable();
-            }
-            Input::Resync(from, reply) => self.begin_resync(from, reply, now_ms),
-            Input::WakeBackend => {}
-            Input::Failed(stop) => return Err(stop),
-            Input::Inquiry(inquiry) => self.on_inquiry(inquiry, now_ms),
-            Input::Visit(visit) => visit(VisitContext {
-                engine: &mut self.engine,
-                now_ms,
-                busy: self.work.turns,
-                store_times: self.disk.times(),
-            }),
-            Input::ShutDown => self.begin_shutdown(now_ms),
-            Input::Abort => return Err(Stop::shut_down()),
-        }
-        Ok(())
-    }
-
-    fn on_frame(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
-        let backend = &mut *self.backend;
-        let is_received = self
-            .control
-            .on_frame(&mut self.engine, backend, from, bytes, now_ms);
-        if is_received {
-            let node = self.engine.replica().node();
-            self.recording.record(|it| it.record_receive(node, bytes));
-        }
-    }
-
-    /// Bootstraps a cluster of these nodes, unless this node already has one.
-    fn bootstrap_cluster(&mut self, nodes: Vec<PeerInfo>, now_ms: u64) {
-        let voters: Vec<_> = nodes.iter().map(|it| NodeId::new(it.id)).collect();
-        if !self.engine.bootstrap(&voters) {
-            return;
-        }
-        info!(?voters, "bootstrapping a cluster");
-        // Each node also registers itself. But if a node lost its data before that, nobody would know its original store ID.
-        let own = self.engine.replica().node().id().get();
-        for PeerInfo {
-            id, address, store, ..
-        } in nodes.into_iter().filter(|it| it.id != own)
-        {
-            let _ = self
-                .engine
-                .change_members(Change::Add { id, address, store }, now_ms);
-        }
     }
 
     /// Returns what the engine's clock reads at this instant, rounded down.

@@ -21,7 +21,7 @@ use crate::backend::memory::read_copy::ReadCopy;
 use crate::backend::memory::resync::Resync;
 use crate::backend::state_transfer;
 use crate::backend::{Backend, BackendContext, BackendProperties, BackendType, EventSender};
-use crate::inbox::{Callback, Export, Exported, Input};
+use crate::inbox::{Callback, EncodedSnapshot, Export, Exported, Input};
 use crate::net::peers::Peers;
 use crate::storage::backup;
 use crate::storage::disk::{Disk, Payload, Task};
@@ -202,7 +202,13 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     }
 
     fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot) {
-        let then = |spool, version| Input::SnapshotEncoded(Box::new((new, spool, version)));
+        let then = |spool, version| {
+            Input::SnapshotEncoded(Box::new(EncodedSnapshot {
+                new,
+                spool,
+                version,
+            }))
+        };
         self.copy.save(engine, false, then);
     }
 

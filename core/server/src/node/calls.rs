@@ -9,10 +9,18 @@ use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::progress;
 
+/// A call that has no result yet.
+pub(super) struct PendingCall {
+    kind: Kind,
+    then: Callback,
+}
+
 impl<M: StateMachine + Send> Node<M> {
     /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
     pub(super) fn submit_call(&mut self, call: Call, then: Callback, now_ms: u64) {
+        debug_assert!(!self.control.is_shutting_down());
         let kind = Kind::of(&call);
+        let pending = PendingCall { kind, then };
         let begun = match call {
             // The answer to a write would come from the diverged state, too.
             Call::Write(_) | Call::ClientWrite(_) | Call::Read | Call::Query { is_fresh: true }
@@ -25,14 +33,19 @@ impl<M: StateMachine + Send> Node<M> {
             Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
             Call::Change(change) => self.engine.change_members(change, now_ms),
             Call::StaleRead | Call::Query { is_fresh: false } => {
-                return self.stale_reads.push((kind, then));
+                return self.stale_reads.push(pending);
             }
         };
         match begun {
-            Ok(id) => drop(self.pending_calls.insert(id, (kind, then))),
+            Ok(id) => {
+                debug_assert!(
+                    !self.pending_calls.contains_key(&id) && !self.read_probes.contains_key(&id)
+                );
+                self.pending_calls.insert(id, pending);
+            }
             Err(error) => {
                 self.requests.record(kind, false);
-                self.complete_call(kind, then, Err(error));
+                self.complete_call(pending, Err(error));
             }
         }
     }
@@ -40,32 +53,34 @@ impl<M: StateMachine + Send> Node<M> {
     /// Completes the calls that the engine has answered, and the stale reads.
     pub(super) fn complete_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
         for (id, answer) in answers {
-            if let Some((kind, then)) = self.pending_calls.remove(&id) {
-                self.requests.record(kind, answer.is_ok());
-                self.complete_call(kind, then, answer);
+            if let Some(pending) = self.pending_calls.remove(&id) {
+                self.requests.record(pending.kind, answer.is_ok());
+                self.complete_call(pending, answer);
             } else if let Some(probe) = self.read_probes.remove(&id) {
                 let _ = probe.sender.send(answer.is_ok());
             }
         }
+        // A state that is being rebuilt is older than what this node has already served.
         let has_state = self.engine.check_version();
         if has_state.is_err() || !self.engine.is_rebuilding() {
-            for (kind, then) in std::mem::take(&mut self.stale_reads) {
-                self.complete_call(kind, then, has_state.map(|()| Vec::new()));
+            for pending in std::mem::take(&mut self.stale_reads) {
+                self.complete_call(pending, has_state.map(|()| Vec::new()));
             }
         }
     }
 
-    fn complete_call(&mut self, kind: Kind, then: Callback, answer: Result<Vec<u8>, Error>) {
+    fn complete_call(&mut self, pending: PendingCall, answer: Result<Vec<u8>, Error>) {
+        let PendingCall { kind, then } = pending;
         progress::step();
         let is_slow_read = matches!(kind, Kind::Read) && self.machine.backend.has_slow_reads;
         if (is_slow_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.backend.read(&self.engine, then);
         }
-        let (state, applied) = (AnyState::new(self.engine.machine()), self.engine.applied());
-        self.last_steps.extend(then(answer.map(|answer| Completion {
-            state,
-            applied,
+        let completion = answer.map(|answer| Completion {
+            state: AnyState::new(self.engine.machine()),
+            applied: self.engine.applied(),
             answer,
-        })));
+        });
+        self.last_steps.extend(then(completion));
     }
 }

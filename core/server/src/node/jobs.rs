@@ -2,15 +2,14 @@
 
 use std::io::{self, ErrorKind};
 
-use raftbare::replica::NewSnapshot;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Done, Job};
 
 use super::Node;
 use crate::Stop;
+use crate::inbox::EncodedSnapshot;
 use crate::storage::disk::Task;
 use crate::storage::open::failure;
-use crate::storage::spool::Spool;
 
 impl<M: StateMachine + Send> Node<M> {
     pub(super) fn start_jobs(&mut self) {
@@ -31,21 +30,22 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     /// Hands a snapshot that the backend has serialized to the disk thread, unless it would rule out a rollback early.
-    pub(super) fn save(
-        &mut self,
-        new: NewSnapshot,
-        spool: io::Result<Spool>,
-        version: u32,
-    ) -> Result<(), Stop> {
+    pub(super) fn save(&mut self, encoded: EncodedSnapshot) -> Result<(), Stop> {
+        let EncodedSnapshot {
+            new,
+            spool,
+            version,
+        } = encoded;
         let spool = spool.map_err(|error| match error.kind() {
             ErrorKind::InvalidData => {
                 Stop::of_engine(engine::Stop::UnreadableSnapshot).with_source(error)
             }
             _ => failure(error),
         })?;
-        match self.engine.accept_snapshot(version) {
-            true => self.disk.begin(Task::Save(new, spool)),
-            false => drop(self.engine.finish(Done::NotSaved(new))),
+        if self.engine.accept_snapshot(version) {
+            self.disk.begin(Task::Save(new, spool));
+        } else {
+            self.engine.finish(Done::NotSaved(new));
         }
         Ok(())
     }

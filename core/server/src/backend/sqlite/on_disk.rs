@@ -29,7 +29,7 @@ use super::shrink::Shrinker;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendProperties, BackendType};
 use crate::cluster::problem_table::{NO_DONOR, SENT_DAMAGED};
-use crate::inbox::{Callback, Export, Exported, InboxSender, Input};
+use crate::inbox::{Callback, EncodedSnapshot, Export, Exported, InboxSender, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::Files;
@@ -364,9 +364,14 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         let bytes = marker(engine.replicated().membership()).unwrap_or_default();
         let spool = spool.write_all(&bytes).map(|()| spool);
         match self.committed(engine).filter(|_| !holds) {
-            Some(open) => open
-                .checkpoints
-                .sync(move || drop(inbox.send(Input::SnapshotEncoded(Box::new((new, spool, 0)))))),
+            Some(open) => open.checkpoints.sync(move || {
+                let encoded = EncodedSnapshot {
+                    new,
+                    spool,
+                    version: 0,
+                };
+                let _ = inbox.send(Input::SnapshotEncoded(Box::new(encoded)));
+            }),
             None => drop(engine.finish(Done::NotSaved(new))),
         }
     }
