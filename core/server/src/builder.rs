@@ -12,7 +12,8 @@ use raftbare_service::{Queries, StateMachine};
 use crate::machine_type::MachineType;
 #[cfg(feature = "tls")]
 use crate::net::tls::Tls;
-use crate::node::start::{NodeConfig, run};
+use crate::node::launch::NodeConfig;
+use crate::node::start::run;
 use crate::protocol::format::find;
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;

@@ -15,6 +15,7 @@ mod divergence;
 mod inputs;
 mod inquiries;
 mod jobs;
+pub(crate) mod launch;
 pub(crate) mod network;
 mod panic_guard;
 mod poison_log;

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::inbox::Input;
 use crate::node::INPUT_TIME;
-use crate::node::start::{self, NodeConfig};
+use crate::node::launch::{self, NodeConfig};
 use crate::storage::log::{Directory, DiskDirectory, LogStore, Sizes, StoreFile};
 use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
@@ -24,7 +24,7 @@ use crate::{Context, Error, Service, StateMachine, Stop, StopKind};
 mod client_versions;
 
 async fn start<M: StateMachine + Send>(config: NodeConfig) -> Result<Service<M>, Stop> {
-    start::start(config).await.map(Service::new)
+    launch::start(config).await.map(Service::new)
 }
 
 /// All numbers that were written.

@@ -21,7 +21,7 @@ use crate::net::handshake::survey::LogState;
 use crate::net::listen::{self, listen};
 use crate::net::peer_list::{self, Unknown};
 use crate::net::surveyor::Surveyor;
-use crate::node::start::launch;
+use crate::node::launch::launch;
 use crate::rpc::connection::Connections;
 use crate::service::handle::NodeHandle;
 use crate::storage::open::{STORE, stored_id};

@@ -14,7 +14,7 @@ use crate::cluster::bootstrap;
 use crate::machine_type::MachineType;
 use crate::net::tls::Tls;
 use crate::node::connectivity::ConnectivityCheck;
-use crate::node::start::{RunNode, start};
+use crate::node::launch::{RunNode, start};
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;
 use crate::service::handle::NodeHandle;

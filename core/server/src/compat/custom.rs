@@ -21,7 +21,7 @@ use crate::inbox::{self, Call};
 use crate::net::accept::{ConnectionPermit, accept};
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode};
 use crate::net::stream::Stream;
-use crate::node::start::launch;
+use crate::node::launch::launch;
 use crate::rpc::connection::Connections;
 use crate::storage::disk::StoreTimes;
 use crate::storage::log::{Payload, Store};

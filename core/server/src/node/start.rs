@@ -1,39 +1,39 @@
-//! Starts a node in three steps: opens the store, decides whether to bootstrap, and starts the threads.
+//! Creates a node on its own thread, in three steps: opens the store, decides whether to bootstrap, and starts the other
+//! threads. This code is compiled for each type of state machine.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher as _, RandomState};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use raftbare::NodeId;
 use raftbare::replica::Snapshot;
 use raftbare_service::StateMachine;
 use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{
-    Engine, Maintenance, Membership, NodeInfo, Options, PoisonRecovery, WitnessPolicy,
-    membership_in_log,
+    Engine, Maintenance, Membership, NodeInfo, Options, PoisonRecovery, membership_in_log,
 };
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
-use crate::admin_server::{AdminConfig, AdminServer};
+use crate::admin_server::AdminServer;
 use crate::backend::{self, Backend, BackendContext};
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
-use crate::cluster::join::{self, join};
+use crate::cluster::join;
 use crate::cluster::peer_list::waiting;
 use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::{Receiver, channel};
 use crate::inbox::{InboxSender, Input};
 use crate::machine_type::MachineType;
-use crate::net::handshake::verify_peer::{Dialect, Identity};
+use crate::net::handshake::verify_peer::Identity;
 use crate::node::Node;
-use crate::node::connectivity::{ConnectivityCheck, ConnectivityChecker};
+use crate::node::connectivity::ConnectivityChecker;
 use crate::node::divergence::Divergence;
+use crate::node::launch::{NodeConfig, Started};
 use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
 use crate::node::poison_log::PoisonLog;
@@ -43,111 +43,31 @@ use crate::node::witness_task;
 use crate::rpc::connection::Connections;
 use crate::service::handle::NodeHandle;
 use crate::storage::disk::Disk;
-use crate::storage::log::Cause;
-use crate::storage::log::{Payload, Store};
+use crate::storage::log::{Cause, Payload, Store};
 use crate::storage::open::{self, MAX_MEMBERSHIP, Open, failure};
 use crate::telemetry::gauges::Gauges;
-#[cfg(feature = "http")]
-use crate::telemetry::http::HttpServer;
 use crate::telemetry::metrics::{RequestCounts, Work};
 use crate::telemetry::recorder::{EventKind, Recorder};
 use crate::telemetry::watch_feed::Recorders;
 use crate::telemetry::watchdog::Watchdog;
 use crate::util::panics::text_of;
 use crate::util::progress::LongWork;
-use crate::util::tasks::{SQL_STACK_BYTES, job};
 use crate::{Action, Monitor, Status, Stop, StopKind};
-
-/// The validated configuration of a node.
-pub(crate) struct NodeConfig {
-    pub(crate) machine: MachineType,
-    /// Runs the same state machine that `machine` describes.
-    pub(crate) run: RunNode,
-    pub(crate) network: NetworkConfig,
-    /// How long a call waits for its result, and a join for a member that works on it.
-    pub(crate) timeout: Duration,
-    pub(crate) options: Options,
-    pub(crate) holds_upgrades: bool,
-    pub(crate) witness_policy: WitnessPolicy,
-    pub(crate) connectivity_check: Option<ConnectivityCheck>,
-    /// Opens the store. It runs on the node's thread.
-    pub(crate) open: Open,
-    pub(crate) allows_bootstrap: bool,
-    pub(crate) has_quarantine: bool,
-    /// The directory of the store, inside the data directory.
-    pub(crate) store_dir: PathBuf,
-    /// The legacy protocol of a [custom](crate::custom) node. Other nodes have none.
-    pub(crate) dialect: Option<Arc<dyn Dialect>>,
-    /// The file to which the node records for the visualizer.
-    pub(crate) record: Option<PathBuf>,
-    pub(crate) recording: Recorders,
-    pub(crate) status: watch::Sender<Status>,
-    pub(crate) monitor: Monitor,
-    #[cfg(feature = "http")]
-    pub(crate) http_server: Option<Arc<HttpServer>>,
-    pub(crate) admin: AdminConfig,
-}
-
-/// The body of a node's thread: [`run`], for the node's state machine.
-pub(crate) type RunNode = fn(NodeConfig, oneshot::Sender<Started>);
-
-/// The result of a start.
-type Started = Result<(NodeHandle, Connections), Stop>;
-
-/// Starts a node on its own threads, and returns once it is running.
-pub(crate) async fn launch(config: NodeConfig) -> Started {
-    let (sender, started) = oneshot::channel();
-    let mut thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
-    if config.machine.backend.has_database {
-        thread = thread.stack_size(SQL_STACK_BYTES);
-    }
-    thread
-        .spawn(job(move || (config.run)(config, sender)))
-        .map_err(|error| Stop::cannot_start("a thread", error))?;
-    started.await.unwrap_or_else(|_| {
-        Err(Stop::failed(
-            StopKind::Panic,
-            "the node has panicked during startup: this is a bug",
-        ))
-    })
-}
-
-/// Starts a node, and waits until it has bootstrapped alone or joined its cluster, if it must do either.
-pub(crate) async fn start(config: NodeConfig) -> Result<NodeHandle, Stop> {
-    let (member, patience) = (config.network.join.clone(), config.timeout);
-    let store_dir = config.store_dir.clone();
-    let (handle, Connections { peers, .. }) = launch(config).await?;
-    if peers.identity.waits_to_bootstrap_alone() {
-        let mut status = handle.status.clone();
-        if status.wait_for(|it| it.has_vote).await.is_err() {
-            return Err(handle.stopped().await);
-        }
-    }
-    // A node can have the whole log and still be a learner, if its previous process died while it was joining.
-    let Some(member) = member.filter(|_| !handle.status().has_vote) else {
-        return Ok(handle);
-    };
-    let joined = tokio::select! {
-        joined = join(&peers, &handle.status, &store_dir, &member, patience) => joined,
-        stop = handle.stopped() => Err(stop),
-    };
-    if joined.is_err() {
-        // Release the data directory and the port, because the caller may retry at once.
-        let _ = handle.inbox.send(Input::Abort);
-        handle.stopped().await;
-    }
-    joined.map(|()| handle)
-}
 
 /// Creates a node, reports the result to `started`, and runs the node on this thread until it stops.
 pub(crate) fn run<M: StateMachine + Send>(config: NodeConfig, started: oneshot::Sender<Started>) {
     let (inbox, inputs) = channel();
     let (stop, stop_receiver) = watch::channel(None);
-    let (timeout, admin) = (config.timeout, config.admin.clone());
-    let (id, has_peer_list) = (config.network.id, !config.network.peer_list.is_empty());
-    let advise = |stop| match has_peer_list {
-        true => waiting::advise(id, stop),
-        false => stop,
+    let timeout = config.timeout;
+    let admin = config.admin.clone();
+    let id = config.network.id;
+    let has_peer_list = !config.network.peer_list.is_empty();
+    let advise = |stop| {
+        if has_peer_list {
+            waiting::advise(id, stop)
+        } else {
+            stop
+        }
     };
     let channels = Channels {
         inbox,
@@ -160,6 +80,7 @@ pub(crate) fn run<M: StateMachine + Send>(config: NodeConfig, started: oneshot::
         Err(error) => return drop(started.send(Err(error))),
     };
     let handle = NodeHandle::new(&connections, timeout, stop_receiver);
+    // The caller of `start` must find the node's ID and members in the status, even before the first turn.
     node.sync_witness_links();
     node.publish(0);
     let admin = AdminServer::start(&admin, &handle, &connections);
@@ -198,8 +119,11 @@ fn create_node<M: StateMachine + Send>(
     config: NodeConfig,
     channels: Channels,
 ) -> Result<(Node<M>, Connections), Stop> {
-    let (mut network, mut recording) = (config.network, config.recording);
-    let (id, store_dir, is_custom) = (network.id, config.store_dir, config.dialect.is_some());
+    let mut network = config.network;
+    let mut recording = config.recording;
+    let store_dir = config.store_dir;
+    let id = network.id;
+    let is_custom = config.dialect.is_some();
     let mut restarted = open_store(id, config.open, config.options, &store_dir)?;
     advertise_address(&mut network, is_custom, &mut restarted)?;
     let Restarted {
@@ -323,8 +247,8 @@ fn open_store<M: StateMachine>(
     })?;
 
     let log = engine.replica().node().log();
-    let [snapshot_index, last_index] =
-        [log.snapshot_position(), log.last_position()].map(|it| it.index.get());
+    let snapshot_index = log.snapshot_position().index.get();
+    let last_index = log.last_position().index.get();
     let panics = panic_guard::prepare(store_dir, snapshot_index, last_index);
     let panics = panics.map_err(failure)?;
     let poison_recovery =
@@ -503,6 +427,7 @@ fn run_until_stopped<M: StateMachine + Send>(
     removal::remember(&node.store_dir, node.engine.replica().node(), &stop);
     node.status.send_modify(Status::stop);
     admin.stop(&stop);
+    // Closing a database can take long, which the watchdog must not report as a hang.
     let _closing = LongWork::begin();
     node.backend.close(&mut node.engine);
     drop(node);
