@@ -14,7 +14,6 @@ mod split;
 #[cfg(test)]
 mod tests;
 
-use crate::Action;
 use census::{Census, Server};
 pub use diagnosis::{Cause, Condition, Diagnosis, Step};
 pub use health::Health;
@@ -23,36 +22,51 @@ pub(crate) use health::NodeHealth;
 pub use observation::{Answer, MemberView, Observation, View};
 
 /// Diagnoses a cluster. The first observation is that of the node which has asked the others.
+///
+/// Every diagnosis keeps these rules:
+///
+/// - Unless the cluster is healthy, there is a step.
+/// - A step that can lose writes is never unconditional.
+/// - A member is taken out only if the rest keeps a quorum and a sound copy of the data.
 #[must_use]
 pub fn diagnose(observations: &[Observation]) -> Diagnosis {
     let servers = Server::all(observations);
     let mut diagnosis = Diagnosis::default();
-    // No other step is safe until it is clear which cluster continues.
-    if !split::two_clusters(observations, &servers, &mut diagnosis)
-        && !split::removed(&servers, &mut diagnosis)
-    {
+    // No other step is safe until it is clear which cluster continues, and that the asking node belongs to that cluster.
+    let is_split = split::two_clusters(observations, &servers, &mut diagnosis)
+        || split::removed(&servers, &mut diagnosis);
+    if !is_split {
         match Census::take(observations, &servers) {
-            Some(census) => {
-                missing::members(&census, &mut diagnosis);
-                missing::peers(&census, &mut diagnosis);
-                reported::problems(&census, &mut diagnosis);
-                missing::second_server(observations, &census, &mut diagnosis);
-                diagnosis.sort();
-                missing::quorum(&census, &mut diagnosis);
-                if !census.serves() && !census.reference.removed.is_empty() {
-                    missing::former_members(&mut diagnosis);
-                }
-            }
+            Some(census) => diagnose_members(observations, &census, &mut diagnosis),
             None => missing::cluster(observations, &servers, &mut diagnosis),
         }
     }
-    diagnosis.health = match Health::of(servers.iter().map(|it| it.health())) {
+    diagnosis.health = match Health::of(servers.iter().map(|server| server.health())) {
         // The doctor knows more than the servers that answer: who is missing, and what they say about each other.
         Health::Healthy if !diagnosis.causes.is_empty() => Health::Degraded,
         health => health,
     };
     if diagnosis.health != Health::Healthy && diagnosis.steps.is_empty() {
-        diagnosis.step(Step::new(Action::Wait.here(), ""));
+        diagnosis.step(Step::wait());
     }
+    debug_assert!(
+        diagnosis.steps.iter().all(Step::guards_data_loss),
+        "{diagnosis:?}"
+    );
     diagnosis
+}
+
+/// Applies the rules for a single cluster whose membership is known.
+fn diagnose_members(observations: &[Observation], census: &Census<'_>, diagnosis: &mut Diagnosis) {
+    // Missing members come first, because the reported symptoms are listed only if nothing else explains them.
+    missing::members(census, diagnosis);
+    missing::peers(census, diagnosis);
+    reported::problems(census, diagnosis);
+    missing::second_server(observations, census, diagnosis);
+    diagnosis.sort();
+    // The last resorts are alternatives to the last step that could bring a member back, so they need the final order.
+    missing::quorum(census, diagnosis);
+    if !census.serves() && !census.reference.removed.is_empty() {
+        missing::former_members(diagnosis);
+    }
 }

@@ -47,12 +47,12 @@ impl<'a> Server<'a> {
     pub(super) fn all(observations: &'a [Observation]) -> Vec<Self> {
         let mut all = Vec::<Self>::new();
         for Observation { address, answer } in observations {
-            if let Answer::Server(view) = answer
-                && (view.store == 0
-                    || all
-                        .iter()
-                        .all(|it| (it.id, it.store) != (view.id, view.store)))
-            {
+            let Answer::Server(view) = answer else {
+                continue;
+            };
+            // Nodes without a store ID cannot be told apart, so each of their addresses counts.
+            let is_same = |known: &Self| known.id == view.id && known.store == view.store;
+            if view.store == 0 || !all.iter().any(is_same) {
                 all.push(Self { address, view });
             }
         }
@@ -94,6 +94,23 @@ impl<'a> Server<'a> {
     }
 }
 
+/// A problem, with the server that reports it.
+#[derive(Clone, Copy)]
+pub(super) struct Reported<'a> {
+    pub(super) by: Server<'a>,
+    pub(super) problem: &'a Finding,
+}
+
+impl Reported<'_> {
+    /// Returns the node that the problem concerns.
+    pub(super) fn subject(&self) -> u64 {
+        self.problem.node.unwrap_or(self.by.id)
+    }
+}
+
+/// The members of one cluster, as its most up-to-date server lists them, and what each has said.
+///
+/// `reference` is one of `servers`. It has data, and has given its status. If any server serves, `reference` does.
 pub(super) struct Census<'a> {
     observations: &'a [Observation],
     /// The servers that have answered, except removed ones.
@@ -112,6 +129,7 @@ impl<'a> Census<'a> {
         let candidates = servers
             .iter()
             .filter(|it| it.has_data() && it.serves.is_some());
+        // Among equals, the first wins, which is the asking node.
         let reference = *candidates
             .rev()
             .max_by_key(|it| (it.serves(), it.last_entry))?;
@@ -145,40 +163,38 @@ impl<'a> Census<'a> {
         found.map(|it| &it.answer)
     }
 
-    /// Returns the current problems of the members, each with the server that reports it.
-    pub(super) fn problems(&self) -> impl Iterator<Item = (Server<'a>, &'a Finding)> {
-        self.members()
-            .filter_map(|it| self.server(it.id))
-            .flat_map(|server| {
-                let is_current = move |it: &&Finding| {
-                    !server.reports(BLOCKED)
-                        || BLOCKED.contains(&it.known_kind())
-                        || BAD_COPY.contains(&it.known_kind())
-                };
-                server
-                    .view
-                    .problems
-                    .iter()
-                    .filter(is_current)
-                    .map(move |it| (server, it))
-            })
+    /// Returns the current problems of the members.
+    pub(super) fn problems(&self) -> impl Iterator<Item = Reported<'a>> {
+        let servers = self.members().filter_map(|member| self.server(member.id));
+        servers.flat_map(|by| {
+            // A blocked node cannot update its status. But a bad copy stays bad, and must keep that node from a restart.
+            let is_current = move |problem: &&Finding| {
+                let kind = problem.known_kind();
+                !by.reports(BLOCKED) || BLOCKED.contains(&kind) || BAD_COPY.contains(&kind)
+            };
+            let current = by.view.problems.iter().filter(is_current);
+            current.map(move |problem| Reported { by, problem })
+        })
     }
 
     /// Returns a problem of one of these kinds that concerns node `id`, whoever reports it.
-    pub(super) fn find(&self, id: u64, kinds: &[Kind]) -> Option<(Server<'a>, &'a Finding)> {
+    pub(super) fn find(&self, id: u64, kinds: &[Kind]) -> Option<Reported<'a>> {
         self.problems()
-            .find(|(by, it)| it.node.unwrap_or(by.id) == id && kinds.contains(&it.known_kind()))
+            .find(|it| it.subject() == id && kinds.contains(&it.problem.known_kind()))
     }
 
+    /// Returns whether a problem of one of these groups concerns node `id`.
     pub(super) fn has(&self, id: u64, groups: &[&[Kind]]) -> bool {
         groups.iter().any(|kinds| self.find(id, kinds).is_some())
     }
 
     /// Returns whether a member does not answer, or answers without a valid vote.
     pub(super) fn is_missing(&self, member: &MemberView) -> bool {
-        match member.is_witness {
-            true => self.has(member.id, &[SILENT, NO_VOTE, LOST_DATA]),
-            false => self.server(member.id).is_none() || self.has(member.id, &[LOST_DATA]),
+        if member.is_witness {
+            // The doctor cannot ask a witness, so it relies on the servers.
+            self.has(member.id, &[SILENT, NO_VOTE, LOST_DATA])
+        } else {
+            self.server(member.id).is_none() || self.has(member.id, &[LOST_DATA])
         }
     }
 
@@ -204,14 +220,16 @@ impl<'a> Census<'a> {
 
     /// Returns whether the cluster keeps its data and a quorum without node `id`, before and after a removal.
     pub(super) fn can_spare(&self, id: u64) -> bool {
-        let voters = self.members().filter(|it| it.is_voter);
-        let remaining = voters.clone().filter(|it| it.id != id);
+        let voters = self.members().filter(|voter| voter.is_voter);
+        let remaining = voters.clone().filter(|voter| voter.id != id);
+        // A node that still serves can help to commit its own removal.
+        let helps = self.server(id).is_some_and(|server| server.serves());
+        let can_remove = is_majority(voters, |voter| {
+            self.can_commit(voter) || (voter.id == id && helps)
+        });
         self.other_copy(id).is_some()
-            && is_majority(voters, |it| {
-                self.can_commit(it)
-                    || (it.id == id && self.server(id).is_some_and(|it| it.serves()))
-            })
-            && is_majority(remaining, |it| self.can_commit(it))
+            && can_remove
+            && is_majority(remaining, |voter| self.can_commit(voter))
     }
 
     pub(super) fn step(&self, action: Action, id: u64) -> Step {

@@ -123,12 +123,23 @@ impl Step {
         }
     }
 
+    pub(super) fn wait() -> Self {
+        Self::new(Action::Wait.here(), "")
+    }
+
     /// The step for a node that does not answer. From outside, a stopped process and a lost link look the same.
     pub(super) fn start(node: Option<u64>, address: &str) -> Self {
         let step = |action| Self::new(Remedy { action, node }, address);
         step(Action::Start).or(Condition::Running, step(Action::CheckNetwork))
     }
 
+    /// Returns whether this step and its alternatives have a condition wherever they can lose writes.
+    pub(super) fn guards_data_loss(&self) -> bool {
+        (self.only_if.is_some() || !self.remedy.can_lose_data())
+            && self.alternatives.iter().all(Self::guards_data_loss)
+    }
+
+    /// Sets the node at which the command must run. A step without a command stays as it is.
     pub(super) fn run_at(mut self, address: &str) -> Self {
         self.run_at = self.run_at.map(|_| address.to_owned());
         self
@@ -139,6 +150,7 @@ impl Step {
         self
     }
 
+    /// Adds an alternative, if there is one.
     pub(super) fn or(mut self, condition: Condition, alternative: impl Into<Option<Self>>) -> Self {
         self.alternatives
             .extend(alternative.into().map(|it| it.only_if(condition)));

@@ -1,6 +1,8 @@
 //! The rules for what is missing: members, a quorum, or the whole cluster.
 
-use super::census::{BAD_COPY, Census, DIVERGED, LOST_DATA, NO_VOTE, SILENT, Server, is_majority};
+use super::census::{
+    BAD_COPY, Census, DIVERGED, LOST_DATA, NO_VOTE, Reported, SILENT, Server, is_majority,
+};
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step, View};
 use crate::Action;
 use crate::cluster::problem_table::{
@@ -14,7 +16,11 @@ pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     let mut missing = Vec::from_iter(census.members().filter(|it| census.is_missing(it)));
     missing.sort_by_key(|it| !it.is_witness);
     for member in missing {
-        let (kind, mut fact, step) = explain(census, member);
+        let Absence {
+            kind,
+            mut fact,
+            step,
+        } = explain(census, member);
         if census.serves() && !census.can_spare(member.id) {
             fact += ". Do not remove it before the other members are repaired: the cluster would lack a quorum or a sound copy";
         }
@@ -91,96 +97,112 @@ pub(super) fn second_server(
     }
 }
 
-fn explain(census: &Census<'_>, member: &MemberView) -> (Kind, String, Option<Step>) {
-    let (id, address) = (member.id, &member.address);
+/// Why a member is missing, and what brings it back.
+struct Absence {
+    kind: Kind,
+    fact: String,
+    /// `None` if only a removal would help, and that is not safe now.
+    step: Option<Step>,
+}
+
+fn explain(census: &Census<'_>, member: &MemberView) -> Absence {
+    let id = member.id;
+    let address = &member.address;
     let step = |action| census.step(action, id);
-    let (replace, remove) = (
-        census.take_out(Action::Replace, id),
-        census.take_out(Action::Remove, id),
-    );
+    let replace = census.take_out(Action::Replace, id);
+    let remove = census.take_out(Action::Remove, id);
     let is_running = member.is_witness || census.server(id).is_some();
     if is_running && census.has(id, &[LOST_DATA]) {
-        let fact = format!(
-            "node {id} has lost data, or runs with the wrong data directory, so its vote does not count"
-        );
-        // A leader never takes back a server that it has excluded.
         let mount = step(Action::MountVolume).or(Condition::Lost, replace.clone());
-        return (
-            Kind::MemberLostData,
-            fact,
-            replace.filter(|_| !member.is_witness).or(Some(mount)),
-        );
+        return Absence {
+            kind: Kind::MemberLostData,
+            fact: format!(
+                "node {id} has lost data, or runs with the wrong data directory, so its vote does not count"
+            ),
+            // A leader never takes back a server that it has excluded.
+            step: replace.filter(|_| !member.is_witness).or(Some(mount)),
+        };
     }
-    if let Some((by, problem)) = census.find(id, NO_VOTE).filter(|_| member.is_witness) {
-        let step = match problem.known_kind() {
+    if member.is_witness
+        && let Some(Reported { by, problem }) = census.find(id, NO_VOTE)
+    {
+        let kind = problem.known_kind();
+        let step = match kind {
             // The witness that answers must keep its record.
             Kind::WitnessForeign => Some(step(Action::CorrectSettings).or(Condition::Lost, remove)),
             Kind::RefusedBy => Some(step(Action::CheckDisk).or(Condition::Lost, replace)),
             Kind::WitnessSuperseded => remove,
             _ => replace,
         };
-        return (problem.known_kind(), by.quote(problem), step);
+        let fact = by.quote(problem);
+        return Absence { kind, fact, step };
     }
     match census.answer_at(address).filter(|_| !member.is_witness) {
-        Some(Answer::Server(other)) if answers_twice(census, other, address) => {
-            let fact = DUPLICATE_NODE.fact_with(&[
+        Some(Answer::Server(other)) if answers_twice(census, other, address) => Absence {
+            kind: Kind::DuplicateNode,
+            fact: DUPLICATE_NODE.fact_with(&[
                 ("node", &id),
                 ("other", &other.id),
                 ("address", address),
-            ]);
-            let mount = step(Action::MountVolume).or(Condition::Lost, replace);
-            (Kind::DuplicateNode, fact, Some(mount))
-        }
-        Some(Answer::Server(other)) if other.has_data() => {
-            let mut fact = MEMBER_DISPLACED.fact_with(&[
-                ("node", &id),
-                ("other", &other.id),
-                ("address", address),
-            ]);
-            // If two members take turns at one address, each diagnosis asks for the other. A learner is not worth that.
-            let vacant = vacant_address(census).filter(|_| census.server(other.id).is_some());
-            let mount = (vacant.or(member.is_voter.then_some(address)))
-                .map(|it| Step::new(Action::MountVolume.at(id), it));
-            if remove.is_none() && mount.is_none() {
-                fact += ". If it has data, start it on another machine";
+            ]),
+            step: Some(step(Action::MountVolume).or(Condition::Lost, replace)),
+        },
+        Some(Answer::Server(other)) if other.has_data() => displaced(census, member, other, remove),
+        Some(Answer::Server(empty)) => {
+            let otherwise = if empty.id == id { replace } else { remove };
+            Absence {
+                kind: Kind::VolumeMissing,
+                fact: VOLUME_MISSING.fact_with(&[("node", &id), ("address", address)]),
+                step: Some(step(Action::MountVolume).or(Condition::Lost, otherwise)),
             }
-            (Kind::MemberDisplaced, fact, remove.or(mount))
         }
-        Some(Answer::Server(other)) => {
-            let fact = VOLUME_MISSING.fact_with(&[("node", &id), ("address", address)]);
-            let otherwise = if other.id == id { replace } else { remove };
-            (
-                Kind::VolumeMissing,
-                fact,
-                Some(step(Action::MountVolume).or(Condition::Lost, otherwise)),
-            )
-        }
-        Some(Answer::Stranger(reason)) => {
-            let fact = NOT_THE_MEMBER.fact_with(&[
+        Some(Answer::Stranger(reason)) => Absence {
+            kind: Kind::WrongPeer,
+            fact: NOT_THE_MEMBER.fact_with(&[
                 ("node", &id),
                 ("address", address),
                 ("reason", reason),
-            ]);
-            (
-                Kind::WrongPeer,
-                fact,
-                Some(step(Action::CorrectSettings).or(Condition::Lost, remove)),
-            )
-        }
-        answer => {
-            let fact = match (answer, census.find(id, SILENT)) {
+            ]),
+            step: Some(step(Action::CorrectSettings).or(Condition::Lost, remove)),
+        },
+        answer => Absence {
+            kind: Kind::MemberSilent,
+            fact: match (answer, census.find(id, SILENT)) {
                 (Some(Answer::Silent(reason)), _) => format!("node {id} does not answer: {reason}"),
-                (_, Some((by, _))) if member.is_witness => {
+                (_, Some(Reported { by, .. })) if member.is_witness => {
                     format!("witness {id} does not answer node {}", by.id)
                 }
                 _ => format!("node {id} does not answer"),
-            };
-            (
-                Kind::MemberSilent,
-                fact,
-                Some(Step::start(Some(id), address).or(Condition::Lost, replace)),
-            )
-        }
+            },
+            step: Some(Step::start(Some(id), address).or(Condition::Lost, replace)),
+        },
+    }
+}
+
+/// Explains a member at whose address `other` runs with its own data.
+fn displaced(
+    census: &Census<'_>,
+    member: &MemberView,
+    other: &View,
+    remove: Option<Step>,
+) -> Absence {
+    let id = member.id;
+    let address = &member.address;
+    let mut fact =
+        MEMBER_DISPLACED.fact_with(&[("node", &id), ("other", &other.id), ("address", address)]);
+    // If two members take turns at one address, each diagnosis asks for the other, and neither can give the other its
+    // database. So a vacant address is better, and a learner is not worth taking turns.
+    let vacant = vacant_address(census).filter(|_| census.server(other.id).is_some());
+    let new_address = vacant.or(member.is_voter.then_some(address));
+    let mount = new_address.map(|address| Step::new(Action::MountVolume.at(id), address));
+    let step = remove.or(mount);
+    if step.is_none() {
+        fact += ". If it has data, start it on another machine";
+    }
+    Absence {
+        kind: Kind::MemberDisplaced,
+        fact,
+        step,
     }
 }
 
@@ -204,76 +226,90 @@ fn answers_twice(census: &Census<'_>, view: &View, address: &str) -> bool {
 
 /// If nothing serves because members are missing, says what cannot be known, and adds the last resort to the last step.
 pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
-    let is_lost = |it: &MemberView| {
-        census.is_missing(it) || census.has(it.id, &[&[Kind::WitnessStorageFailed]])
+    if census.serves() {
+        return;
+    }
+    let is_awaited = |member: &&MemberView| {
+        is_lost(census, member) && census.has(member.id, &[&[Kind::WitnessAhead]])
     };
-    let new_voters = &census.reference.new_voters;
-    let has_majority = is_majority(census.members().filter(|it| it.is_voter), |it| !is_lost(it))
-        && (new_voters.is_empty()
-            || is_majority(
-                census.members().filter(|it| new_voters.contains(&it.id)),
-                |it| !is_lost(it),
-            ));
-    let is_awaited = |it| is_lost(it) && census.has(it.id, &[&[Kind::WitnessAhead]]);
-    let awaited = census.members().find(|it| is_awaited(it));
-    let mut fact = match awaited {
-        _ if census.serves() => return,
+    let mut fact = match census.members().find(is_awaited) {
         Some(member) => ONLY_COPY_MISSING.fact_with(&[("node", &member.id)]),
-        None if has_majority => return,
+        None if has_quorum(census) => return,
         None => NO_QUORUM.fact.to_owned(),
     };
-    let survivors = census.members().filter_map(|it| census.server(it.id));
-    let is_usable = |it: &Server<'_>| {
-        it.has_data() && !census.has(it.id, &[BAD_COPY]) && !it.reports(&[Kind::FetchingDatabase])
+    let is_usable = |server: &Server<'_>| {
+        server.has_data()
+            && !census.has(server.id, &[BAD_COPY])
+            && !server.reports(&[Kind::FetchingDatabase])
     };
-    let survivors = Vec::from_iter(survivors.filter(is_usable));
-    // A diverged state continues only if it is the last one.
-    let rank = |it: &&Server<'_>| (!census.has(it.id, &[DIVERGED]), it.last_entry);
-    let last_resort = match survivors.iter().rev().max_by_key(rank) {
-        _ if survivors.iter().any(|it| it.serves.is_none()) => {
-            fact += ". A survivor does not report its log, so only `recover` without its flag can compare the survivors";
-            None
-        }
-        // Another server may have been recovered already.
-        _ if survivors
-            .iter()
-            .any(|it| it.reports(&[Kind::WitnessSuperseded])) =>
-        {
-            None
-        }
-        Some(survivor) => {
-            let is_gone =
-                |it: &MemberView| is_lost(it) && !census.has(it.id, &[&[Kind::RecoveryUnfinished]]);
-            let without_witness = census.members().any(|it| it.is_witness && is_gone(it));
-            Some(
-                Step {
-                    without_witness,
-                    ..survivor.step(Action::Recover)
-                }
-                .only_if(Condition::MajorityLost),
-            )
-        }
-        None => Some(
-            census
-                .reference
-                .step(Action::Restore)
-                .only_if(Condition::AllLost),
-        ),
+    let servers = census
+        .members()
+        .filter_map(|member| census.server(member.id));
+    let survivors = Vec::from_iter(servers.filter(is_usable));
+    let last_resort = if survivors.iter().any(|it| it.serves.is_none()) {
+        fact += ". A survivor does not report its log, so only `recover` without its flag can compare the survivors";
+        None
+    } else {
+        last_resort(census, &survivors)
     };
     diagnosis.cause(Kind::Unknown, None, fact);
-    let brings_back = |it: &&mut Step| {
-        it.remedy
-            .node
-            .and_then(|id| census.member(id))
-            .is_some_and(is_lost)
+    let brings_back = |step: &&mut Step| {
+        let member = step.remedy.node.and_then(|id| census.member(id));
+        member.is_some_and(|member| is_lost(census, member))
     };
     match diagnosis.steps.iter_mut().rfind(brings_back) {
         Some(step) => step.alternatives.extend(last_resort),
         None => diagnosis.step(Step {
             alternatives: Vec::from_iter(last_resort),
-            ..Step::new(Action::Wait.here(), "")
+            ..Step::wait()
         }),
     }
+}
+
+/// Returns whether a member cannot vote in an election.
+fn is_lost(census: &Census<'_>, member: &MemberView) -> bool {
+    census.is_missing(member) || census.has(member.id, &[&[Kind::WitnessStorageFailed]])
+}
+
+/// During joint consensus, both sets of voters need a majority.
+fn has_quorum(census: &Census<'_>) -> bool {
+    let can_vote = |member: &&MemberView| !is_lost(census, member);
+    let new_ids = &census.reference.new_voters;
+    let voters = census.members().filter(|member| member.is_voter);
+    let new_voters = census
+        .members()
+        .filter(|member| new_ids.contains(&member.id));
+    is_majority(voters, can_vote) && (new_ids.is_empty() || is_majority(new_voters, can_vote))
+}
+
+/// Returns the recovery of the best survivor, or a restore if there is none.
+fn last_resort(census: &Census<'_>, survivors: &[Server<'_>]) -> Option<Step> {
+    // Another server may have been recovered already.
+    if survivors
+        .iter()
+        .any(|it| it.reports(&[Kind::WitnessSuperseded]))
+    {
+        return None;
+    }
+    // A diverged state continues only if it is the last one.
+    let rank = |server: &&Server<'_>| (!census.has(server.id, &[DIVERGED]), server.last_entry);
+    let Some(best) = survivors.iter().rev().max_by_key(rank) else {
+        return Some(
+            census
+                .reference
+                .step(Action::Restore)
+                .only_if(Condition::AllLost),
+        );
+    };
+    // A witness that an unfinished recovery has dismissed still answers, so the next attempt can use it.
+    let is_gone = |member: &MemberView| {
+        is_lost(census, member) && !census.has(member.id, &[&[Kind::RecoveryUnfinished]])
+    };
+    let recover = Step {
+        without_witness: census.members().any(|it| it.is_witness && is_gone(it)),
+        ..best.step(Action::Recover)
+    };
+    Some(recover.only_if(Condition::MajorityLost))
 }
 
 /// Offers the data of a removed server before a restore. A member can be replaced before its successor has a copy.

@@ -1,9 +1,9 @@
 //! The rules for the problems that running members report.
 
-use super::census::{BAD_DISK, BLOCKED, Census, SILENT, Server};
+use super::census::{BAD_DISK, BLOCKED, Census, Reported, SILENT, Server};
 use super::{Condition, Diagnosis, Step};
+use crate::Action;
 use crate::cluster::problem_table::{Kind, NOT_SERVING};
-use crate::{Action, Finding};
 
 /// The node's binary cannot apply the log.
 const HALTED: &[Kind] = &[
@@ -11,34 +11,36 @@ const HALTED: &[Kind] = &[
     Kind::CommandUnreadable,
     Kind::StepFailed,
 ];
+/// The node has a reason of its own to fall behind.
+const HELD_UP: &[Kind] = &[Kind::SlowDisk, Kind::NoDonor, Kind::Outdated];
 /// The new binary may be faulty, so it must not spread, nor return to a node that was rolled back.
 const SUSPECT: &[Kind] = &[Kind::ReplayFailed, Kind::DowngradeFailed, Kind::Diverged];
 
+/// Adds the causes among the problems, with their steps. Symptoms are listed only if the diagnosis has no cause at all.
 pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     let (symptoms, causes): (Vec<_>, Vec<_>) = census
         .problems()
-        .partition(|(by, it)| is_symptom(census, *by, it));
-    let describe = |diagnosis: &mut Diagnosis, by: Server<'_>, problem: &Finding| {
+        .partition(|reported| is_symptom(census, *reported));
+    let describe = |diagnosis: &mut Diagnosis, Reported { by, problem }: Reported<'_>| {
         diagnosis.reported_cause(problem, problem.node.or(by.node()), by.quote(problem));
     };
-    for (by, problem) in causes {
-        describe(diagnosis, by, problem);
-        for step in steps(census, by, problem) {
+    for cause in causes {
+        describe(diagnosis, cause);
+        for step in steps(census, cause) {
             diagnosis.step(step);
         }
     }
     if !diagnosis.causes.is_empty() {
         return;
     }
-    for (by, problem) in symptoms {
-        describe(diagnosis, by, problem);
+    for symptom in symptoms {
+        describe(diagnosis, symptom);
         // The member has resumed. But with a faulty binary, it panics and copies a state again and again.
-        if let Some(id) = problem
-            .node
-            .filter(|_| problem.known_kind() == Kind::MemberHalted)
+        if symptom.problem.known_kind() == Kind::MemberHalted
+            && let Some(id) = symptom.problem.node
         {
             let correct = census.step(Action::CorrectBinary, id);
-            diagnosis.step(Step::new(Action::Wait.here(), ""));
+            diagnosis.step(Step::wait());
             diagnosis.step(correct.only_if(Condition::HasPanicked));
         }
     }
@@ -49,8 +51,9 @@ pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
 }
 
 /// Returns whether a problem follows from something else that the doctor reports.
-fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
-    let id = problem.node.unwrap_or(by.id);
+fn is_symptom(census: &Census<'_>, reported: Reported<'_>) -> bool {
+    let Reported { by, problem } = reported;
+    let id = reported.subject();
     let is_missing = |id| census.member(id).is_some_and(|it| census.is_missing(it));
     let is_out =
         |id| is_missing(id) || census.member(id).is_none() || census.has(id, &[BLOCKED, BAD_DISK]);
@@ -70,20 +73,16 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         | Kind::Busy => is_out(id),
         Kind::LinkLost => is_out(id) || problem.remedy.node.is_some_and(is_out),
         Kind::Lagging | Kind::MemberRejectsEntries => {
+            let is_fetching = census
+                .server(id)
+                .is_some_and(|it| it.reports(&[Kind::FetchingDatabase]));
+            // A diverged leader withholds its snapshot, and the member that needs that snapshot is not to blame.
             is_out(id)
+                || is_fetching
                 || anywhere(&[Kind::SnapshotWithheld])
-                || census.has(
-                    id,
-                    &[
-                        SILENT,
-                        HALTED,
-                        &[Kind::SlowDisk, Kind::NoDonor, Kind::Outdated],
-                    ],
-                )
-                || census
-                    .server(id)
-                    .is_some_and(|it| it.reports(&[Kind::FetchingDatabase]))
+                || census.has(id, &[SILENT, HALTED, HELD_UP])
         }
+        // The member's own status is more specific, if it has given one.
         Kind::MemberHalted => {
             census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&[Kind::Outdated])
         }
@@ -93,9 +92,10 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         Kind::Quarantined => true,
         // The node gives no status. Whatever the other nodes report about it is more specific.
         Kind::Unknown => true,
+        // Once a majority has named the diverged node, the bare differences add nothing.
         Kind::StatesDiffer | Kind::DivergenceUndecided => census
             .problems()
-            .any(|it| it.1.remedy.action == Action::Resync),
+            .any(|it| it.problem.remedy.action == Action::Resync),
         _ => false,
     }
 }
@@ -105,12 +105,13 @@ fn is_only_configured(census: &Census<'_>, by: Server<'_>, id: u64) -> bool {
     by.serves() && census.member(id).is_none() && !census.reference.removed.contains(&id)
 }
 
-fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<Step>> {
-    let id = problem.node.unwrap_or(by.id);
+/// Returns the steps for a cause. `None` stands for a step that is not safe or not needed now.
+fn steps(census: &Census<'_>, reported: Reported<'_>) -> Vec<Option<Step>> {
+    let Reported { by, problem } = reported;
+    let id = reported.subject();
     let step = |action| census.step(action, id);
     let replace = || census.take_out(Action::Replace, id);
     let backup = |it: Server<'_>| it.serves().then(|| it.step(Action::Backup));
-    let wait = || Step::new(Action::Wait.here(), "");
     let restore = || {
         census
             .other_copy(id)
@@ -123,7 +124,7 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         .halted_at
         .filter(|_| !census.serves() && !census.servers.iter().any(is_past))
         .map(|index| by.step(Action::Skip { index }));
-    let only = match problem.known_kind() {
+    let single = match problem.known_kind() {
         Kind::Unreachable if is_only_configured(census, by, id) => {
             Step::start(Some(id), "").or(Condition::Lost, step(Action::Rejoin))
         }
@@ -134,8 +135,9 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         Kind::Hung | Kind::CommandPanicked
             if by.reports(&[Kind::StoreMissing]) && census.other_copy(id).is_none() =>
         {
-            wait()
+            Step::wait()
         }
+        // One slow command looks like a hang, and a restart would apply that command again.
         Kind::Hung => step(Action::Restart)
             .only_if(Condition::Overdue)
             .or(Condition::Persists, step(Action::CorrectBinary)),
@@ -154,7 +156,7 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         Kind::RollbackClosing | Kind::RollbackClosed => {
             let is_ready = census.problems().all(|it| {
                 matches!(
-                    it.1.known_kind(),
+                    it.problem.known_kind(),
                     Kind::RollbackClosing | Kind::RollbackClosed
                 )
             });
@@ -170,7 +172,7 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             step(Action::RunDoctor).or(Condition::Persists, step(Action::CorrectBinary))
         }
         Kind::ListedElsewhere => step(Action::MountVolume).only_if(Condition::VolumeMissing),
-        Kind::NoDonor if census.other_copy(id).is_some() => wait(),
+        Kind::NoDonor if census.other_copy(id).is_some() => Step::wait(),
         Kind::NoDonor => step(Action::MountVolume).or(Condition::AllLost, restore()),
         Kind::WitnessSurplus => {
             let remove = step(Action::Remove).run_at(census.reference.address);
@@ -225,6 +227,7 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
                 Some(step(Action::Rejoin).only_if(Condition::Retired)),
             ];
         }
+        // The remedy of the table applies. That includes the kinds of newer releases.
         _ => match problem.remedy.action {
             Action::RunDoctor | Action::Wait => return Vec::new(),
             Action::Resync => {
@@ -239,5 +242,5 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
             action => census.step(action, problem.remedy.node.unwrap_or(by.id)),
         },
     };
-    vec![Some(only)]
+    vec![Some(single)]
 }

@@ -13,9 +13,10 @@ pub(super) fn two_clusters(
 ) -> bool {
     let mut clusters = Vec::<Vec<Server<'_>>>::new();
     for server in servers.iter().filter(|it| it.has_data()) {
-        let fits = |it: &&mut Vec<Server<'_>>| {
-            it.iter()
-                .all(|it| !is_apart(it, server) && !is_apart(server, it))
+        let fits = |cluster: &&mut Vec<Server<'_>>| {
+            cluster
+                .iter()
+                .all(|other| !is_apart(other, server) && !is_apart(server, other))
         };
         match clusters.iter_mut().find(fits) {
             Some(cluster) => cluster.push(*server),
@@ -38,17 +39,7 @@ pub(super) fn two_clusters(
         clusters.len()
     );
     for (cluster, nodes) in clusters.iter().enumerate() {
-        let names = Vec::from_iter(nodes.iter().map(|it| {
-            let index = it
-                .serves
-                .map(|_| format!(" (log index {})", it.last_entry.1));
-            format!(
-                "node {} at {}{}",
-                it.id,
-                it.address,
-                index.unwrap_or_default()
-            )
-        }));
+        let names = Vec::from_iter(nodes.iter().map(describe));
         fact += &format!(".\nCluster {}: {}", cluster + 1, names.join(", "));
         let unwanted = Condition::Unwanted { cluster };
         diagnosis
@@ -73,15 +64,26 @@ pub(super) fn two_clusters(
             let may_have_volume = (is_new && has_silent)
                 || listed.any(|it| it.address == node.address && it.store != node.store);
             let rejoin = node.step(Action::Rejoin);
-            let step = match may_have_volume {
-                true => node.step(Action::MountVolume).or(Condition::Lost, rejoin),
-                false => rejoin,
+            let step = if may_have_volume {
+                node.step(Action::MountVolume).or(Condition::Lost, rejoin)
+            } else {
+                rejoin
             };
             diagnosis.step(step.only_if(Condition::Unwanted { cluster }));
         }
     }
     diagnosis.cause(Kind::TwoClusters, None, fact);
     true
+}
+
+fn describe(server: &Server<'_>) -> String {
+    let name = format!("node {} at {}", server.id, server.address);
+    let (_term, index) = server.last_entry;
+    match server.serves {
+        Some(_) => format!("{name} (log index {index})"),
+        // A handshake does not tell the log.
+        None => name,
+    }
 }
 
 /// Returns whether `a` has evidence that `b` is in another cluster.
@@ -110,7 +112,7 @@ fn knows(a: &View, b: &View) -> bool {
 
 /// Finds running servers that are no longer members. Returns whether the asking node is one, so that its view is useless.
 pub(super) fn removed(servers: &[Server<'_>], diagnosis: &mut Diagnosis) -> bool {
-    for (index, server) in servers.iter().enumerate().filter(|it| it.1.has_data()) {
+    for (index, server) in servers.iter().enumerate().filter(|(_, it)| it.has_data()) {
         let successor = servers
             .iter()
             .find(|it| it.id != server.id && it.removed.contains(&server.id));
