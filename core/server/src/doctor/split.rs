@@ -102,6 +102,18 @@ fn is_apart(a: &View, b: &View) -> bool {
     let is_removed = |it: &&MemberView| a.members.iter().all(|kept| kept.id != it.id);
     has_other_origin
         || (a.removed.contains(&b.id) && (b.serves() || is_majority(voters, is_removed)))
+        || has_joined_abandoned_cluster(a, b)
+}
+
+/// Returns whether `b` has joined members that a recovery of `a` has removed, so that `a` has never heard of `b`.
+fn has_joined_abandoned_cluster(a: &View, b: &View) -> bool {
+    let lists_b = |view: &View| view.members.iter().any(|member| member.id == b.id);
+    let voters = b.members.iter().filter(|member| member.is_voter);
+    // A node that is only catching up lists former members too, but it lists itself only once it has the entry that adds it.
+    lists_b(b)
+        && !lists_b(a)
+        && !a.removed.contains(&b.id)
+        && is_majority(voters, |voter| a.removed.contains(&voter.id))
 }
 
 /// Returns whether `a` lists, or has removed, `b` or one of its members.

@@ -357,3 +357,15 @@ fn a_member_without_a_status_is_healthy_only_if_its_release_has_none() {
     joining().gives("unknown: Wait");
     joining().down(2).gives("member_silent: Start2");
 }
+
+#[test]
+#[rustfmt::skip]
+fn a_node_that_has_joined_the_members_left_by_a_recovery_is_another_cluster() {
+    let case = || {
+        let mut case = cluster("sssl").with(1, |it| drop(it.members.pop())).with(1, recovered).with(4, |it| it.serves = Some(false));
+        case.0.drain(1..3);
+        case
+    };
+    case().gives("two_clusters: Not0 Stop1; Not1 Stop4; Not0 Rejoin1; Not1 Rejoin4");
+    case().with(2, |it| drop(it.members.pop())).gives("not_joined: Wait");
+}
