@@ -1,6 +1,6 @@
 //! The rules for the problems that running members report.
 
-use super::census::{BAD_DISK, BLOCKED, Census, Reported, SILENT, Server};
+use super::census::{BAD_DISK, BLOCKED, Census, DIVERGED, Reported, SILENT, Server};
 use super::{Condition, Diagnosis, Step};
 use crate::Action;
 use crate::cluster::problem_table::{Kind, NOT_SERVING};
@@ -86,7 +86,11 @@ fn is_symptom(census: &Census<'_>, reported: Reported<'_>) -> bool {
         Kind::MemberHalted => {
             census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&[Kind::Outdated])
         }
-        Kind::NotUpgraded => is_out(id) || anywhere(HALTED) || anywhere(SUSPECT),
+        Kind::NotUpgraded => {
+            // Once the rollback is closed, a resync copies a state that only the new binary can read.
+            let needs_new_binary = census.has(id, &[DIVERGED]) && anywhere(&[Kind::RollbackClosed]);
+            is_out(id) || anywhere(HALTED) || (anywhere(SUSPECT) && !needs_new_binary)
+        }
         Kind::Hung => by.reports(&[Kind::LongCommand]),
         Kind::StoreStalled => census.has(id, &[&[Kind::StalledDisk]]),
         Kind::Quarantined => true,

@@ -369,3 +369,11 @@ fn a_node_that_has_joined_the_members_left_by_a_recovery_is_another_cluster() {
     case().gives("two_clusters: Not0 Stop1; Not1 Stop4; Not0 Rejoin1; Not1 Rejoin4");
     case().with(2, |it| drop(it.members.pop())).gives("not_joined: Wait");
 }
+
+#[test]
+#[rustfmt::skip]
+fn a_diverged_node_gets_the_binary_that_can_read_the_state_of_the_majority() {
+    cluster("sss").says(1, Problem::NotUpgraded { node: node(2), version: 1 })
+        .troubled(1, 2, ConsistencyCheck::DIVERGED).troubled(1, 1, RollbackWindow::CLOSED)
+        .gives("not_upgraded diverged rollback_closed: InstallVersion { version: 1 }2; Resync2 | Persists Replace2 via1");
+}
