@@ -375,6 +375,9 @@ table! {
         named(ONLY_COPY_MISSING) => DOCTOR,
             "node {node} has committed with the witness, so it can have the only copy of recent writes. The doctor cannot \
              know whether it is down, or cut off and still serving";
+        named(NO_SOUND_SNAPSHOT) => DOCTOR,
+            "a quorum needs a member that is behind, and the only server that answers with the newer writes has diverged. The \
+             doctor cannot know whether the missing members have those writes";
         named(NOT_SERVING) => DOCTOR, "{name} does not serve, and the doctor cannot know why. An election may be under way";
         named(NO_STATUS) => DOCTOR, "this node answers, but gives no status: {reason}";
         named(ASK_A_MEMBER) => DOCTOR,

@@ -6,8 +6,8 @@ use super::census::{
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step, View};
 use crate::Action;
 use crate::cluster::problem_table::{
-    ASK_A_MEMBER, DUPLICATE_NODE, Kind, MEMBER_DISPLACED, NO_DATA, NO_QUORUM, NOT_A_PEER,
-    NOT_THE_MEMBER, ONLY_COPY_MISSING, PEER_ABSENT, SERVER_MISSING, VOLUME_MISSING,
+    ASK_A_MEMBER, DUPLICATE_NODE, Kind, MEMBER_DISPLACED, NO_DATA, NO_QUORUM, NO_SOUND_SNAPSHOT,
+    NOT_A_PEER, NOT_THE_MEMBER, ONLY_COPY_MISSING, PEER_ABSENT, SERVER_MISSING, VOLUME_MISSING,
 };
 
 /// Explains each missing member, and each running node that is not a member yet.
@@ -234,8 +234,9 @@ pub(super) fn quorum(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     };
     let mut fact = match census.members().find(is_awaited) {
         Some(member) => ONLY_COPY_MISSING.fact_with(&[("node", &member.id)]),
-        None if has_quorum(census) => return,
-        None => NO_QUORUM.fact.to_owned(),
+        None if !has_quorum(census, |member| !is_lost(census, member)) => NO_QUORUM.fact.to_owned(),
+        None if waits_for_sound_snapshot(census) => NO_SOUND_SNAPSHOT.fact.to_owned(),
+        None => return,
     };
     let is_usable = |server: &Server<'_>| {
         server.has_data()
@@ -272,14 +273,29 @@ fn is_lost(census: &Census<'_>, member: &MemberView) -> bool {
 }
 
 /// During joint consensus, both sets of voters need a majority.
-fn has_quorum(census: &Census<'_>) -> bool {
-    let can_vote = |member: &&MemberView| !is_lost(census, member);
+fn has_quorum(census: &Census<'_>, counts: impl Fn(&MemberView) -> bool) -> bool {
+    let counts = |member: &&MemberView| counts(member);
     let new_ids = &census.reference.new_voters;
     let voters = census.members().filter(|member| member.is_voter);
     let new_voters = census
         .members()
         .filter(|member| new_ids.contains(&member.id));
-    is_majority(voters, can_vote) && (new_ids.is_empty() || is_majority(new_voters, can_vote))
+    is_majority(voters, counts) && (new_ids.is_empty() || is_majority(new_voters, counts))
+}
+
+/// Returns whether a quorum needs a member from which a diverged leader withholds its snapshot, while another member is lost.
+/// Only that other member can then have the right state for the entries that the leader has compacted.
+fn waits_for_sound_snapshot(census: &Census<'_>) -> bool {
+    let is_withheld = census
+        .servers
+        .iter()
+        .any(|it| it.reports(&[Kind::SnapshotWithheld]));
+    let can_commit = |member: &MemberView| {
+        !is_lost(census, member) && !census.has(member.id, &[&[Kind::MemberRejectsEntries]])
+    };
+    is_withheld
+        && census.members().any(|member| is_lost(census, member))
+        && !has_quorum(census, can_commit)
 }
 
 /// Returns the recovery of the best survivor, or a restore if there is none.

@@ -377,3 +377,13 @@ fn a_diverged_node_gets_the_binary_that_can_read_the_state_of_the_majority() {
         .troubled(1, 2, ConsistencyCheck::DIVERGED).troubled(1, 1, RollbackWindow::CLOSED)
         .gives("not_upgraded diverged rollback_closed: InstallVersion { version: 1 }2; Resync2 | Persists Replace2 via1");
 }
+
+#[test]
+#[rustfmt::skip]
+fn a_withheld_snapshot_is_no_dead_end_after_the_loss_of_a_member() {
+    let withholding = || cluster("sss").leaderless().down(3).with(1, |it| it.last_entry = (2, 50))
+        .troubled(1, 1, ConsistencyCheck::DIVERGED).troubled(1, 1, ConsistencyCheck::WITHHOLDS);
+    withholding().gives("member_silent diverged snapshot_withheld: Start3; Resync1");
+    withholding().says(1, Problem::MemberTakesNothing(node(2)))
+        .gives("member_silent diverged snapshot_withheld unknown: Start3 | MajorityLost Recover2; Resync1");
+}
