@@ -73,6 +73,8 @@ table! {
     // Elections, replication and links.
     NoLeader = "no_leader" {
         problem(NoLeader) => DOCTOR, "no leader is known";
+        problem(BeingRemoved) => DOCTOR,
+            "no leader is known, and this node is being removed. Its vote can be needed until a leader has committed the removal";
         define(NO_LEADER) => DOCTOR, "cannot join, because the cluster has no leader";
     }
     MemberSilent = "member_silent" {

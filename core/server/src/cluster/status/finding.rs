@@ -67,6 +67,7 @@ impl Fields {
         match problem {
             Problem::StoreStalled
             | Problem::NoLeader
+            | Problem::BeingRemoved
             | Problem::SnapshotDamaged
             | Problem::LostData
             | Problem::NotFounded
@@ -173,6 +174,7 @@ mod tests {
                 Action::InstallVersion { version: 7 }.at(2), "version 7 waits for node 2"),
             (Problem::LinkLost { from: two, to: three }, "link_lost", Some(2),
                 Action::CheckNetwork.at(3), "node 3 does not hear node 2"),
+            (Problem::BeingRemoved, "no_leader", None, Action::RunDoctor.here(), "no leader is known, and this node is being"),
             (troubled(two, Trouble::SLOW_DISK), "slow_disk", Some(2), Action::CheckDisk.at(2), "node 2 needs"),
             (troubled(three, ID_USED), "witness_id_used", Some(3), Action::CorrectSettings.here(), "node 3 is"),
             (troubled(none, NO_ADDRESS), "not_joined", None, Action::CorrectSettings.here(), "this node does"),
