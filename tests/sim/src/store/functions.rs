@@ -9,7 +9,6 @@ use raftbare::replica::{Batch, Snapshot, Stored};
 /// The functions of your store `S`, whose commands have the type `P` and whose errors have the type `E`.
 ///
 /// Snapshots are arbitrary bytes, at most 50 of them. The log has a few dozen entries at most.
-#[expect(clippy::type_complexity, reason = "aliases would hide the signatures")]
 pub struct StoreFunctions<'a, S, P, E> {
     /// Opens the store with this name, or creates an empty store if the name is new. The name is a valid file name.
     ///
