@@ -1,5 +1,8 @@
 //! When servers finalize an upgrade: a new version of the state machine, or a new format of the database.
 //!
+//! Members exchange their versions and progress in [reports](super::reports). Only a runtime that runs
+//! [maintenance](crate::maintenance), as `raftbare-server` does, takes the steps of this module.
+//!
 //! # When a rollback becomes impossible
 //!
 //! The leader finalizes an upgrade with one log entry, [`Entry::Version`] or [`Entry::Migrate`]. Up to that entry, the new

@@ -3,17 +3,20 @@
 //! # When a node has diverged
 //!
 //! Each server computes checksums of its state, periodically and once more when writes end. Checksums are comparable only at
-//! the same [`Point`], and between binaries with the same version. Every server judges every server, including itself.
+//! the same place in the log, a [`Point`], and between binaries with the same version. Every server judges every server,
+//! including itself, by the rules in [`verdict`].
 //!
 //! A server has *diverged* if its checksum differs from a checksum that a majority of the voting servers share. That majority
-//! must have at least two servers, and these servers do not count towards it:
+//! is one of all voting servers, and must have at least two. These servers cannot be part of it:
 //!
 //! - a server that has diverged itself, so that removing a correct server cannot reverse a verdict;
-//! - a server whose state is an unconfirmed [copy](copies), because a copy repeats the mistakes of its donor.
+//! - a server whose state is an unconfirmed [copy](copies), because a copy repeats the mistakes of its donor. A later checksum
+//!   confirms the copy, if all trusted servers or a majority without copies share that checksum.
 //!
 //! A node also accepts a newer verdict that a member [announces](announcement), about that member or about this node. A
 //! difference without such a majority, as between two servers with a witness, is only reported: no node has diverged then. Nor
-//! does a node ever count as diverged if its checksums are [unstable](ConsistencyCheck::set_unstable).
+//! does a node ever count as diverged if its checksums are [unstable](ConsistencyCheck::set_unstable), which means that equal
+//! states give different checksums.
 //!
 //! # What happens to a diverged node
 //!

@@ -16,6 +16,7 @@
 //! The skip is **automatic** if all of these hold:
 //!
 //! - Every server reports that it has panicked at the command, and that none of its processes has ever applied the command.
+//!   Witnesses apply nothing, and are not asked. A command that a server cannot decode needs a request.
 //! - The leader's whole log is committed, and has no configuration after the command, because a former member does not report.
 //!
 //! Otherwise an operator can **[request](Engine::request_skip)** the skip. The leader then requires all of these:
@@ -34,8 +35,9 @@
 //! rules, and can skip an acknowledged command by itself.
 //!
 //! A server can restart with a corrected binary after its report, and apply the command while the skip is in flight. That
-//! acknowledges nothing, because a follower gives a remote client only the leader's result. Any node that has applied a skipped
-//! command halts at the skip entry with [`Fault::NotSkipped`], and adopts the state of a donor.
+//! acknowledges nothing: a follower gives a remote client only the leader's result, and the command is older than all local
+//! callers of the new process. Any node that has applied a skipped command halts at the skip entry with [`Fault::NotSkipped`],
+//! and adopts the state of a donor.
 
 use alloc::vec::Vec;
 
