@@ -73,6 +73,7 @@ impl fmt::Display for Error {
         match self {
             Self::Invalid(reason) | Self::Excluded(reason) => f.write_str(reason),
             Self::Busy => engine::Error::Busy.fmt(f),
+            // The first four words are a wire format: a joining node of any release tells a timeout by them.
             Self::TimedOut => f.write_str(
                 "no answer in time: perhaps no majority of the nodes is up. If this was a write, it can still be applied later, \
                  at most once. The log and `status().problems` of the nodes say what they wait for. If they are healthy, a \

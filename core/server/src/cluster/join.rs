@@ -184,3 +184,16 @@ pub(crate) async fn read_result(
         write_frame(stream, &[], 0).await?;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_text_of_a_timeout_begins_as_in_all_releases() {
+        let timeout = crate::Error::TimedOut.to_string();
+        assert!(timeout.starts_with("no answer in time"));
+        assert_eq!(failure(timeout).kind(), StopKind::Unreachable);
+        assert_eq!(failure("no room".into()).kind(), StopKind::Refused);
+    }
+}
