@@ -126,7 +126,8 @@ async fn a_diverged_node_is_resynchronized() {
         1,
         "cannot be the source",
     );
-    expect(&one, "resync 2", 0, "diverged-2-1.backup");
+    let output = expect(&one, "resync 2", 0, "diverged-2-1.backup");
+    assert!(output.contains("report the old difference until"));
     assert_eq!(cluster[2].read(|it| it.0).await, Ok(UNEVEN));
     eventually(&one, "doctor", 0, "healthy");
 }

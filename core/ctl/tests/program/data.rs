@@ -72,8 +72,11 @@ async fn a_backup_saves_the_state_of_a_deleted_store() {
     let cluster = Cluster::<Sum>::running(1).await;
     let (dir, new) = (cluster.path(1), cluster.path("new"));
     assert_eq!(cluster[1].write(5).await, Ok(5));
-    fs::remove_dir_all(dir.join("store")).unwrap();
-    fs::remove_file(dir.join("admin.sock")).unwrap();
+    // Moved in one step, because the node creates its socket again while the directory exists.
+    fs::rename(&dir, cluster.path("deleted")).unwrap();
+    fs::remove_dir_all(cluster.path("deleted")).unwrap();
+    expect(&dir, "backup b", 1, "create it empty");
+    fs::create_dir(&dir).unwrap();
     eventually(&dir, "status", 4, "take a backup there");
     expect(&dir, "backup b", 0, "Wrote");
     expect(&new, "restore b --accept-data-loss", 0, "Restored");

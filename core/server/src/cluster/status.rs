@@ -32,7 +32,8 @@ pub struct Status {
     pub leader: Option<u64>,
     /// The current Raft term. Each election starts a new term.
     pub term: u64,
-    /// The index of the last log entry that this node has applied.
+    /// The index of the last log entry that this node has applied. A follower can return the leader's answer to a write
+    /// before it has applied that write itself.
     #[doc(alias("applied_index", "last_applied"))]
     pub applied: u64,
     /// The [version](crate::StateMachine::VERSION) that the cluster has finalized, as of the applied index.

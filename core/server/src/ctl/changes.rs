@@ -103,6 +103,12 @@ impl Resync {
             None if from != Some(id) => format!("Node {id} is resynchronized."),
             None => format!("Node {id} keeps its state, and no longer counts as diverged."),
         });
+        if from != Some(id) {
+            print(
+                "The other members report the old difference until they have compared new checksums. That takes a few \
+                 seconds, or longer for a large state. Wait that long before you run `doctor`.",
+            );
+        }
         Ok(())
     }
 }

@@ -149,7 +149,10 @@ fn explain(path: &Path, error: &io::Error) -> Failure {
     let shown = path.display();
     Failure::failed(match error.kind() {
         ErrorKind::NotFound => {
-            format!("{shown} does not exist: give the data directory of a running node")
+            format!(
+                "{shown} does not exist: give the data directory of a running node. If that directory was deleted while its node \
+                 runs, create it empty, as the user of the node, and repeat this command after a few seconds"
+            )
         }
         ErrorKind::PermissionDenied => {
             format!(

@@ -75,7 +75,7 @@ impl fmt::Display for Refusal {
                 f,
                 "node {id} was removed from the cluster. Keep its data directory, which can have writes that the cluster \
                  lacks. To add this machine again, first check at a member that the cluster serves. Then move that directory \
-                 aside, and start the node with `join` and a node ID that was never used"
+                 aside, and start the node with its peer list, or else with `join` and a node ID that was never used"
             ),
             Self::NoAddress(id) => write!(
                 f,
