@@ -11,7 +11,8 @@ use raftbare_server::{Problem, StopKind, restore};
 use serde_json::Value;
 
 use crate::{
-    IS_ENDLESS, POISON, Rows, Sum, UNEVEN, eventually, expect, has_passed_in_own_process, paste,
+    IS_ENDLESS, POISON, Rows, Sum, UNEVEN, ctl, eventually, expect, has_passed_in_own_process,
+    paste,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -126,7 +127,11 @@ async fn a_diverged_node_is_resynchronized() {
         1,
         "cannot be the source",
     );
-    let output = expect(&one, "resync 2", 0, "diverged-2-1.backup");
+    let (code, output) = ctl(&one, "resync 2");
+    assert!(
+        code == 0 && output.contains("diverged-2-1.backup"),
+        "{output}"
+    );
     assert!(output.contains("report the old difference until"));
     assert_eq!(cluster[2].read(|it| it.0).await, Ok(UNEVEN));
     eventually(&one, "doctor", 0, "healthy");
