@@ -319,9 +319,9 @@ impl Node {
     }
 
     /// §5.3: sends a follower all entries after `sent`, without waiting for its reply about earlier ones. Does nothing
-    /// if the node is no longer a member, if another message is pending for it, or if the entries are gone.
+    /// if another message is pending for this follower, or if the entries are gone.
     pub(crate) fn continue_repair(&mut self, to: NodeId, sent: LogIndex) {
-        if self.match_index(to).is_none() || self.actions.send_messages.contains_key(&to) {
+        if self.actions.send_messages.contains_key(&to) {
             return;
         }
         let since = |entries: &LogEntries| entries.since(entries.position_at(sent)?);

@@ -259,6 +259,10 @@ impl<P: Payload> Replica<P> {
         if !self.node.role().is_leader() {
             return;
         }
+        // Each broadcast drops the flows of former members, but a leader without followers sends none.
+        if self.node.peers().next().is_none() {
+            return self.output.flows.retain(|_| false);
+        }
         let actions = self.node.actions();
         let end = match actions
             .broadcast_message
