@@ -10,8 +10,8 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
 
+use super::ConsistencyCheck;
 use super::checksums::Point;
-use super::{ConsistencyCheck, Server};
 use crate::engine::Engine;
 use crate::raw::RawMachine;
 
@@ -80,7 +80,7 @@ impl ConsistencyCheck {
             return;
         }
         // Both lists have one element for each trusted server, which is `None` if nothing is known.
-        let trusted: Vec<Option<&Server>> = voting_servers(replica)
+        let trusted: Vec<Option<_>> = voting_servers(replica)
             .map(|id| {
                 if id == own {
                     Some(&self.own)
