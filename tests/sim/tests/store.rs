@@ -182,7 +182,7 @@ impl Store {
             Some(Bug::KeepsTheVoteOfAnOlderTerm) => stored.voted_for = disk.last_vote,
             Some(Bug::LoadsNoSnapshot) => stored.snapshot = None,
             Some(Bug::LoadsTheTermAsAByte) => {
-                stored.current_term = Term::new(stored.current_term.get() % 256)
+                stored.current_term = Term::new(stored.current_term.get() % 256);
             }
             Some(Bug::ClaimsToHaveAState) => stored.applied = stored.last_position().index,
             _ => {}
