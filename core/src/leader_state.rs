@@ -240,7 +240,7 @@ impl LeaderState {
         }
     }
 
-    /// Records that a call to this follower alone, not sent yet, has a new number.
+    /// Records that a call to this follower alone, not sent yet, has a new sequence number.
     pub(crate) fn renumber_repair(&mut self, id: NodeId, new_seqno: MessageSeqNo) {
         if let Some((seqno, _)) = self.row_mut(id).and_then(|row| row.repair.as_mut()) {
             *seqno = new_seqno;

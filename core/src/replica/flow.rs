@@ -160,7 +160,7 @@ impl Flows {
         }
     }
 
-    /// Records an answer: it answers all calls up to its number.
+    /// Records a reply, which acknowledges all calls up to its sequence number.
     pub(crate) fn record_reply(&mut self, term: Term, from: NodeId, seqno: MessageSeqNo) {
         if self.term != Some(term) {
             return;

@@ -37,7 +37,7 @@ impl Rows {
         self.len() == 0
     }
 
-    /// Inserts a row. Returns its number, and whether it is new. Overwrites `row`.
+    /// Inserts a row. Returns its index, and whether it is new. Overwrites `row`.
     ///
     /// # Panics
     ///

@@ -439,7 +439,7 @@ impl Explorer {
     }
 }
 
-/// Converts an index in a table to its number.
+/// Narrows the index of an interned value to the 32 bits that a row stores.
 pub(super) fn number_from(index: usize) -> u32 {
     u32::try_from(index).expect("fewer than 2^32 of anything")
 }

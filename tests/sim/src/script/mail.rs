@@ -12,7 +12,7 @@ use crate::server::Payload;
 /// A message or a snapshot in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Flying {
-    /// Its number among all messages that were ever in flight, from 1. A duplicate has its own number, and an injected
+    /// The ID of this message among all that were ever in flight, from 1. A duplicate has its own ID, and an injected
     /// message has 0.
     pub number: u64,
     /// The sender.
