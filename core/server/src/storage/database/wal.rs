@@ -20,10 +20,12 @@ pub(super) const HEADER: u64 = 32;
 /// The length of the header before each page in the WAL.
 const FRAME_HEADER: u64 = 24;
 
-/// Returns an error unless this version of SQLite knows `wal_checkpoint(NOOP)`. Older versions take an unknown mode for
-/// `PASSIVE`, so [`Wal::size`] would change the file during a copy.
+/// Returns an error if this version of SQLite can corrupt the database or its copies.
+///
+/// Before 3.51.0, SQLite takes `wal_checkpoint(NOOP)` for `PASSIVE`, so [`Wal::size`] would change the file during a copy. Before
+/// 3.51.3, it can lose commits if one connection checkpoints while another resets the WAL.
 pub(crate) fn check_library(version: i32) -> Result<()> {
-    if version >= 3_051_000 {
+    if version >= 3_051_003 {
         return Ok(());
     }
     let (major, minor, patch) = (
@@ -34,8 +36,8 @@ pub(crate) fn check_library(version: i32) -> Result<()> {
     Err(DatabaseError::new(
         StopKind::Other,
         format!(
-            "this binary uses SQLite {major}.{minor}.{patch}, with which backups and copies of the database would be corrupt: \
-             link SQLite 3.51.0 or newer. For the bundled version, build without LIBSQLITE3_SYS_USE_PKG_CONFIG and without \
+            "this binary uses SQLite {major}.{minor}.{patch}, which can lose commits or corrupt copies of the database: \
+             link SQLite 3.51.3 or newer. For the bundled version, build without LIBSQLITE3_SYS_USE_PKG_CONFIG and without \
              the feature `sqlcipher`"
         ),
     ))
@@ -224,9 +226,10 @@ mod tests {
     use super::check_library;
 
     #[test]
-    fn a_library_without_noop_checkpoints_is_refused() {
+    fn a_library_with_unsafe_checkpoints_is_refused() {
         let error = check_library(3_050_004).unwrap_err().to_string();
         assert!(error.contains("uses SQLite 3.50.4"), "{error}");
-        check_library(3_051_000).unwrap();
+        check_library(3_051_002).unwrap_err();
+        check_library(3_051_003).unwrap();
     }
 }
