@@ -88,6 +88,8 @@ pub(crate) struct BackendType<M> {
 pub(crate) struct BackendProperties {
     /// Adjusts the engine's options to the cost of a snapshot.
     pub(crate) configure: fn(&mut Options),
+    /// Finds the mistakes in the application that need no data to be found. The start of the backend does so, too.
+    pub(crate) check: fn() -> Result<(), Stop>,
     /// Returns the answer to a command, or the reason why the command has failed.
     pub(crate) command_result: fn(Vec<u8>) -> Result<Vec<u8>, String>,
     /// Whether the state is a database beside the store. Clients cannot fetch such a state as a whole.
@@ -104,6 +106,12 @@ pub(crate) struct BackendContext {
     pub(crate) id: u64,
     /// The directory of the store, or the parent directory if the store is a single file.
     pub(crate) store_dir: Arc<Path>,
+    /// Whether the node has no configuration yet, and waits to be added to an existing cluster.
+    #[cfg_attr(
+        not(feature = "sqlite"),
+        allow(dead_code, reason = "only SQLite needs it")
+    )]
+    pub(crate) is_joining: bool,
     pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: InboxSender,
 }

@@ -179,7 +179,9 @@ impl Action {
             Self::MountVolume => {
                 "mount the volume of NODE, or correct the path of its data directory, then start it again"
             }
-            Self::InstallVersion { version } => &format!("install version {version} on NODE"),
+            Self::InstallVersion { version } => {
+                &format!("install version {version} or newer on NODE")
+            }
             Self::CorrectBinary => {
                 "install a corrected binary on NODE, or the previous one if it has the finalized version"
             }

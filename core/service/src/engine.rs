@@ -122,7 +122,7 @@ pub use error::{Error, Refused, RequestId};
 pub use finalization::Obstacle;
 pub use frame::Packet;
 pub use members::{Change, NodeInfo};
-pub use migrations::{Finalization, Mismatch, StepHash};
+pub use migrations::{Finalization, Mismatch, StepCheck, StepHash};
 pub use options::Options;
 pub use replay::Replay;
 pub use reports::Checksum;

@@ -269,7 +269,7 @@ impl fmt::Display for Problem {
             Self::CommandPanicked { index } => write!(
                 f,
                 "the state machine has panicked at entry {index}. If this lasts, start all members, or correct the binary. \
-                 `skip_command({index})` drops the command, even if it was acknowledged"
+                 Unless it is a migration, `skip_command({index})` drops it, even if acknowledged"
             ),
             Self::CommandNotSkipped { index } => write!(
                 f,

@@ -60,6 +60,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
                 // The log since the snapshot is in memory, too.
                 options.driver.replica.keep_bytes = 8 << 20;
             },
+            check: || Ok(()),
             command_result: Ok,
             has_database: false,
             has_slow_reads: false,

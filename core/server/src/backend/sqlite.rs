@@ -32,8 +32,10 @@ mod schema;
 mod scrub;
 mod shrink;
 mod state;
+mod step_error;
 #[cfg(test)]
 mod tests;
+mod validation;
 mod writer;
 
 pub use database::{Database, DatabaseQueries};

@@ -118,6 +118,8 @@ impl Settings {
                 self.http_server = Some(Arc::new(server));
             }
             if self.peers.is_some() {
+                // The backend starts only once the peers have answered.
+                (self.machine.backend.check)()?;
                 return Box::pin(self.start_with_peers()).await;
             }
             let open = self.opener();

@@ -22,7 +22,7 @@ use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use crate::Action::{
     Backup, CheckDisk, CheckNetwork, CorrectAllBinaries, CorrectBinary, CorrectSettings,
-    InstallVersion, MountVolume, ReduceLoad, Resync, Start, Stop, Wait,
+    FreeDiskSpace, InstallVersion, MountVolume, ReduceLoad, Resync, Start, Stop, Wait,
 };
 use row::{DOCTOR, at_node, at_receiver, here, table};
 pub(crate) use row::{Details, Source, Target};
@@ -316,13 +316,19 @@ table! {
             "runs SQLite {version}, but this node runs {own_version}. Versions can choose other query plans and format \
              numbers differently, so the nodes can diverge";
     }
+    Rehearsing = "rehearsing" {
+        define(REHEARSING) => here(Wait), "tries the new steps of SCHEMA on a copy of its database, and keeps serving";
+    }
     StepHeldBack = "step_held_back" {
-        define(CASCADES) => here(CorrectAllBinaries),
-            "has a new step in SCHEMA whose DROP TABLE would change or orphan rows, so its version is not finalized. That \
-             step must begin with `PRAGMA foreign_keys=OFF;`. Its log names the step, the tables and an alternative";
         detailed(STEP_HELD_BACK) => here(CorrectAllBinaries),
-            "holds back step {step} of SCHEMA, which fails on its rows: {error}. The cluster keeps the old tables until the \
-             step is corrected, or commands repair the rows. The old binary still works";
+            "holds back step {step} of SCHEMA, which fails on its rows: {error}. No new step runs until that step is \
+             corrected, or commands repair the rows. The cluster stays at step {version}, and works with any binary that has \
+             that step and raftbare 0.1.5 or newer";
+        define(NO_SPACE_TO_REHEARSE) => here(FreeDiskSpace),
+            "holds back the new steps of SCHEMA, because it lacks the disk space to rehearse them. It needs space for a copy \
+             of its database and for what the steps write, also in SQLite's temporary directory, which SQLITE_TMPDIR sets";
+        define(NOT_REHEARSED) => here(CheckDisk),
+            "holds back the new steps of SCHEMA, because their rehearsal has ended with an error. Its log has the error";
     }
     StepFailed = "step_failed" {
         detailed(STEP_FAILED) => here(CorrectAllBinaries),

@@ -45,7 +45,7 @@ impl Import {
         drop(progress);
         print(format_args!(
             "Imported {}. Node {id} is the only member of a new cluster.\n\
-             Start it, and let the others join with empty data directories. Do not import the file on them.",
+             Start it, and then the others with `join` or `--peers` and empty data directories. Do not import the file on them.",
             self.file.display()
         ));
         if !schema.is_known() {

@@ -381,6 +381,8 @@ fn start_threads<M: StateMachine + Send>(
     Channels { inbox, monitor, .. }: &Channels,
 ) -> Result<Threads<M>, Stop> {
     let id = config.id;
+    let is_joining = (config.join.is_some() || !config.peer_list.is_empty())
+        && engine.replica().node().config().voters.is_empty();
     let (network, connections) = Network::start(
         config,
         machine,
@@ -393,6 +395,7 @@ fn start_threads<M: StateMachine + Send>(
     let context = BackendContext {
         id,
         store_dir: parent.unwrap_or(store_dir).into(),
+        is_joining,
         peers: network.peers.clone(),
         inbox: inbox.clone(),
     };

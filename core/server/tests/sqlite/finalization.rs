@@ -9,7 +9,7 @@ use crate::cluster::{
     Cluster, assert_invalid, assert_stop, blames, deploy, has_problem, redeploy, refusal, running,
     start, until_problem, until_version,
 };
-use crate::scripts::{FILLS_SAMPLE, Scripts, add, script, with_steps};
+use crate::scripts::{DECEIVES, Scripts, add, script, with_steps};
 
 const TABLES: &str = Scripts::<1>::SCHEMA[0];
 const DIFFERS: &str = "step_differs";
@@ -53,6 +53,27 @@ async fn a_step_is_not_finalized_while_its_texts_differ() {
 }
 
 #[tokio::test]
+async fn a_cluster_reaches_only_the_versions_of_its_binaries() {
+    const EQUAL: &str = "CREATE TABLE equal (id)";
+    with_steps!(Left, TABLES, EQUAL, "CREATE TABLE left_side (id)");
+    with_steps!(Right, TABLES, EQUAL, "CREATE TABLE right_side (id)");
+    with_steps!(Longer, TABLES, EQUAL, Left::SCHEMA[2], "DROP TABLE equal");
+    let (cluster, nodes) = running::<2>().await;
+    for node in nodes {
+        node.shutdown().await.unwrap();
+    }
+    let one = start::<Left>(&cluster, 1).await;
+    let two = start::<Right>(&cluster, 2).await;
+    until("the problem is reported", || has_problem(&one, DIFFERS)).await;
+    assert_eq!(one.write(add("milk")).await, Ok(1));
+    assert_eq!(one.status().version, 1);
+
+    two.shutdown().await.unwrap();
+    let two = start::<Longer>(&cluster, 2).await;
+    until_version(&two, 3).await;
+}
+
+#[tokio::test]
 async fn a_binary_that_has_panicked_is_not_finalized() {
     let (cluster, [one, two, three]) = running().await;
     one.write(add("milk")).await.unwrap();
@@ -86,11 +107,12 @@ async fn a_new_cluster_finalizes_only_the_steps_that_are_equal() {
 #[tokio::test]
 async fn different_corrections_of_a_failed_step_are_reported() {
     with_steps!(Empty, TABLES, "");
+    with_steps!(Failing, TABLES, DECEIVES);
     let cluster = Cluster::new(2);
     let nodes = deploy::<Scripts>(&cluster).await;
-    let equal = script(&[FILLS_SAMPLE, "INSERT INTO items (data) VALUES (1), (1)"]);
+    let equal = script(&["INSERT INTO items (data) VALUES (1), (1)"]);
     nodes[0].write(equal).await.unwrap();
-    let nodes = redeploy::<Unique>(&cluster, nodes).await;
+    let nodes = redeploy::<Failing>(&cluster, nodes).await;
     for node in &nodes {
         until_problem(node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
     }

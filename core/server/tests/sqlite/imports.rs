@@ -5,12 +5,14 @@ use std::path::Path;
 
 use raftbare_server::sqlite::rusqlite::functions::FunctionFlags;
 use raftbare_server::sqlite::rusqlite::{Connection, Result};
-use raftbare_server::sqlite::{Database, DatabaseQueries, import, vacuum};
+use raftbare_server::sqlite::{Database, DatabaseQueries, import, rehearse, vacuum};
 use raftbare_server::{Context, StopKind, restore};
 
-use crate::cluster::{Cluster, Node, assert_stop, database, names, running, start, until_version};
+use crate::cluster::{
+    Cluster, Node, assert_stop, database, names, refusal, running, start, until_version,
+};
 use crate::damage::damage;
-use crate::scripts::{Scripts, add, script};
+use crate::scripts::{Scripts, add, script, with_steps};
 
 /// A schema with every kind of object, a function and a collation.
 struct Library;
@@ -64,7 +66,9 @@ fn create(path: &Path, sql: &[&str]) -> Connection {
 async fn a_cluster_continues_an_imported_file() {
     for settings in [
         "PRAGMA page_size = 512; PRAGMA journal_mode = WAL",
-        "PRAGMA page_size = 65536; PRAGMA encoding = 'UTF-16be'; PRAGMA auto_vacuum = FULL",
+        // The large table makes the nodes rehearse on a copy.
+        "PRAGMA page_size = 65536; PRAGMA encoding = 'UTF-16be'; PRAGMA auto_vacuum = FULL;
+         CREATE TABLE schema_migrations AS SELECT zeroblob(9000000) AS data",
     ] {
         let cluster = Cluster::new(1);
         let file = cluster.path("old.db");
@@ -127,13 +131,19 @@ async fn a_file_can_replace_several_steps_whatever_its_layout() {
     create(&file, &[others, tables, &add("milk")[0]]);
     for (steps, text) in [
         (0, "cannot replace 0 steps"),
-        (1, "after step 1: the table `Items` is"),
-        (3, "the file lacks the index `one_each`"),
+        (1, "with `--steps 2`"),
+        (3, "with `--steps 2`"),
         (4, "SCHEMA has 3"),
     ] {
         let stop = import::<Scripts<3>>(&file, 1, cluster.path(1), steps).unwrap_err();
         assert!(stop.to_string().contains(text), "{stop}");
     }
+    let stop = import::<Scripts<1>>(&file, 1, cluster.path(1), 1).unwrap_err();
+    assert!(
+        stop.to_string()
+            .contains("after step 1: the table `Items` is"),
+        "{stop}"
+    );
     import::<Scripts<3>>(&file, 1, cluster.path(1), 2).unwrap();
     let node: Node<3> = start(&cluster, 1).await;
     until_version(&node, 3).await;
@@ -144,6 +154,46 @@ async fn a_file_can_replace_several_steps_whatever_its_layout() {
     assert_stop(&again(), StopKind::InvalidSettings, 3, "a store already");
     fs::remove_dir_all(cluster.path(1).join("store")).unwrap();
     assert_stop(&again(), StopKind::WrongData, 3, "a database already");
+}
+
+#[tokio::test]
+async fn an_import_accepts_the_history_and_the_table_of_another_tool() {
+    const FIRST: &str = "BEGIN; CREATE TABLE items (id INTEGER PRIMARY KEY, name, data);
+        INSERT INTO items (data) VALUES (randomblob(4)); PRAGMA user_version = 1; COMMIT";
+    const SECOND: &str =
+        "CREATE TEMP TABLE t (id); ALTER TABLE items ADD COLUMN size; DROP TABLE t";
+    const TOOLS: &str = "CREATE TABLE __diesel_schema_migrations (version TEXT PRIMARY KEY, run_on DEFAULT CURRENT_TIMESTAMP);
+        CREATE TABLE goose_db_version (id); CREATE UNIQUE INDEX version_unique ON goose_db_version (id)";
+    with_steps!(
+        History,
+        FIRST,
+        SECOND,
+        "CREATE INDEX by_name ON items (name)"
+    );
+    with_steps!(
+        Misspelt,
+        FIRST,
+        SECOND,
+        "CREATE INDEX by_name ON itmes (name)"
+    );
+    let cluster = Cluster::new(1);
+    let file = cluster.path("old.db");
+    create(&file, &[FIRST, SECOND, TOOLS]);
+    import::<History>(&file, 1, cluster.path(1), 2).unwrap();
+    let stop = refusal::<Misspelt>(&cluster, 1).await;
+    assert_stop(&stop, StopKind::InvalidSettings, 2, "step 3 of SCHEMA");
+
+    let one = start::<History>(&cluster, 1).await;
+    until_version(&one, 3).await;
+    let two = start::<History>(&cluster, 2).await;
+    assert_eq!(two.write(add("milk")).await, Ok(2));
+    let backup = cluster.path("backup");
+    two.backup(&backup).await.unwrap();
+    assert_eq!(rehearse::<History>(&backup), Ok(0));
+
+    // A new cluster would have to run the steps.
+    let stop = refusal::<History>(&Cluster::new(1), 1).await;
+    assert_stop(&stop, StopKind::InvalidSettings, 2, "`BEGIN`");
 }
 
 const DEFERRED: &str = "CREATE TABLE parts (item REFERENCES items DEFERRABLE INITIALLY DEFERRED)";

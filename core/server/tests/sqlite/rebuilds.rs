@@ -8,10 +8,10 @@ use raftbare_server::sqlite::{Database, DatabaseQueries, Sqlite};
 use raftbare_server::{Problem, Service, StopKind};
 
 use crate::cluster::{
-    Cluster, assert_invalid, assert_stop, database, deploy, redeploy, refusal, reports, start,
-    until_problem, until_version,
+    Cluster, assert_invalid, assert_stop, database, deploy, has_problem, redeploy, refusal,
+    reports, start, until_problem, until_version,
 };
-use crate::scripts::{script, with_steps};
+use crate::scripts::{GATE, script, with_steps};
 
 const TABLES: &str = "
     CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
@@ -20,7 +20,7 @@ const ROWS: [&str; 2] = [
     "INSERT INTO items VALUES (1, 'bike'), (2, 'car')",
     "INSERT INTO parts VALUES (1), (1), (2)",
 ];
-const WAITS: &str = "whose DROP TABLE would change or orphan rows";
+const WAITS: &str = "which fails on its rows: dropping `";
 
 /// A step that removes `UNIQUE` from `items`.
 macro_rules! rebuild {
@@ -128,7 +128,10 @@ async fn a_drop_that_would_cascade_is_not_finalized() {
         let early = node.write(script(&["SELECT 1 -- needs step 2"]));
         assert_invalid(early.await, "needs version 2");
     }
-    logged("step 2 of SCHEMA is not finalized: dropping `items` would delete or change rows of `parts`").await;
+    assert!(reports(
+        &nodes[0],
+        "dropping `items` would delete or change rows of `parts`"
+    ));
 
     for node in &redeploy::<Recipe>(&cluster, nodes).await {
         until_version(node, 2).await;
@@ -169,7 +172,7 @@ async fn a_drop_is_finalized_once_no_row_references_the_table() {
 }
 
 #[tokio::test]
-async fn the_steps_before_a_cascading_drop_are_finalized() {
+async fn the_steps_before_a_cascading_drop_are_held_back_too() {
     with_steps!(
         Copying,
         TABLES,
@@ -181,9 +184,9 @@ async fn the_steps_before_a_cascading_drop_are_finalized() {
     let (cluster, nodes) = with_rows(1).await;
     let node = &redeploy::<Copying>(&cluster, nodes).await[0];
     until("the problem is reported", || reports(node, WAITS)).await;
-    assert_eq!(node.status().version, 2);
-    let count = node.query("SELECT count(item) FROM stock".into());
-    assert_eq!(count.await.unwrap(), "3");
+    node.write(script(&[])).await.unwrap();
+    assert_eq!(node.status().version, 1);
+    assert_eq!(parts(node).await, "3");
 }
 
 #[tokio::test]
@@ -221,13 +224,10 @@ async fn the_correction_of_a_failed_step_cannot_cascade() {
     with_steps!(
         Failing,
         TABLES,
-        "CREATE UNIQUE INDEX one_each ON items (typeof(name))"
+        "UPDATE items SET name = 'same' WHERE is_live(0)"
     );
     let has_failed = |it: &Problem| matches!(it, Problem::CommandPanicked { .. });
     let (cluster, nodes) = with_rows(3).await;
-    // The rehearsal sees only this item.
-    let large = script(&["INSERT INTO items VALUES (0, zeroblob(5000000))"]);
-    nodes[0].write(large).await.unwrap();
     let nodes = redeploy::<Failing>(&cluster, nodes).await;
     for node in &nodes {
         until_problem(node, has_failed).await;
@@ -257,7 +257,6 @@ async fn a_drop_that_would_violate_a_foreign_key_is_not_finalized() {
         CREATE TABLE parts (item REFERENCES items)";
     with_steps!(Before, PLAIN);
     with_steps!(Violating, PLAIN, rebuild!("", ""));
-    with_steps!(Emptying, PLAIN, rebuild!("DELETE FROM parts;", ""));
     with_steps!(Split, PLAIN, "DELETE FROM parts", rebuild!("", ""));
     let cluster = Cluster::new(1);
     let nodes = deploy::<Before>(&cluster).await;
@@ -265,14 +264,41 @@ async fn a_drop_that_would_violate_a_foreign_key_is_not_finalized() {
 
     let nodes = redeploy::<Violating>(&cluster, nodes).await;
     assert_held_back(&nodes[0]).await;
-    logged(
-        "step 2 of SCHEMA is not finalized: dropping `items` would fail, because rows of `parts`",
-    )
-    .await;
-    let nodes = redeploy::<Emptying>(&cluster, nodes).await;
-    assert_held_back(&nodes[0]).await;
-    logged("move those statements into an earlier step").await;
+    let cause = "dropping `items` would fail, because rows of `parts`";
+    assert!(reports(&nodes[0], cause));
     until_version(&redeploy::<Split>(&cluster, nodes).await[0], 3).await;
+}
+
+#[tokio::test]
+async fn a_step_can_delete_the_rows_that_reference_the_table_which_it_drops() {
+    with_steps!(Emptying, TABLES, rebuild!("DELETE FROM parts;", ""));
+    let (cluster, nodes) = with_rows(1).await;
+    until_version(&redeploy::<Emptying>(&cluster, nodes).await[0], 2).await;
+}
+
+#[tokio::test]
+async fn a_node_serves_during_a_long_rehearsal_and_notices_the_first_row_that_a_drop_would_change()
+{
+    with_steps!(
+        Slow,
+        TABLES,
+        rebuild!("SELECT gate() FROM items LIMIT 1;", "")
+    );
+    let cluster = Cluster::new(1);
+    let nodes = deploy::<First>(&cluster).await;
+    let large = "INSERT INTO items VALUES (1, zeroblob(9000000))";
+    let rows = script(&[large, "INSERT INTO parts VALUES (NULL)"]);
+    nodes[0].write(rows).await.unwrap();
+    let gate = GATE.write().await;
+    let node = &redeploy::<Slow>(&cluster, nodes).await[0];
+    let has_begun = || cluster.path(1).join("state.new-rehearsal").exists();
+    until("the copy has begun", has_begun).await;
+    let child = node.write(script(&["INSERT INTO parts VALUES (1)"])).await;
+    let is_rehearsing = has_problem(node, "rehearsing");
+    // The shutdown of a node would wait for the gate.
+    drop(gate);
+    assert!(child.is_ok() && is_rehearsing, "{child:?}");
+    assert_held_back(node).await;
 }
 
 #[tokio::test]

@@ -1,6 +1,10 @@
 //! [`Scripts`]: a database whose commands and queries are SQL, so that a test can try any.
 
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+
 use raftbare_server::Context;
+use raftbare_server::sqlite::rusqlite::functions::FunctionFlags;
 use raftbare_server::sqlite::rusqlite::{Connection, OptionalExtension as _, Result};
 use raftbare_server::sqlite::{Database, DatabaseQueries};
 
@@ -91,8 +95,29 @@ pub(crate) fn ballast() -> Vec<String> {
     vec![format!("panic at {}", " ".repeat(1_000_000))]
 }
 
-/// Inserts a first item that is so large that a rehearsal sees no other item.
-pub(crate) const FILLS_SAMPLE: &str = "INSERT INTO items (id, data) VALUES (0, zeroblob(9000000))";
+/// Inserts an item that is so large that steps are rehearsed on a copy.
+pub(crate) const LARGE: &str = "INSERT INTO items (id, data) VALUES (0, zeroblob(9000000))";
+
+/// Passes each rehearsal, and then fails if two items have equal data. It needs [`with_steps`].
+pub(crate) const DECEIVES: &str =
+    "UPDATE items SET data = id WHERE NOT is_live(0); CREATE UNIQUE INDEX one_each ON items (data)";
+
+/// While a test holds this lock, `gate()` blocks.
+pub(crate) static GATE: tokio::sync::RwLock<()> = tokio::sync::RwLock::const_new(());
+
+/// Adds `gate()`, and `is_live(x)`, which is true once it was called with 1 on its connection.
+pub(crate) fn add_functions(connection: &Connection) -> Result<()> {
+    let (flags, is_live) = (FunctionFlags::SQLITE_UTF8, AtomicBool::new(false));
+    connection.create_scalar_function("is_live", 1, flags, move |call| {
+        Ok(is_live.fetch_or(call.get(0)?, Relaxed))
+    })?;
+    connection.create_scalar_function("gate", 0, flags, |_| {
+        while GATE.try_read().is_err() {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        Ok(true)
+    })
+}
 
 pub(crate) const NAMES: &str =
     "SELECT coalesce(group_concat(name), '') FROM (SELECT name FROM items ORDER BY id)";
@@ -116,6 +141,15 @@ macro_rules! with_steps {
 
                 fn apply(tables: &Connection, script: Vec<String>, context: &Context) -> Result<u64> {
                     Scripts::<1>::apply(tables, script, context)
+                }
+
+                fn prepare(connection: &Connection) -> Result<()> {
+                    $crate::scripts::add_functions(connection)
+                }
+
+                /// No rehearsal calls this.
+                fn wakes_at(tables: &Connection, _: u32) -> Result<Option<u64>> {
+                    tables.query_one("SELECT is_live(1)", [], |_| Ok(None))
                 }
 
                 fn needs_version(script: &Vec<String>) -> u32 {

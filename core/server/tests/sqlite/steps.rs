@@ -1,16 +1,17 @@
 //! Steps of the schema: upgrades, the way back, and steps that fail.
 
 use raftbare_kit::log::logged;
-use raftbare_kit::wait::until;
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::sqlite::{Database, Sqlite};
-use raftbare_server::{Problem, StopKind};
+use raftbare_server::{Problem, Service, StopKind};
+use tokio::time::timeout;
 
 use crate::cluster::{
     Cluster, Node, assert_invalid, assert_stop, database, deploy, names, redeploy, refusal,
-    reports, running, start, until_problem,
+    reports, running, start, until_problem, until_version,
 };
-use crate::scripts::{FILLS_SAMPLE, Scripts, add, script, with_steps};
+use crate::scripts::{DECEIVES, Scripts, add, script, with_steps};
 
 const STOCK: &str = "SELECT sum(stock) FROM items";
 
@@ -74,6 +75,48 @@ async fn wrong_steps_are_refused_at_the_start() {
 }
 
 #[tokio::test]
+async fn a_refused_step_names_its_statement() {
+    macro_rules! expect {
+        ($step:literal, $text:literal) => {{
+            with_steps!(Refused, STEPS[0], $step);
+            let stop = refusal::<Refused>(&Cluster::new(1), 1).await;
+            assert_stop(&stop, StopKind::InvalidSettings, 2, $text);
+        }};
+    }
+    expect!(
+        "SELECT ';';;\n-- a comment;\n PRAGMA user_version = 2; SELECT 1",
+        "(line 3: `PRAGMA user_version = 2`). Remove it"
+    );
+    expect!(
+        "PRAGMA foreign_keys='off';\nBEGIN; COMMIT",
+        "(line 2: `BEGIN`). Remove it"
+    );
+    expect!(
+        "CREATE TEMPORARY TABLE t\n(id)",
+        "(line 1: `CREATE TEMPORARY TABLE t (id)`). Create it without TEMP"
+    );
+    expect!(
+        "SELECT * FROM pragma_table_info('items')",
+        "(line 1: `SELECT * FROM pragma_table_info('items')`). Use no"
+    );
+    expect!(
+        "INSERT INTO items (data) VALUES (randomblob(16))",
+        "add the column in this step, fill it with commands"
+    );
+}
+
+#[tokio::test]
+async fn a_node_with_a_peer_list_finds_invalid_sql_before_it_waits_for_its_peers() {
+    with_steps!(Misspelt, "CREATE TALBE items (id)");
+    let cluster = Cluster::new(2);
+    let peers = [cluster.address(1), cluster.address(2)];
+    let builder = Service::<Sqlite<Misspelt>>::with_peers(cluster.path(1), peers);
+    let started = timeout(TIMEOUT, builder.address(cluster.address(1)).start()).await;
+    let stop = started.expect("the start ends").unwrap_err();
+    assert_stop(&stop, StopKind::InvalidSettings, 2, "step 1 of SCHEMA");
+}
+
+#[tokio::test]
 async fn steps_can_rebuild_tables_that_are_larger_than_the_cache() {
     with_steps!(
         Rebuilt,
@@ -95,6 +138,7 @@ async fn steps_can_rebuild_tables_that_are_larger_than_the_cache() {
         .start()
         .await
         .unwrap();
+    until_version(&node, 5).await;
     let index = script(&["INSERT INTO words SELECT name FROM short"]);
     assert_eq!(node.write([add("tea"), index].concat()).await, Ok(2));
     let found =
@@ -105,6 +149,8 @@ async fn steps_can_rebuild_tables_that_are_larger_than_the_cache() {
 
 const EQUAL: &str = "INSERT INTO items (name, data) VALUES ('milk', 1), ('tea', 1)";
 
+with_steps!(Failing, STEPS[0], STEPS[1], DECEIVES);
+
 #[tokio::test]
 async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
     with_steps!(
@@ -114,16 +160,17 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
         "UPDATE items SET data = id; CREATE UNIQUE INDEX one_each ON items (data)"
     );
     let (cluster, [node]) = running().await;
-    node.write(script(&[FILLS_SAMPLE, EQUAL])).await.unwrap();
+    node.write(script(&[EQUAL])).await.unwrap();
     node.shutdown().await.unwrap();
-    let node: Node<3> = start(&cluster, 1).await;
+    let node = start::<Failing>(&cluster, 1).await;
     until_problem(&node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
     logged("step 3 of SCHEMA has failed: UNIQUE constraint failed: items.data").await;
     let client = cluster.client([1]).await;
     let count = client.query_old("SELECT count(*) FROM items".into()).await;
-    assert_eq!(count.unwrap(), "3");
+    assert_eq!(count.unwrap(), "2");
     let named = "has halted at step 3 of SCHEMA: UNIQUE constraint failed: items.data";
     until("the status names the step", || reports(&node, named)).await;
+    assert!(reports(&node, "Unless it is a migration, `skip_command("));
     let status = serde_json::to_string(&node.status()).unwrap();
     assert!(status.contains("step_failed"), "{status}");
     for text in [
@@ -142,7 +189,7 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
         .start()
         .await
         .unwrap();
-    assert_eq!(node.write(add("rice")).await, Ok(4));
+    assert_eq!(node.write(add("rice")).await, Ok(3));
     assert_eq!(node.status().version, 3);
 }
 
@@ -150,7 +197,7 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
 async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
     let (cluster, nodes) = running::<3>().await;
     nodes[0]
-        .write([script(&[FILLS_SAMPLE]), add("milk"), add("tea")].concat())
+        .write([add("milk"), add("tea")].concat())
         .await
         .unwrap();
     assert_eq!(names(&nodes[2]).await, "milk,tea");
@@ -162,15 +209,12 @@ async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
     for node in nodes.iter().rev() {
         let _ = node.shutdown().await;
     }
-    let mut nodes: Vec<Node<3>> = Vec::new();
-    for id in 1..=3 {
-        nodes.push(start(&cluster, id).await);
-    }
+    let nodes = deploy::<Failing>(&cluster).await;
     until("the step has run", || {
         nodes.iter().all(|it| it.status().version == 3)
     })
     .await;
-    assert_eq!(nodes[2].write(add("rice")).await, Ok(4));
+    assert_eq!(nodes[2].write(add("rice")).await, Ok(3));
     assert_eq!(
         nodes[2]
             .query("SELECT count(data) FROM items WHERE id > 0".into())
@@ -185,11 +229,8 @@ async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
     with_steps!(Emptied, STEPS[0], STEPS[1], "");
     let cluster = Cluster::new(1);
     let nodes = deploy::<Scripts<2>>(&cluster).await;
-    nodes[0]
-        .write(script(&[FILLS_SAMPLE, EQUAL]))
-        .await
-        .unwrap();
-    let nodes = redeploy::<Scripts<3>>(&cluster, nodes).await;
+    nodes[0].write(script(&[EQUAL])).await.unwrap();
+    let nodes = redeploy::<Failing>(&cluster, nodes).await;
     let stalled = || {
         let mut problems = nodes[0].status().problems.into_iter();
         problems.find_map(|it| match it {
@@ -202,5 +243,5 @@ async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
     assert_invalid(skip, "a step cannot be skipped");
 
     let nodes = redeploy::<Emptied>(&cluster, nodes).await;
-    assert_eq!(nodes[0].write(add("rice")).await, Ok(4));
+    assert_eq!(nodes[0].write(add("rice")).await, Ok(3));
 }

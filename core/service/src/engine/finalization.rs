@@ -30,9 +30,9 @@
 //!
 //! # Holds and orders
 //!
-//! A node holds the upgrade if its settings say so, or if its new binary has failed at a command. The node that receives
-//! `finalize-upgrade` has an *order*, and sets a flag in its reports. Members suspend the holds of their settings while they
-//! see that flag, so the order survives a leader change. No order suspends the hold of a binary that has failed.
+//! A node holds the upgrade if its settings say so, if its new binary has failed at a command, or if it rejects a migration
+//! step. The node that receives `finalize-upgrade` has an *order*, and sets a flag in its reports. Members suspend the holds of
+//! their settings while they see that flag, so the order survives a leader change. No order suspends the other holds.
 
 use core::fmt;
 
@@ -40,7 +40,7 @@ use raftbare::replica::Payload;
 use raftbare::{LogIndex, NodeId, Term};
 
 use super::Engine;
-use super::migrations::Finalization;
+use super::migrations::{Finalization, StepCheck};
 use super::reports::Flags;
 use super::rollback::RollbackWindow;
 use crate::raw::RawMachine;
@@ -116,7 +116,7 @@ impl fmt::Display for Obstacle {
                 "node {node} cannot apply the log: its status has the reason and the remedy"
             ),
             Self::StepRejected => f.write_str(
-                "a new step of SCHEMA fails its checks: the status has the reason and the remedy",
+                "a new step of SCHEMA fails its checks on a node, whose status has the reason and the remedy",
             ),
         }
     }
@@ -177,9 +177,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.reports.flags.set(Flags::HOLDS, true);
     }
 
-    /// Returns whether this binary has a version or a format that is not finalized, and a member holds it.
+    /// Returns whether this binary has a version or a format that is not finalized, and a member holds it. While a member
+    /// rejects a migration step, the upgrade does not wait for an order, and so does not count as held.
     pub fn is_upgrade_held(&self) -> bool {
-        self.gate == Gate::Blocked && self.any_member(Flags::HOLDS)
+        self.gate == Gate::Blocked && self.any_member(Flags::HOLDS) && !self.is_step_rejected()
     }
 
     /// Orders the finalization of the version that all members run, even if members hold it. Returns whether nothing is left
@@ -307,6 +308,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             || (self.reports.iter()).any(|(_, report)| report.flags.has(flag))
     }
 
+    fn is_step_rejected(&self) -> bool {
+        self.migrations().is_some() && self.any_member(Flags::REJECTS)
+    }
+
     /// Updates the order and the hold of this node, and tells the other members about a change.
     fn update_flags(&mut self, now_ms: u64) {
         let is_pending = self.is_upgrade_pending();
@@ -327,11 +332,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         // No order overrides a binary that cannot replay the log. The node can be past the command with the state of a
         // donor, and look healthy: without this hold, the cluster would finalize the faulty binary.
         let has_failed = is_pending && self.driver.failed_command().is_some();
-        let holds = is_held_by_settings || has_failed;
+        let rejects = is_pending && self.step_check() == StepCheck::Rejected;
+        let holds = is_held_by_settings || has_failed || rejects;
 
         let old_flags = self.reports.flags;
         self.reports.flags.set(Flags::ORDERS, orders);
         self.reports.flags.set(Flags::HOLDS, holds);
+        self.reports.flags.set(Flags::REJECTS, rejects);
         if self.reports.flags != old_flags {
             self.report_to_all(false);
         }
@@ -353,6 +360,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if newest <= self.finalized_version() && !self.needs_new_format() {
             // Nothing is left to finalize, but a halted node may never apply the entry that has finalized the version.
             return own_report.stall.map(|_| Obstacle::Halted(own_id));
+        }
+        // This comes first, so that nobody is told to install a binary whose steps fail.
+        if self.is_step_rejected() {
+            return Some(Obstacle::StepRejected);
         }
         if let Some((id, _)) = reports().find(|(_, report)| report.version < newest) {
             return Some(Obstacle::NotUpgraded(id, newest));

@@ -43,6 +43,20 @@ pub enum Finalization {
     Blocked,
 }
 
+/// The result of this node's checks of its pending steps.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum StepCheck {
+    /// Nothing speaks against the steps.
+    #[default]
+    Passed,
+    /// The checks take long, so a leader accepts commands meanwhile. Those that need the new version wait.
+    Running,
+    /// The node holds the upgrade, so that no leader finalizes any of the steps. No order overrides this hold.
+    Rejected,
+}
+
 /// A member whose migration steps are not known to equal the steps of this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
@@ -76,6 +90,7 @@ pub(super) struct Migrations {
     /// The term in which this node has proposed the upgrade.
     upgrade_term: Option<Term>,
     pub(super) finalization: Finalization,
+    check: StepCheck,
     pub(super) wants_reports: bool,
 }
 
@@ -141,6 +156,17 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if let Some(it) = self.migrations_mut() {
             (it.finalization, it.wants_reports) = (finalization, wants_reports);
         }
+    }
+
+    /// Call this before each turn.
+    pub fn set_step_check(&mut self, check: StepCheck) {
+        if let Some(it) = self.migrations_mut() {
+            it.check = check;
+        }
+    }
+
+    pub(super) fn step_check(&self) -> StepCheck {
+        self.migrations().map_or(StepCheck::Passed, |it| it.check)
     }
 
     /// Returns the number of leading steps that all servers are known to share, and a member that contradicts this node.

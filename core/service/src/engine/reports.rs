@@ -47,6 +47,8 @@ impl Flags {
     pub(super) const ORDERS: u8 = 2;
     /// The node can send its state in the finalized version.
     pub(super) const DOWNGRADES: u8 = 4;
+    /// The node holds the upgrade because it rejects a migration step. Release 0.1.5 sees only the hold.
+    pub(super) const REJECTS: u8 = 8;
 
     pub(super) fn has(self, flag: u8) -> bool {
         self.0 & flag != 0

@@ -7,7 +7,7 @@ use raftbare::replica::{Payload, Problem};
 
 use super::finalization::Gate;
 use super::frame::Frame;
-use super::migrations::Finalization;
+use super::migrations::{Finalization, StepCheck};
 use super::reports::{Flags, Report};
 use super::{Engine, Error};
 use crate::driver::{Fault, Stall};
@@ -79,7 +79,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub(crate) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
         let is_settled = || {
-            version >= *versions.end() || self.gate == Gate::CatchingUp || self.is_version_blocked()
+            version >= *versions.end()
+                || self.gate == Gate::CatchingUp
+                || self.step_check() == StepCheck::Running
+                || self.is_version_blocked()
         };
         let is_draining =
             self.finalization() == Finalization::Draining || self.gate == Gate::Draining;

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use rusqlite::Connection;
+use rusqlite::{Connection, Error};
 
 /// A foreign key that acts when its parent table is dropped.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub(super) struct Cascade {
     /// Selects the rows of the child that have a parent.
     query: String,
     /// Whether the action changes the rows of the child. With `NO ACTION` and `RESTRICT`, the statement fails instead.
-    pub(super) changes_rows: bool,
+    changes_rows: bool,
 }
 
 const KEYS: &str = r#"
@@ -41,19 +41,33 @@ impl Cascade {
         cascades.collect()
     }
 
-    /// Returns whether dropping the parent now would change or orphan rows.
-    pub(super) fn has_rows(&self, connection: &Connection) -> rusqlite::Result<bool> {
-        connection.prepare(&self.query)?.exists([])
+    /// Fails if dropping the parent now would change rows.
+    pub(super) fn forbid(&self, connection: &Connection) -> rusqlite::Result<()> {
+        match self.changes_rows && self.has_rows(connection)? {
+            true => Err(Error::UserFunctionError(self.to_string().into())),
+            false => Ok(()),
+        }
     }
 
-    /// As [`has_rows`](Self::has_rows), before the step has begun. A table that the step creates or renames does not exist
-    /// yet, and counts as filled.
-    pub(super) fn may_have_rows(&self, connection: &Connection) -> bool {
-        let parents = format!(r#"SELECT 1 FROM "{}""#, self.parent.replace('"', r#""""#));
-        let has_parents = connection
-            .prepare(&parents)
-            .and_then(|mut it| it.exists([]));
-        has_parents.unwrap_or(true) && self.has_rows(connection).unwrap_or(true)
+    /// Returns a query for the rows that the cascade would change or orphan.
+    pub(super) fn into_query(self) -> String {
+        self.query
+    }
+
+    fn has_rows(&self, connection: &Connection) -> rusqlite::Result<bool> {
+        connection.prepare(&self.query)?.exists([])
+    }
+}
+
+/// Names the tables in the error of a `DROP TABLE` that has violated a foreign key.
+pub(super) fn explain(error: Error, cascades: &[Cascade], connection: &Connection) -> Error {
+    let mut restricting = cascades.iter().filter(|it| !it.changes_rows);
+    let cause = restricting.find(|it| it.has_rows(connection) == Ok(true));
+    match (error, cause) {
+        (Error::SqliteFailure(code, _), Some(it)) => {
+            Error::SqliteFailure(code, Some(it.to_string()))
+        }
+        (error, _) => error,
     }
 }
 
@@ -70,6 +84,6 @@ impl fmt::Display for Cascade {
                 "dropping `{parent}` would fail, because rows of `{child}` reference it"
             ),
         }?;
-        f.write_str(". To keep these rows, begin the step with `PRAGMA foreign_keys=OFF;`")
+        f.write_str(". To keep these rows, begin the step with `PRAGMA foreign_keys=OFF;`. Otherwise, delete them first")
     }
 }

@@ -1,178 +1,130 @@
-//! [`Finalizer`]: decides whether the next steps of the schema can run.
+//! [`Finalizer`]: decides whether the pending steps of the schema can run.
 //!
-//! All nodes run the checks, so that each node can report why the version is blocked. Only the leader finalizes the version.
-
-use std::path::PathBuf;
+//! One log entry finalizes all steps that the members share, and each node runs them in one transaction. So neither a crash nor
+//! a leader change can leave a cluster between two releases, and its version is always that of some member's binary. Only a new
+//! cluster, which has no earlier release, runs the steps before a step that is held back.
+//!
+//! All nodes run the checks, and any node can hold the steps back. Only the leader finalizes them.
 
 use raftbare::NodeId;
-use raftbare_service::engine::{Finalization, Mismatch};
+use raftbare_service::engine::{Finalization, Mismatch, StepCheck};
 use tracing::warn;
 
-use super::cascades::Cascade;
 use super::database::Database;
-use super::defaults;
-use super::open::SqliteEngine;
-use super::rehearsal::{Failure, Rehearsal};
+use super::open::{OpenDatabase, SqliteEngine};
+use super::rehearsal::{Objection, Position, Stage};
 use super::schema::{self, Schema};
+use super::validation::DryRun;
 use crate::cluster::problem_table::{
-    CASCADES, Details, NO_HASHES, STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK,
+    Details, NO_HASHES, NO_SPACE_TO_REHEARSE, NOT_REHEARSED, REHEARSING, STEP_DIFFERS, STEP_FAILED,
+    STEP_HELD_BACK,
 };
 use crate::cluster::status::detailed_trouble;
+use crate::storage::database::files::{self, Files};
 use crate::{Problem, Stop, Trouble};
 
-/// While the version waits, the rows are checked this often.
-const CHECK_MS: u64 = 1_000;
+/// For this long after its start, a leader lets commands wait for its rehearsal. So after a restart of all nodes, the first
+/// commands usually get the new version.
+const START_MS: u64 = 3_000;
 
 pub(super) struct Finalizer {
     id: NodeId,
-    /// The cascades that each step starts.
-    cascades: Vec<Vec<Cascade>>,
-    /// The step whose rows were last checked, and when.
-    checked: (u32, u64),
-    /// The cascade of that step that would change or orphan rows.
-    cascade: Option<Cascade>,
     mismatch: Option<Mismatch>,
-    rehearsal: Rehearsal,
     /// Whether the steps of a new cluster need a rehearsal, too.
     needs_rows: bool,
-    /// The step that fails in the rehearsal.
-    held_back: Option<(Failure, Trouble)>,
-    /// The step at which apply is halted.
-    halted: Option<Trouble>,
+    /// The state of this node's pending steps.
+    trouble: Option<Trouble>,
 }
 
 impl Finalizer {
-    /// Fails if a step is invalid.
-    pub(super) fn new(id: NodeId, schema: Schema, database: PathBuf) -> Result<Self, Stop> {
-        let dry_run = schema::dry_run(schema)?;
-        for reason in defaults::check(&dry_run.writer)
-            .unwrap_or_default()
-            .into_values()
-            .flatten()
-        {
-            warn!("inserts must not omit a column, because {reason}");
-        }
+    /// Fails if a step is invalid. `is_joining` says that another member has created the cluster.
+    pub(super) fn new<D: Database>(
+        engine: &SqliteEngine<D>,
+        files: &Files,
+        is_joining: bool,
+    ) -> Result<Self, Stop> {
+        let node = engine.replica().node();
+        let dry_run = DryRun::of(Schema::of::<D>())?;
+        dry_run.check_pending(|| {
+            let connection = files::connect_to_read(&files.database());
+            let gets_copy = is_joining || node.log().snapshot_position().index.get() > 0;
+            match connection.and_then(|it| schema::version(&it)) {
+                Ok(version @ 1..) => version,
+                // The copy can have run any step. If not, the rehearsal holds the step back.
+                _ if gets_copy => u32::MAX,
+                _ => 0,
+            }
+        })?;
+        dry_run.warn_of_defaults();
         Ok(Self {
-            id,
-            cascades: dry_run.cascades,
-            checked: (0, 0),
-            cascade: None,
+            id: node.id(),
             mismatch: None,
-            rehearsal: Rehearsal::new(schema, database),
             needs_rows: dry_run.needs_rows,
-            held_back: None,
-            halted: None,
+            trouble: None,
         })
     }
 
-    /// Call this before each turn. `commit` ends the transaction of the engine's writer.
+    /// Call this before each turn.
     pub(super) fn step<D: Database>(
         &mut self,
         engine: &mut SqliteEngine<D>,
-        commit: impl FnOnce(&SqliteEngine<D>) -> Option<()>,
+        open: Option<&mut OpenDatabase<D>>,
         now_ms: u64,
     ) -> Finalization {
-        let (version, (shared, mismatch)) = (engine.replicated().version(), engine.compare_steps());
+        let Some(open) = open else {
+            return Finalization::Idle;
+        };
+        let version = engine.replicated().version();
+        let applied = engine.applied();
+        let position = Position { version, applied };
+        let (shared, mismatch) = engine.compare_steps();
         self.set_mismatch(mismatch, version);
-        let is_ready = shared > version && engine.may_finalize();
-        let is_due = is_ready && engine.is_drained();
-        self.check_rows(engine, is_due, now_ms);
-        match engine.has_failed_step() {
-            true => self.explain_halt(engine, commit),
-            false => self.rehearse(engine, commit, is_due, now_ms),
-        }
-        let last_valid = self.held_back.as_ref().map_or(u32::MAX, |it| it.0.step - 1);
-        let shared = shared.min(last_valid);
-        if self.cascade.is_some()
-            || last_valid == version
-            || (shared <= version && mismatch.is_some())
+        let stage = match shared > version && engine.may_finalize() {
+            true if engine.is_drained() => Stage::Drained,
+            true => Stage::Ready,
+            false => Stage::Waiting,
+        };
+
+        let needs_rehearsal = version > 0 || self.needs_rows;
+        // With `panic = "abort"`, the step has failed in an earlier process, so a rehearsal must find its error.
+        let lacks_error = engine.has_failed_step() && open.failed_step.is_none();
+        open.rehearsal.poll(version, stage);
+        if (lacks_error || (needs_rehearsal && engine.is_current()))
+            && !engine.is_poisoned()
+            && open.rehearsal.is_due(position, stage)
+            && open.commit(engine).is_some()
         {
+            open.rehearsal.run(&engine.machine().writer, position);
+        }
+        self.trouble = trouble(engine, open);
+
+        let objection = open.rehearsal.objection();
+        let is_running = open.rehearsal.is_running();
+        let is_rejected = objection.is_some() || matches!(mismatch, Some(Mismatch::Differs { .. }));
+        engine.set_step_check(if is_rejected && version > 0 {
+            StepCheck::Rejected
+        } else if is_running && now_ms >= START_MS {
+            StepCheck::Running
+        } else {
+            StepCheck::Passed
+        });
+        let target = match objection {
+            Some(Objection::Fails(failure)) if version == 0 => shared.min(failure.step - 1),
+            Some(_) => version,
+            None if mismatch.is_some() && version > 0 => version,
+            None => shared,
+        };
+        if target <= version && (objection.is_some() || mismatch.is_some()) {
             return Finalization::Blocked;
         }
-        if is_due {
-            // A later step with a cascade is checked when the steps before it have run.
-            let unchecked = (version + 2..=shared).find(|it| !self.of(*it).is_empty());
-            let last = unchecked.filter(|_| version > 0).map(|it| it - 1);
-            engine.finalize(last.unwrap_or(shared), now_ms);
+        if stage == Stage::Waiting || is_running {
+            return Finalization::Idle;
         }
-        match is_ready && shared > version {
-            true => Finalization::Draining,
-            false => Finalization::Idle,
+        let is_tried = objection.is_some() || open.rehearsal.has_passed(position);
+        if stage == Stage::Drained && (is_tried || !needs_rehearsal) {
+            engine.finalize(target, now_ms);
         }
-    }
-
-    fn rehearse<D: Database>(
-        &mut self,
-        engine: &SqliteEngine<D>,
-        commit: impl FnOnce(&SqliteEngine<D>) -> Option<()>,
-        is_due: bool,
-        now_ms: u64,
-    ) {
-        let (version, applied) = (engine.replicated().version(), engine.applied());
-        if (version > 0 || self.needs_rows)
-            && self.cascade.is_none()
-            && engine.is_current()
-            && self.rehearsal.is_stale(version, applied, is_due, now_ms)
-            && commit(engine).is_some()
-        {
-            self.rehearsal
-                .run(&engine.machine().writer, applied, now_ms);
-        }
-        let failure = self
-            .rehearsal
-            .failure(version)
-            .filter(|_| self.cascade.is_none());
-        if failure != self.held_back.as_ref().map(|it| &it.0) {
-            self.held_back = failure.map(|it| {
-                let details: &Details<'_> = &[("step", &it.step), ("error", &it.error)];
-                (it.clone(), detailed_trouble::new(STEP_HELD_BACK, details))
-            });
-        }
-        self.halted = None;
-    }
-
-    /// Repeats the failed step to get its error. With `panic = "abort"`, the step has failed in an earlier process.
-    fn explain_halt<D: Database>(
-        &mut self,
-        engine: &SqliteEngine<D>,
-        commit: impl FnOnce(&SqliteEngine<D>) -> Option<()>,
-    ) {
-        self.held_back = None;
-        if self.halted.is_some() || engine.is_poisoned() || commit(engine).is_none() {
-            return;
-        }
-        let step = match self.rehearsal.trial(&engine.machine().writer) {
-            Some(it) => format!("step {} of SCHEMA: {}", it.step, it.error),
-            None => "a step of SCHEMA, and its log has the reason".into(),
-        };
-        self.halted = Some(detailed_trouble::new(STEP_FAILED, &[("step", &step)]));
-    }
-
-    fn of(&self, step: u32) -> &[Cascade] {
-        self.cascades.get(step as usize - 1).map_or(&[], |it| it)
-    }
-
-    /// Looks for rows that the next step would change. If the step `is_due`, a cached result cannot permit it.
-    fn check_rows<D: Database>(&mut self, engine: &SqliteEngine<D>, is_due: bool, now_ms: u64) {
-        let step = engine.replicated().version() + 1;
-        if step == 1 || step != self.checked.0 || engine.stall().is_some() {
-            (self.checked, self.cascade) = ((0, 0), None);
-        }
-        let is_stale = step != self.checked.0 || now_ms >= self.checked.1 + CHECK_MS;
-        if step == 1 || !engine.is_current() || !(is_stale || (is_due && self.cascade.is_none())) {
-            return;
-        }
-        let mut cascades = self.of(step).iter();
-        let found = cascades
-            .find(|it| it.may_have_rows(engine.machine()))
-            .cloned();
-        if let Some(cascade) = found.as_ref().filter(|_| found != self.cascade) {
-            warn!(
-                "step {step} of SCHEMA is not finalized: {cascade}. If the step deletes or detaches these rows first, or \
-                 creates their table, move those statements into an earlier step"
-            );
-        }
-        (self.checked, self.cascade) = ((step, now_ms), found);
+        Finalization::Draining
     }
 
     fn set_mismatch(&mut self, mismatch: Option<Mismatch>, version: u32) {
@@ -195,12 +147,39 @@ impl Finalizer {
             Mismatch::Differs { node, .. } => (node, STEP_DIFFERS),
             Mismatch::NoHashes { node } => (node, NO_HASHES),
         });
-        let cascade = self.cascade.as_ref().map(|_| (self.id, CASCADES));
-        let step = self.halted.or(self.held_back.as_ref().map(|it| it.1));
-        let troubles = mismatch
-            .into_iter()
-            .chain(cascade)
-            .chain(step.map(|it| (self.id, it)));
+        let own = self.trouble.map(|it| (self.id, it));
+        let troubles = mismatch.into_iter().chain(own);
         troubles.map(|(node, trouble)| Problem::Troubled { node, trouble })
+    }
+}
+
+/// Returns why the pending steps of this node have not run, as far as the node itself is the reason.
+fn trouble<D: Database>(engine: &SqliteEngine<D>, open: &OpenDatabase<D>) -> Option<Trouble> {
+    let version = engine.replicated().version();
+    let objection = open.rehearsal.objection();
+    if engine.has_failed_step() {
+        let step = match (&open.failed_step, objection) {
+            (Some(it), _) | (None, Some(Objection::Fails(it))) => {
+                format!("step {} of SCHEMA: {}", it.step, it.error)
+            }
+            _ => "a step of SCHEMA, and its log has the reason".into(),
+        };
+        return Some(detailed_trouble::new(STEP_FAILED, &[("step", &step)]));
+    }
+    match objection {
+        Some(Objection::Fails(it)) => {
+            let details: &Details<'_> = &[
+                ("step", &it.step),
+                ("version", &version),
+                ("error", &it.error),
+            ];
+            Some(detailed_trouble::new(STEP_HELD_BACK, details))
+        }
+        Some(Objection::NoSpace) => Some(NO_SPACE_TO_REHEARSE),
+        Some(Objection::Incomplete) => Some(NOT_REHEARSED),
+        None => {
+            let is_pending = (version as usize) < D::SCHEMA.len();
+            (is_pending && open.rehearsal.is_running()).then_some(REHEARSING)
+        }
     }
 }

@@ -11,7 +11,7 @@ use super::math;
 /// The application's [`prepare`](super::Database::prepare).
 pub(super) type Prepare = fn(&Connection) -> Result<()>;
 
-const IN_COMMAND: &str = "put the value into the command";
+pub(super) const IN_COMMAND: &str = "put the value into the command";
 
 /// The functions that always fail, each with the advice for its error message.
 pub(super) const FORBIDDEN: &[(&str, &str)] = &[

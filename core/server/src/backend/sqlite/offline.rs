@@ -8,8 +8,10 @@ use std::path::Path;
 
 use self::source::{explain, open_copy};
 use super::database::Database;
+use super::open;
+use super::rehearsal::trial::Trial;
 use super::schema::{self, Schema};
-use super::{open, rehearsal};
+use super::validation::DryRun;
 use crate::storage::atomic_file::temporary;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
@@ -49,11 +51,11 @@ pub fn import<D: Database>(
 pub fn rehearse<D: Database>(backup: impl AsRef<Path>) -> Result<u32, Stop> {
     let (backup, copy) = (backup.as_ref(), temporary(&std::env::temp_dir()));
     let schema = Schema::of::<D>();
-    schema::dry_run(schema)?;
+    DryRun::of(schema)?;
     let result = open_copy(backup, &copy).and_then(|connection| {
         open::check(schema, &connection)?;
         let version = schema::version(&connection)?;
-        Ok((version, rehearsal::trial(connection, schema)?))
+        Ok((version, Trial::begin(connection, schema)?.run()?))
     });
     let _ = files::remove(&copy);
     let (backup, copy, len) = (backup.display(), copy.display(), schema.steps.len() as u32);

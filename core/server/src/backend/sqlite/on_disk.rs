@@ -27,6 +27,7 @@ use super::schema::Schema;
 use super::scrub::Divergence;
 use super::shrink::Shrinker;
 use super::state::Sqlite;
+use super::validation::DryRun;
 use crate::backend::{Backend, BackendContext, BackendProperties, BackendType};
 use crate::cluster::problem_table::{NO_DONOR, SENT_DAMAGED};
 use crate::inbox::{Callback, EncodedSnapshot, Export, Exported, InboxSender, Input};
@@ -88,6 +89,7 @@ impl<D: Database> SqliteBackend<D> {
                 options.driver.snapshot_bytes = Some(4 << 20);
                 options.driver.replica.keep_bytes = 4 << 20;
             },
+            check: || DryRun::of(Schema::of::<D>()).map(drop),
             command_result: failed_command::open,
             has_database: true,
             has_slow_reads: true,
@@ -105,8 +107,7 @@ impl<D: Database> SqliteBackend<D> {
         engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
         engine.set_library(rusqlite::version_number().cast_unsigned());
         let files = Files::of(context.store_dir.parent().unwrap_or(Path::new("")));
-        let finalizer =
-            Finalizer::new(NodeId::new(context.id), Schema::of::<D>(), files.database())?;
+        let finalizer = Finalizer::new(engine, &files, context.is_joining)?;
         claim(&context.store_dir, &files).map_err(DatabaseError::into_stop)?;
         let open = OpenDatabase::start(&files, engine, context.inbox.clone())
             .map_err(DatabaseError::into_stop)?;
@@ -199,8 +200,7 @@ impl<D: Database> SqliteBackend<D> {
             needs_copy && (is_alone || donors.is_empty() || engine.lacks_donor(needed));
         engine.step_upgrade(now_ms);
         self.other_libraries = engine.other_libraries().collect();
-        let commit = |engine: &_| self.open.as_mut()?.commit(engine);
-        let finalization = self.finalizer.step(engine, commit, now_ms);
+        let finalization = self.finalizer.step(engine, self.open.as_mut(), now_ms);
         engine.set_finalization(
             finalization,
             needs_copy || finalization == Finalization::Blocked,

@@ -12,9 +12,11 @@ use super::checkpoints::{Checkpoints, Event};
 use super::database::Database;
 use super::page_check::PageCheck;
 use super::read_pool::ReadPool;
-use super::schema::{self, Schema};
+use super::rehearsal::Rehearsal;
+use super::schema::{self, Failure, Schema};
 use super::scrub::Scrub;
 use super::state::Sqlite;
+use super::validation;
 use super::writer::Writer;
 use crate::StopKind;
 use crate::backend::EventSender;
@@ -31,6 +33,9 @@ pub(super) type SqliteEngine<D> = Engine<Sqlite<D>, Payload>;
 pub(super) struct OpenDatabase<D> {
     pub(super) read_pool: ReadPool<D>,
     pub(super) page_check: PageCheck,
+    pub(super) rehearsal: Rehearsal,
+    /// The step that has caused the last rollback.
+    pub(super) failed_step: Option<Failure>,
     pub(super) checkpoints: Checkpoints,
     pub(super) wal: Arc<Wal>,
     events: Receiver<Event>,
@@ -56,6 +61,8 @@ impl<D: Database> OpenDatabase<D> {
         Ok(Self {
             read_pool: ReadPool::new(&path),
             page_check: PageCheck::start(&path, D::prepare)?,
+            rehearsal: Rehearsal::new(Schema::of::<D>(), files.clone()),
+            failed_step: None,
             checkpoints: Checkpoints::start(wal.clone(), move |it| event_sender.send(it))?,
             wal,
             events,
@@ -65,6 +72,7 @@ impl<D: Database> OpenDatabase<D> {
 
     /// Rolls back to the last commit, after a command has failed halfway.
     pub(super) fn roll_back(&mut self, files: &Files, engine: &mut SqliteEngine<D>) -> Result<()> {
+        self.failed_step = engine.machine().failed_step.clone();
         take_writer(engine);
         self.cursor = resume(files::connect(&files.database())?, engine)?;
         Ok(())
@@ -146,7 +154,7 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
             ),
         ));
     }
-    schema::adopt(schema, connection)?;
+    validation::adopt(schema, connection)?;
     if found != own {
         metadata::set_service(connection, own)?;
     }
@@ -163,7 +171,7 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
 /// Logs a schema that was edited in a backup. All members have the same edit, so it is no reason to stop.
 fn warn_of_edits(schema: Schema, connection: &Connection) -> Result<()> {
     if let Some(steps) = schema.steps.get(..schema::version(connection)? as usize)
-        && let Ok(Some(difference)) = schema::difference(Schema { steps, ..schema }, connection)
+        && let Ok(Some(difference)) = validation::difference(Schema { steps, ..schema }, connection)
     {
         warn!(
             "the database differs from the steps of SCHEMA that it has run, so later steps can fail: {difference}"

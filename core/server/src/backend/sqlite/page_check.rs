@@ -105,7 +105,10 @@ impl Shared {
         lock(&self.corrupt).retain(|name, _| tables.contains(name));
         for table in tables {
             let begun = Instant::now();
-            self.record(&table, check(&connection, &table, is_thorough));
+            let result = check(&connection, &table, is_thorough);
+            if result.is_ok() || !is_dropped(&connection, &table) {
+                self.record(&table, result);
+            }
             if !self.pause(begun.elapsed() * PAUSE_FACTOR) {
                 break;
             }
@@ -147,6 +150,12 @@ impl Shared {
         }
         false
     }
+}
+
+/// Returns whether a step has dropped or renamed a table since the round began.
+fn is_dropped(connection: &Connection, table: &str) -> bool {
+    let sql = "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = ?";
+    table != SCHEMA && connection.query_one(sql, [table], |row| row.get(0)) == Ok(0)
 }
 
 /// Returns the first finding, or "ok".

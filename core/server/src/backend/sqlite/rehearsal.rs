@@ -1,206 +1,231 @@
-//! [`Rehearsal`]: tries the pending steps on a node's rows before they are finalized.
+//! [`Rehearsal`]: tries the pending steps on all rows of a node before they are finalized.
 //!
-//! Only a *trial* can hold a step back: a run on the node's whole database, which is rolled back. A trial takes as long as
-//! the step, so a large database gets a trial only if the step fails on a sample of its rows.
+//! A small database is tried *in place*: on the node's thread, in a transaction that is rolled back. A large database is tried
+//! on a copy, on another thread, while commands continue.
+//!
+//! The leader makes a *last check* when it has drained its commands. That is a trial in place if the steps are quick. Otherwise
+//! the leader relies on a rehearsal that has ended after all members were ready, so the steps can still fail on a row that was
+//! written since that rehearsal began.
 
-mod sample;
+mod limits;
+mod on_copy;
+#[cfg(test)]
+mod tests;
+pub(super) mod trial;
 
-use std::path::PathBuf;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use rusqlite::{Connection, ffi};
-use tracing::warn;
+use tracing::{info, warn};
 
-use super::defaults;
-use super::schema::{self, Schema};
+use self::limits::{FreeSpace, Interruption, Limits};
+use self::on_copy::{OnCopy, Outcome, Pass};
+use self::trial::Trial;
+use super::schema::{Failure, Schema};
+use super::shrink;
 use super::writer::Writer;
-use super::{authorizer, shrink};
-use crate::storage::database::error::Result;
-use crate::storage::database::files;
+use crate::storage::database::files::{self, Files};
 use crate::util::progress::LongWork;
 
-/// A database of up to this many bytes needs no sample.
+/// A database of up to this many bytes is tried in place.
 const SMALL: u64 = 8 << 20;
-/// A statement is abandoned after this many SQLite instructions on a sample, where it need not terminate.
-const SAMPLE_INSTRUCTIONS: i32 = 20_000_000;
-/// A failed trial is repeated after this multiple of its duration, because commands can repair the rows.
-const BACKOFF: u64 = 20;
-const MIN_BACKOFF_MS: u64 = 1_000;
+/// Steps that take up to this long on the copy get a last trial in place, which is abandoned after twice this time. That is
+/// half of the shortest election timeout.
+const QUICK: Duration = Duration::from_millis(100);
+/// A rehearsal that has not passed is repeated after a multiple of its duration, because commands can repair the rows. A trial
+/// in place delays commands, so it waits longer.
+const BACKOFF_IN_PLACE: u32 = 20;
+const BACKOFF_ON_COPY: u32 = 4;
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Failure {
-    pub(super) step: u32,
-    pub(super) error: String,
-    /// SQLite's extended code.
-    code: Option<i32>,
+/// The state of a node's database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Position {
+    pub(super) version: u32,
+    pub(super) applied: u64,
 }
 
+/// How close this node is to finalizing the pending steps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    /// This node follows, or a member is not ready.
+    Waiting,
+    /// This node leads, and all members are ready.
+    Ready,
+    /// As `Ready`, and the node has applied its whole log.
+    Drained,
+}
+
+/// Why the pending steps must not be finalized.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Objection {
+    Fails(Failure),
+    NoSpace,
+    /// Another fault of this machine has ended the rehearsal.
+    Incomplete,
+}
+
+/// The result of the last rehearsal.
+struct Finished {
+    position: Position,
+    verdict: Result<Pass, Objection>,
+    /// Whether the rehearsal has run on a copy while all members were ready.
+    is_recent: bool,
+    retry_at: Instant,
+}
+
+/// A rehearsal on a copy.
+struct Running {
+    /// The copy is at least as new as this.
+    position: Position,
+    begun: Instant,
+    is_recent: bool,
+    thread: OnCopy,
+}
+
+/// Dropping this ends a running rehearsal, and closes its connections.
 pub(super) struct Rehearsal {
     schema: Schema,
-    database: PathBuf,
-    /// The version and the applied index of the last run.
-    last: Option<(u32, u64)>,
-    retry_ms: u64,
-    /// The result of the last trial.
-    failure: Option<Failure>,
-    /// The failure on a sample that has caused the last trial. It causes no second trial.
-    suspicion: Option<Failure>,
+    files: Files,
+    free_space: FreeSpace,
+    finished: Option<Finished>,
+    running: Option<Running>,
 }
 
 impl Rehearsal {
-    pub(super) fn new(schema: Schema, database: PathBuf) -> Self {
+    pub(super) fn new(schema: Schema, files: Files) -> Self {
         Self {
             schema,
-            database,
-            last: None,
-            retry_ms: 0,
-            failure: None,
-            suspicion: None,
+            files,
+            free_space: |it| fs4::available_space(it),
+            finished: None,
+            running: None,
         }
     }
 
-    /// Returns the failure of a step after this version.
-    pub(super) fn failure(&self, version: u32) -> Option<&Failure> {
-        self.failure.as_ref().filter(|it| it.step > version)
+    /// Collects the result of a rehearsal on a copy, and forgets what concerns an earlier version. Call this first in each turn.
+    pub(super) fn poll(&mut self, version: u32, stage: Stage) {
+        if let Some(mut running) = self.running.take() {
+            running.is_recent |= stage >= Stage::Ready;
+            if running.position.version != version {
+                running.thread.cancel();
+            }
+            match running.thread.take_outcome() {
+                None => self.running = Some(running),
+                Some(Err(Interruption::Cancelled)) => {}
+                Some(outcome) => {
+                    let duration = running.begun.elapsed();
+                    let has_passed = matches!(outcome, Ok(Ok(_)));
+                    info!(?duration, has_passed, "the rehearsal has ended");
+                    self.finished = Some(Finished {
+                        is_recent: running.is_recent,
+                        ..Finished::new(running.position, outcome, duration * BACKOFF_ON_COPY)
+                    });
+                }
+            }
+        }
+        self.finished.take_if(|it| it.position.version != version);
     }
 
-    /// Returns whether [`run`](Self::run) is needed. `is_due` says that the leader is about to finalize a step.
-    pub(super) fn is_stale(&self, version: u32, applied: u64, is_due: bool, now_ms: u64) -> bool {
-        match self.last.filter(|it| it.0 == version) {
-            None => (version as usize) < self.schema.steps.len(),
-            Some((_, index)) if index == applied => false,
-            Some(_) if self.failure.is_some() => now_ms >= self.retry_ms,
-            Some(_) => is_due,
+    pub(super) fn objection(&self) -> Option<&Objection> {
+        self.finished.as_ref()?.verdict.as_ref().err()
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    /// Returns whether the steps may be finalized at exactly this position.
+    pub(super) fn has_passed(&self, position: Position) -> bool {
+        matches!(&self.finished, Some(it) if it.position == position && it.verdict.is_ok())
+    }
+
+    /// Returns whether [`run`](Self::run) is needed.
+    pub(super) fn is_due(&self, position: Position, stage: Stage) -> bool {
+        if self.is_running() || position.version as usize >= self.schema.steps.len() {
+            return false;
+        }
+        let Some(last) = &self.finished else {
+            return true;
+        };
+        match last.verdict {
+            Ok(_) => stage == Stage::Drained && last.position != position,
+            Err(Objection::Fails(_)) if last.position == position => false,
+            Err(_) => Instant::now() >= last.retry_at,
         }
     }
 
-    /// Tries the pending steps. The node's writer must have committed.
-    pub(super) fn run(&mut self, live: &Writer, applied: u64, now_ms: u64) {
+    /// Tries the pending steps, or starts the thread that does. The node's writer must have committed.
+    pub(super) fn run(&mut self, live: &Writer, position: Position) {
         let (_work, begun) = (LongWork::begin(), Instant::now());
-        let needs_trial = self.failure(live.version).is_some()
-            || self.needs_trial(live).unwrap_or_else(|error| {
-                warn!(error = %error.cause(), "cannot take a sample of the rows to rehearse the new steps of SCHEMA");
-                false
-            });
-        self.failure = needs_trial.then(|| self.trial(live)).flatten();
-        self.last = Some((live.version, applied));
-        self.retry_ms = now_ms + MIN_BACKOFF_MS.max(begun.elapsed().as_millis() as u64 * BACKOFF);
-    }
-
-    fn needs_trial(&mut self, live: &Writer) -> Result<bool> {
-        if shrink::space(&live.connection)?.0 <= SMALL {
-            return Ok(true);
+        let Some((bytes, _)) = live.attempt(shrink::space) else {
+            return;
+        };
+        let outcome = match bytes <= SMALL {
+            true => Some(self.try_in_place(live, None)),
+            false => self.last_check(live),
+        };
+        let outcome = outcome.or_else(|| self.start_on_copy(position).err().map(Err));
+        if let Some(outcome) = outcome {
+            let backoff = begun.elapsed() * BACKOFF_IN_PLACE;
+            self.finished = Some(Finished::new(position, outcome, backoff));
         }
-        let mut writer = Writer::in_memory(self.schema.prepare)?;
-        writer.set_date(self.schema.date_for(live.version));
-        sample::copy(&live.connection, &writer.connection)?;
-        writer
-            .connection
-            .progress_handler(SAMPLE_INSTRUCTIONS, Some(|| true))?;
-        // A sample lacks parent rows and the content of full-text indexes.
-        let expected = [ffi::SQLITE_CONSTRAINT_FOREIGNKEY, ffi::SQLITE_CORRUPT_VTAB].map(Some);
-        let found = run_pending(&writer, self.schema, live.version)
-            .ok()
-            .flatten();
-        let found = found.filter(|it| !expected.contains(&it.code));
-        Ok(found.is_some() && std::mem::replace(&mut self.suspicion, found) != self.suspicion)
     }
 
-    /// Runs the pending steps on the whole database, and rolls them back. The node's writer must have committed.
-    pub(super) fn trial(&self, live: &Writer) -> Option<Failure> {
+    /// Extends a rehearsal that has passed to the present rows. Returns `None` if they need a rehearsal on a copy.
+    fn last_check(&mut self, live: &Writer) -> Option<Outcome> {
+        let last = self.finished.take_if(|it| it.verdict.is_ok())?;
+        let pass = last.verdict.ok()?;
+        if pass.duration <= QUICK {
+            match self.try_in_place(live, Some(Instant::now() + 2 * QUICK)) {
+                Err(Interruption::Deadline) => {}
+                Ok(Ok(_)) => return Some(Ok(Ok(pass))),
+                outcome => return Some(outcome),
+            }
+        }
+        (last.is_recent && !pass.misses_rows(&live.connection)).then_some(Ok(Ok(pass)))
+    }
+
+    fn try_in_place(&self, live: &Writer, deadline: Option<Instant>) -> Outcome {
+        let limits = Limits::new(self.files.database(), self.free_space, deadline)?;
         // A second connection leaves no trace in the caches of the writer.
-        let result = live.lend(|| trial(files::connect(&self.database)?, self.schema))?;
-        // The step itself would stop this node, as when the disk is too small for an index.
-        result.unwrap_or_else(|error| {
-            Some(Failure {
-                step: live.version + 1,
-                error: error.cause().to_string(),
-                code: None,
-            })
-        })
-    }
-}
-
-/// Runs the steps that a database lacks, in a transaction that cannot commit.
-pub(super) fn trial(connection: Connection, schema: Schema) -> Result<Option<Failure>> {
-    let version = schema::version(&connection)?;
-    let mut writer = Writer::new(connection, version, None, schema.prepare)?;
-    writer.connection.commit_hook(Some(|| true))?;
-    writer.connection.execute_batch("BEGIN IMMEDIATE")?;
-    writer.upgrade(schema.prepare);
-    run_pending(&writer, schema, version)
-}
-
-fn run_pending(writer: &Writer, schema: Schema, version: u32) -> Result<Option<Failure>> {
-    for (step, sql) in (1..).zip(schema.steps).skip(version as usize) {
-        writer.set_date(schema.date_for(step - 1));
-        let before = defaults::check(writer)?;
-        writer.set_date(schema.date_for(step));
-        if let Some(Err(error)) = schema::run(writer, sql, version > 0) {
-            let (code, error) = (
-                error.sqlite_extended_error_code(),
-                authorizer::explain(&error),
-            );
-            return Ok(Some(Failure { step, error, code }));
-        }
-        // An index on `date(x)` makes `date('now')` fail.
-        let mut after = defaults::check(writer)?.into_iter();
-        if let Some(error) =
-            after.find_map(|(column, error)| error.filter(|_| before.get(&column) == Some(&None)))
-        {
-            return Ok(Some(Failure {
-                step,
-                error,
-                code: None,
-            }));
-        }
-    }
-    writer.failure().cloned().map_or(Ok(None), Err)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::backend::sqlite::scrub::Scrub;
-    use crate::storage::database::metadata;
-
-    #[test]
-    fn a_step_fails_if_it_breaks_a_default() -> Result<()> {
-        let schema = Schema {
-            service: "",
-            steps: &[
-                "CREATE TABLE t (id DEFAULT (random()), at DEFAULT (datetime('now')))",
-                "CREATE INDEX days ON t (date(at))",
-                "CREATE INDEX times ON t (datetime(at))",
-            ],
-            prepare: |_| Ok(()),
-            dates_since: Some(0),
+        let run = || {
+            let mut trial = Trial::begin(files::connect(&self.files.database())?, self.schema)?;
+            limits.enforce(trial.connection(), || ())?;
+            Ok(trial.run()?.map_or(Ok(Pass::default()), Err))
         };
-        let failure = run_pending(&Writer::in_memory(schema.prepare)?, schema, 0)?.unwrap();
-        assert!(
-            failure.step == 3 && failure.error.contains("`t.at`"),
-            "{failure:?}"
-        );
+        // If the database has failed, the node is about to stop.
+        let outcome = live.lend(run).unwrap_or(Err(Interruption::Cancelled));
+        limits.unless_interrupted(outcome)
+    }
+
+    fn start_on_copy(&mut self, position: Position) -> Result<(), Interruption> {
+        let limits = Limits::new(self.files.database(), self.free_space, None)?;
+        self.running = Some(Running {
+            position,
+            begun: Instant::now(),
+            is_recent: false,
+            thread: OnCopy::start(self.files.clone(), self.schema, limits)?,
+        });
         Ok(())
     }
+}
 
-    #[test]
-    fn a_trial_that_restarts_the_wal_is_no_write_of_another_program() -> Result<()> {
-        let schema = Schema {
-            service: "",
-            steps: &["CREATE TABLE spills AS SELECT zeroblob(12000000)"],
-            prepare: |_| Ok(()),
-            dates_since: None,
+impl Finished {
+    fn new(position: Position, outcome: Outcome, backoff: Duration) -> Self {
+        let verdict = match outcome {
+            Ok(result) => result.map_err(Objection::Fails),
+            Err(Interruption::NoSpace) => Err(Objection::NoSpace),
+            Err(Interruption::Error(error)) => {
+                warn!(error = %error.cause(), "cannot rehearse the new steps of SCHEMA");
+                Err(Objection::Incomplete)
+            }
+            Err(Interruption::Deadline | Interruption::Cancelled) => Err(Objection::Incomplete),
         };
-        let dir = tempfile::tempdir()?;
-        let files = files::Files::of(dir.path());
-        let connection = files.open()?;
-        connection.execute_batch(metadata::TABLES)?;
-        connection.query_one("PRAGMA wal_checkpoint(RESTART)", [], |_| Ok(()))?;
-        let live = Writer::new(connection, 0, Some(Scrub::default()), schema.prepare)?;
-        assert_eq!(Rehearsal::new(schema, files.database()).trial(&live), None);
-        assert_eq!(live.begin(), Some(()));
-        assert!(!live.connection.table_exists(None, "spills")?);
-        Ok(())
+        Self {
+            position,
+            verdict,
+            is_recent: false,
+            retry_at: Instant::now() + backoff.max(MIN_BACKOFF),
+        }
     }
 }

@@ -1,21 +1,22 @@
-//! Runs and validates the migration steps of a schema.
+//! Runs the migration steps of a schema.
 
 use std::time::UNIX_EPOCH;
 
 use rusqlite::config::DbConfig::{SQLITE_DBCONFIG_DQS_DML, SQLITE_DBCONFIG_ENABLE_FKEY};
 use rusqlite::fallible_iterator::FallibleIterator as _;
-use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _, ffi};
+use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _, Statement, ffi};
 
-use super::authorizer::{self, Authorizer, Mode};
-use super::cascades::Cascade;
+use super::authorizer::{Authorizer, Mode};
+use super::cascades::{self, Cascade};
 use super::database::Database;
 use super::functions;
+use super::step_error::StepError;
 use super::writer::Writer;
+use crate::StopKind;
 use crate::storage::database::catalog;
-use crate::storage::database::error::{DatabaseError, Result};
+use crate::storage::database::error::DatabaseError;
 pub(crate) use crate::storage::database::schema::Schema;
 use crate::util::progress::LongWork;
-use crate::{Stop, StopKind};
 
 const NO_SPACE: &str = "a step of SCHEMA has run out of space or cannot create a file, in the data directory or in SQLite's \
      temporary directory. That is the first writable one of $SQLITE_TMPDIR, $TMPDIR, /var/tmp and /tmp, or %TMP% on Windows. \
@@ -56,66 +57,82 @@ impl Schema {
     }
 }
 
+/// A step that fails on the rows of a database.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Failure {
+    pub(super) step: u32,
+    pub(super) error: String,
+}
+
 /// Runs a step, and rolls back its changes if it fails. Returns `None` if the database has failed.
 pub(super) fn run(
     writer: &Writer,
     step: &str,
     forbids_cascades: bool,
-) -> Option<rusqlite::Result<()>> {
+) -> Option<Result<(), StepError>> {
     let _work = LongWork::begin();
-    run_with(writer, step, false, |it| {
-        match forbids_cascades && it.changes_rows && it.has_rows(&writer.connection)? {
-            true => Err(user_error(it.to_string())),
-            false => Ok(()),
-        }
+    run_with(writer, step, false, |it| match forbids_cascades {
+        true => it.forbid(&writer.connection),
+        false => Ok(()),
     })
 }
 
 /// As [`run`]. `before_cascade` is called before each `DROP TABLE`, for each cascade that it starts. With
 /// `skips_violations`, the step continues after a statement that violates a constraint.
-fn run_with(
+pub(super) fn run_with(
     writer: &Writer,
     step: &str,
     skips_violations: bool,
-    mut before_cascade: impl FnMut(Cascade) -> rusqlite::Result<()>,
-) -> Option<rusqlite::Result<()>> {
+    mut before_cascade: impl FnMut(&Cascade) -> rusqlite::Result<()>,
+) -> Option<Result<(), StepError>> {
     let (authorizer, is_rebuild) = (&writer.authorizer, turns_foreign_keys_off(step));
+    let mut rest = Some(step);
     let mut run_statements = |connection: &Connection| {
         let mut statements = Batch::new(connection, step);
         authorizer.take_dropped();
         while let Some(mut statement) = statements.next()? {
-            if let Some(table) = authorizer.take_dropped().filter(|_| !is_rebuild) {
-                let cascades =
-                    authorizer.during(Mode::Runtime, || Cascade::of(connection, &table))?;
-                cascades.into_iter().try_for_each(&mut before_cascade)?;
-            }
-            match statement.raw_query().next() {
-                Err(error) if !(skips_violations && is_violation(&error)) => return Err(error),
+            let cascades = match authorizer.take_dropped().filter(|_| !is_rebuild) {
+                Some(it) => authorizer.during(Mode::Runtime, || Cascade::of(connection, &it))?,
+                None => Vec::new(),
+            };
+            cascades.iter().try_for_each(&mut before_cascade)?;
+            let result = statement.raw_query().next().map(drop);
+            match result {
+                Err(error) if !is_violation(&error) => return Err(error),
+                Err(error) if !skips_violations => {
+                    return Err(cascades::explain(error, &cascades, connection));
+                }
                 _ => {}
             }
             // While it runs, a statement can be prepared again, or drop the tables of a full-text index.
             authorizer.take_dropped();
+            rest = rest.and_then(|it| after(&statement, it));
         }
         Ok(())
     };
-    writer.run(Mode::Schema, |connection| {
-        let result = match is_rebuild {
-            true if skips_violations => {
-                rebuild(connection, authorizer, || run_statements(connection))
-            }
-            true => rebuild(connection, authorizer, || connection.execute_batch(step))
-                .and_then(|()| authorizer.during(Mode::Runtime, || check_foreign_keys(connection))),
+    let result = writer.run(Mode::Schema, |connection| {
+        let mut result = match is_rebuild {
+            true => rebuild(connection, authorizer, || run_statements(connection)),
             false => run_statements(connection),
         };
+        if is_rebuild && !skips_violations && result.is_ok() {
+            result = authorizer.during(Mode::Runtime, || check_foreign_keys(connection));
+        }
         if let Some(kind) = result.as_ref().err().and_then(lack_of_space) {
             writer.attempt(|_| Err::<(), _>(DatabaseError::new(kind, NO_SPACE)));
         }
         result?;
         catalog::deferred_key(connection)?.map_or(Ok(()), |it| Err(user_error(it)))
-    })
+    })?;
+    Some(result.map_err(|it| StepError::new(it, step, rest)))
 }
 
-fn is_violation(error: &Error) -> bool {
+/// Returns the text that follows the first statement of `sql`, unless that statement has parameters.
+pub(super) fn after<'a>(statement: &Statement<'_>, sql: &'a str) -> Option<&'a str> {
+    Some(sql.split_once(&statement.expanded_sql()?)?.1)
+}
+
+pub(super) fn is_violation(error: &Error) -> bool {
     error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation)
 }
 
@@ -182,7 +199,7 @@ fn turns_foreign_keys_off(step: &str) -> bool {
         };
     }
     let value = first.strip_prefix("pragmaforeign_keys=");
-    value.is_some_and(|it| ["off", "0", "false", "no"].contains(&it))
+    value.is_some_and(|it| ["off", "0", "false", "no"].contains(&it.trim_matches(['\'', '"'])))
 }
 
 fn check_foreign_keys(connection: &Connection) -> rusqlite::Result<()> {
@@ -215,73 +232,8 @@ pub(super) fn version(connection: &Connection) -> rusqlite::Result<u32> {
     connection.query_one("SELECT count(*) FROM raftbare_schema", [], |row| row.get(0))
 }
 
-pub(super) fn failure(number: u32, error: &Error) -> String {
-    let exception = match error.sqlite_error_code() {
-        Some(ErrorCode::AuthorizationForStatementDenied) => {
-            ". Only `PRAGMA foreign_keys=OFF` is allowed as the first statement of a step"
-        }
-        _ => "",
-    };
-    format!(
-        "step {number} of SCHEMA has failed: {}{exception}. Correct this step",
-        authorizer::explain(error)
-    )
-}
-
-/// The result of all steps on an empty database.
-pub(super) struct DryRun {
-    pub(super) writer: Writer,
-    /// The cascades that each step starts.
-    pub(super) cascades: Vec<Vec<Cascade>>,
-    /// Whether a step violates a constraint unless the database has rows from commands or from an import.
-    pub(super) needs_rows: bool,
-}
-
-/// Runs all steps on an empty database, so that a node with invalid SQL does not start.
-pub(super) fn dry_run(schema: Schema) -> Result<DryRun, Stop> {
-    if functions::runs_pragma(schema.prepare) {
-        return Err(Stop::usage(
-            "`Database::prepare` runs a PRAGMA: remove it. The node sets the journal, the syncing and foreign keys itself",
-        ));
-    }
-    let failed = |it: DatabaseError| Stop::failed(StopKind::Other, it.to_string()).with_source(it);
-    let writer = Writer::in_memory(schema.prepare).map_err(failed)?;
-    let (mut cascades, mut needs_rows) = (vec![Vec::new(); schema.steps.len()], false);
-    for ((number, step), cascades) in (1..).zip(schema.steps).zip(&mut cascades) {
-        writer.set_date(schema.date_for(number));
-        let mut attempt = |skips_violations| {
-            cascades.clear();
-            let collect = |it| {
-                cascades.push(it);
-                Ok(())
-            };
-            run_with(&writer, step, skips_violations, collect)?.err()
-        };
-        let mut error = attempt(false);
-        if number > 1 && error.as_ref().is_some_and(is_violation) {
-            (needs_rows, error) = (true, attempt(true));
-        }
-        if let Some(error) = error {
-            return Err(Stop::usage(failure(number, &error)).with_source(error));
-        }
-    }
-    match writer.failure().cloned() {
-        Some(error) => Err(failed(error)),
-        None => Ok(DryRun {
-            writer,
-            cascades,
-            needs_rows,
-        }),
-    }
-}
-
-/// Describes the first difference between the schema of a database and the schema that all these steps create.
-pub(super) fn difference(schema: Schema, connection: &Connection) -> Result<Option<String>> {
-    let expected = dry_run(schema).map_err(DatabaseError::Other)?.writer;
-    Ok(catalog::difference(
-        &catalog::objects(connection)?,
-        &catalog::objects(&expected.connection)?,
-    ))
+pub(super) fn failure(number: u32, error: &StepError) -> String {
+    format!("step {number} of SCHEMA has failed: {error}. Correct this step")
 }
 
 /// Returns the first step whose stored text differs from `steps`. Changes of white space do not count.
@@ -303,35 +255,6 @@ pub(super) fn first_changed(
     Ok(None)
 }
 
-/// If the database is a new import, checks that the steps which it replaces create its schema, and records their texts.
-pub(super) fn adopt(schema: Schema, connection: &Connection) -> Result<()> {
-    let refusal = |text: String| DatabaseError::wrong_binary(text);
-    let count = "SELECT count(*) FROM raftbare_schema WHERE step IS NULL";
-    let count: usize = connection.query_one(count, [], |row| row.get(0))?;
-    if count == 0 {
-        return Ok(());
-    }
-    let Some(steps) = schema.steps.get(..count) else {
-        return Err(refusal(format!(
-            "the imported file replaces {count} steps, but SCHEMA has {}: import it with the number of steps that create \
-             its schema",
-            schema.steps.len()
-        )));
-    };
-    if let Some(difference) = difference(Schema { steps, ..schema }, connection)? {
-        return Err(refusal(format!(
-            "the imported file differs from SCHEMA after step {count}: {difference}. Make the steps up to there create the \
-             schema of the file, and put changes into a later step"
-        )));
-    }
-    let transaction = connection.unchecked_transaction()?;
-    transaction.execute("DELETE FROM raftbare_schema", [])?;
-    for (number, step) in (1..).zip(steps) {
-        record_step(&transaction, number, step)?;
-    }
-    Ok(transaction.commit()?)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -351,17 +274,6 @@ mod tests {
         let stop = writer.failure().unwrap().clone().into_stop();
         assert_eq!(stop.kind(), StopKind::DiskFull);
         assert!(stop.to_string().contains("SQLITE_TMPDIR"), "{stop}");
-    }
-
-    #[test]
-    fn a_pragma_in_prepare_is_refused() {
-        let schema = Schema {
-            service: "",
-            steps: &[],
-            prepare: |it| it.pragma_update(None, "synchronous", "OFF"),
-            dates_since: None,
-        };
-        assert!(dry_run(schema).is_err_and(|it| it.to_string().contains("runs a PRAGMA")));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use rusqlite::{Connection, ErrorCode};
 use super::authorizer::{self, Mode};
 use super::database::Database;
 use super::failed_command::{self, MARK};
-use super::schema;
+use super::schema::{self, Failure};
 use super::writer::{Redo, Writer};
 
 /// The state machine for a [`Database`]. Use it with [`Service`](crate::Service), [`Client`](crate::Client),
@@ -21,6 +21,8 @@ use super::writer::{Redo, Writer};
 /// in memory.
 pub struct Sqlite<D> {
     pub(super) writer: Writer,
+    /// The step at which this state has panicked.
+    pub(super) failed_step: Option<Failure>,
     wakes_at: Option<u64>,
     database: PhantomData<fn() -> D>,
 }
@@ -29,6 +31,7 @@ impl<D: Database> Sqlite<D> {
     pub(super) fn new(writer: Writer) -> Self {
         Self {
             writer,
+            failed_step: None,
             wakes_at: None,
             database: PhantomData,
         }
@@ -47,7 +50,13 @@ impl<D: Database> Sqlite<D> {
             self.writer.set_date(context.unix_time_ms);
             match schema::run(&self.writer, step, upgrades) {
                 None => return,
-                Some(Err(error)) => panic!("{}", schema::failure(number, &error)),
+                Some(Err(error)) => {
+                    self.failed_step = Some(Failure {
+                        step: number,
+                        error: error.to_string(),
+                    });
+                    panic!("{}", schema::failure(number, &error))
+                }
                 Some(Ok(())) => drop(
                     self.writer
                         .attempt(|it| schema::record_step(it, number, step)),

@@ -32,7 +32,9 @@ pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
         // A failed step is also a `CommandPanicked`, on which applications match, but a step cannot be skipped.
         Problem::CommandPanicked { .. } => !has(Kind::StepFailed),
         // A node whose new binary is faulty does not ask for that binary on other nodes.
-        Problem::NotUpgraded { .. } => !has(Kind::DowngradeFailed) && !has(Kind::ReplayFailed),
+        Problem::NotUpgraded { .. } => {
+            !has(Kind::DowngradeFailed) && !has(Kind::ReplayFailed) && !has(Kind::StepHeldBack)
+        }
         _ => true,
     })
 }

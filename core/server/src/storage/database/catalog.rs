@@ -5,12 +5,33 @@ use std::fmt;
 
 use rusqlite::{Connection, OptionalExtension as _, Result};
 
+/// Parts of the names of the tables in which migration tools record their progress. The first covers diesel, sqlx and many more.
+const TOOL_TABLES: &[&str] = &[
+    "migration",
+    "schema_history",
+    "schema_version",
+    "goose_db_version",
+    "alembic_version",
+    "ar_internal_metadata",
+    "databasechangelog",
+    "sequelizemeta",
+];
+
 /// A row of `sqlite_schema`.
 #[derive(Debug)]
 pub(crate) struct Object {
     kind: String,
     name: String,
+    /// The name of the table to which the object belongs.
+    table: String,
     pub(crate) sql: String,
+}
+
+impl Object {
+    fn belongs_to_migration_tool(&self) -> bool {
+        let table = self.table.to_ascii_lowercase();
+        TOOL_TABLES.iter().any(|it| table.contains(it))
+    }
 }
 
 impl fmt::Display for Object {
@@ -23,25 +44,34 @@ impl fmt::Display for Object {
 /// virtual tables and the metadata tables are omitted.
 pub(crate) fn objects(connection: &Connection) -> Result<Vec<Object>> {
     let mut statement = connection.prepare(
-        r"SELECT type, name, sql FROM sqlite_schema
+        r"SELECT type, name, tbl_name, sql FROM sqlite_schema
           WHERE name NOT LIKE 'sqlite\_%' ESCAPE '\' AND NOT (type = 'table' AND name LIKE 'raftbare%')
               AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
           ORDER BY type <> 'table', type = 'trigger', rowid",
     )?;
     let objects = statement.query_map([], |row| {
-        let (kind, name, sql) = row.try_into()?;
-        Ok(Object { kind, name, sql })
+        let (kind, name, table, sql) = row.try_into()?;
+        Ok(Object {
+            kind,
+            name,
+            table,
+            sql,
+        })
     })?;
     objects.collect()
 }
 
-/// Describes the first difference between the objects of a file and the objects that the steps create.
+/// Describes the first difference between the objects of a file and the objects that the steps create. The file can also have
+/// the table of a migration tool.
 pub(crate) fn difference(file: &[Object], steps: &[Object]) -> Option<String> {
     let key = |it: &Object| (it.kind.clone(), it.name.to_ascii_lowercase());
     let mut steps = BTreeMap::from_iter(steps.iter().map(|it| (key(it), it)));
+    let created = Vec::from_iter(steps.values().map(|it| it.table.to_ascii_lowercase()));
+    let is_created = |it: &Object| created.contains(&it.table.to_ascii_lowercase());
     for found in file {
         let sql = &found.sql;
         match steps.remove(&key(found)).map(|it| &it.sql) {
+            None if found.belongs_to_migration_tool() && !is_created(found) => {}
             None => return Some(format!("only the file has {found}: `{sql}`")),
             Some(own) if tokens(own) != tokens(sql) => {
                 return Some(format!(

@@ -5,6 +5,7 @@
 //! | `state.sqlite` | the database; while the node runs and after a crash, also in `state.sqlite-wal` |
 //! | `state.new` | an incomplete copy from a peer or a backup |
 //! | `state.new-source` | during an import, a copy of the source file |
+//! | `state.new-rehearsal` | a copy on which the pending migration steps are tried |
 //! | `state.ready` | a complete copy that is about to replace the database |
 
 use std::fs::{self, File};
@@ -57,6 +58,10 @@ impl Files {
         self.dir.join("state.new-source")
     }
 
+    pub(crate) fn rehearsal(&self) -> PathBuf {
+        self.dir.join("state.new-rehearsal")
+    }
+
     /// Returns whether there is a database, or a complete copy.
     pub(crate) fn exist(&self) -> io::Result<bool> {
         Ok(self.database().try_exists()? || self.ready().try_exists()?)
@@ -69,7 +74,13 @@ impl Files {
     /// Returns whether a path names the database, a staged copy, or one of their journals. Opens no file, because closing
     /// it would release the locks of this process.
     pub(crate) fn contains(&self, path: &Path) -> bool {
-        let own = [self.database(), self.staged(), self.source(), self.ready()];
+        let own = [
+            self.database(),
+            self.staged(),
+            self.source(),
+            self.rehearsal(),
+            self.ready(),
+        ];
         let own = own.iter().filter_map(|it| resolve(it));
         let mut all = own.flat_map(|own| SUFFIXES.map(|it| with_suffix(&own, it)));
         resolve(path).is_some_and(|path| all.any(|it| it == path))
@@ -79,6 +90,7 @@ impl Files {
     pub(crate) fn open(&self) -> Result<Connection> {
         self.finish_replacing()?;
         remove(&self.staged())?;
+        remove(&self.rehearsal())?;
         let path = self.database();
         if !path.try_exists()? {
             remove(&path)?;

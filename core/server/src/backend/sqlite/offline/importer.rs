@@ -1,7 +1,7 @@
 //! Turns an ordinary SQLite file into the database of a new cluster.
 //!
 //! `raftbare-ctl` does not know the application's steps. So the import stores the steps that the file replaces without their
-//! texts, and the first binary that knows them [adopts](schema::adopt) the file.
+//! texts, and the first binary that knows them [adopts](validation::adopt) the file.
 
 use std::path::Path;
 
@@ -10,8 +10,8 @@ use rusqlite::Connection;
 use super::source::{explain, open_copy, refusal};
 use crate::Stop;
 use crate::admin::restore::{check_no_store, make_with_database};
-use crate::backend::sqlite::authorizer;
 use crate::backend::sqlite::schema::{self, Schema};
+use crate::backend::sqlite::validation;
 use crate::backend::sqlite::writer::Writer;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
@@ -72,7 +72,7 @@ fn stage(schema: Schema, file: &Path, files: &Files, steps: u32) -> Result<Resto
     check_schema(schema, &source)?;
     metadata::add_to_import(&source, schema.service, steps)?;
     if schema.is_known() {
-        schema::adopt(schema, &source)?;
+        validation::adopt(schema, &source)?;
     }
     rebuild_expression_indexes(&source)?;
     check_rows(&source)?;
@@ -104,10 +104,7 @@ fn check_schema(schema: Schema, source: &Connection) -> Result<()> {
     }
     for object in objects {
         if let Some(Err(error)) = schema::run(&writer, &object.sql, false) {
-            return Err(refusal(format!(
-                "{object} is refused: {}",
-                authorizer::explain(&error)
-            )));
+            return Err(refusal(format!("{object} is refused: {error}")));
         }
     }
     writer.failure().cloned().map_or(Ok(()), Err)
