@@ -84,6 +84,33 @@ fn a_snapshot_comes_in_chunks_one_under_way_at_a_time() {
 }
 
 #[test]
+fn a_follower_that_receives_the_snapshot_gets_no_entries() {
+    let mut cluster = behind();
+    cluster.beat(1);
+    cluster.add(4);
+    cluster.replica(1).add_member(id(4)).unwrap();
+    let mut rounds = 0;
+    while cluster.said(4).is_empty() {
+        let was_receiving = cluster.replica(1).snapshot_progress(id(4)).is_some();
+        cluster.propose(1, b"more");
+        cluster.run(1);
+        if was_receiving && cluster.replica(1).snapshot_progress(id(4)).is_some() {
+            rounds += 1;
+            let calls = cluster.wire.iter().filter(|it| it.to == 4);
+            let mut entries = calls.filter_map(|it| it.message.as_ref()?.entries());
+            assert!(entries.all(|it| it.is_empty()), "{:?}", cluster.wire);
+        }
+        cluster.deliver();
+        (2..=4).for_each(|node| drop(cluster.run(node)));
+        cluster.deliver();
+    }
+    assert!(rounds > 2);
+    cluster.settle();
+    cluster.beat(1);
+    cluster.assert_equal_states();
+}
+
+#[test]
 fn lost_chunks_and_answers_come_again_with_the_timeouts() {
     let mut cluster = behind();
     for lost in 0..30 {

@@ -177,6 +177,13 @@ impl Flows {
         }
     }
 
+    /// §7: sends no entries to a follower that needs the snapshot. It would reject them, and they would delay the chunks.
+    pub(crate) fn pause_for_snapshot(&mut self, id: NodeId) {
+        if let Some(row) = self.row_mut(id) {
+            row.sent = Some(LogIndex::ZERO);
+        }
+    }
+
     /// §7: continues after `index`, because a follower has stored the whole snapshot up to there.
     ///
     /// The next periodic probe could come after the next compaction, and the follower would need another snapshot.

@@ -293,6 +293,7 @@ impl<P: Payload> Replica<P> {
             let len = self.output.snapshot.as_ref().map_or(0, Snapshot::len);
             for &to in &outbox.snapshots_to {
                 self.output.sending.begin(to, len);
+                self.output.flows.pause_for_snapshot(to);
             }
         }
         self.output.broadcast_to = None;
