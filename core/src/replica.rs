@@ -247,6 +247,8 @@ pub struct Replica<P> {
     /// Whether the newest batch left out an append, to let a broadcast go first.
     append_waits: bool,
     own_snapshot: OwnSnapshot,
+    /// See [`set_max_log_during_transfer`](Self::set_max_log_during_transfer).
+    max_log_during_transfer: Option<usize>,
     /// The snapshot that the leader is sending.
     incoming: Option<Incoming>,
     /// How the other members answer, while this node leads.

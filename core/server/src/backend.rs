@@ -3,6 +3,7 @@
 //! May import `witness` and the modules before it in `lib.rs`.
 
 mod memory;
+mod retention;
 mod select;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
@@ -67,7 +68,12 @@ pub(crate) trait Backend<M>: DatabaseFrames<M, Payload> {
         now_ms: u64,
     ) -> Poll<Result<(), String>>;
 
-    fn add_problems(&self, _problems: &mut Vec<Problem>) {}
+    fn add_problems(&self, engine: &Engine<M, Payload>, problems: &mut Vec<Problem>);
+
+    /// Returns the length of the WAL's file, if the state is a database.
+    fn wal_bytes(&self) -> Option<u64> {
+        None
+    }
 
     /// Shuts the backend down, after the last turn.
     fn close(&mut self, _engine: &mut Engine<M, Payload>) {}

@@ -21,7 +21,7 @@ use crate::erased::{AnyEngine, AnyState};
 use crate::net::handshake::Refusal;
 use crate::storage::backup;
 #[cfg(feature = "sqlite")]
-use crate::storage::database::SnapshotSender;
+use crate::storage::database::transfer::Transfer;
 use crate::storage::disk::{Report, StoreTimes};
 use crate::storage::spool::Spool;
 use crate::util::queue_limit::Permit;
@@ -113,9 +113,17 @@ pub(crate) type ResyncReply = oneshot::Sender<Result<Option<PathBuf>, String>>;
 
 /// A request for a copy of the state.
 pub(crate) struct Export {
-    /// Whether the copy is a backup, from which a new cluster with other members can start.
-    pub(crate) is_for_new_cluster: bool,
+    pub(crate) purpose: Purpose,
     pub(crate) sender: oneshot::Sender<io::Result<Exported>>,
+}
+
+/// What a copy of the state is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// A new cluster with other members can start from the copy.
+    Backup,
+    /// A member replaces its state. With a database, it can want the log entries after the copy, too.
+    Peer { wants_log: bool },
 }
 
 /// A copy of the state, for a backup or a peer.
@@ -123,7 +131,7 @@ pub(crate) enum Exported {
     /// An encoded snapshot, with the position of its last entry.
     Snapshot(LogPosition, Spool),
     #[cfg(feature = "sqlite")]
-    Database(SnapshotSender),
+    Database(Transfer),
 }
 
 impl Exported {
@@ -132,23 +140,15 @@ impl Exported {
         match self {
             Self::Snapshot(end, state) => backup::write(file, end, &state, service),
             #[cfg(feature = "sqlite")]
-            Self::Database(copy) => copy.back_up(file),
+            Self::Database(transfer) => transfer.copy.back_up(file),
         }
     }
 }
 
 /// Returns a copy of the node's state, or `None` if the node has stopped.
-pub(crate) async fn export(
-    inbox: &InboxSender,
-    is_for_new_cluster: bool,
-) -> Option<io::Result<Exported>> {
+pub(crate) async fn export(inbox: &InboxSender, purpose: Purpose) -> Option<io::Result<Exported>> {
     let (sender, result) = oneshot::channel();
-    inbox
-        .send(Input::Export(Export {
-            is_for_new_cluster,
-            sender,
-        }))
-        .ok()?;
+    inbox.send(Input::Export(Export { purpose, sender })).ok()?;
     result.await.ok()
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare_service::engine;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// The long-poll timeout: how long a node holds a watch before the client must renew it.
 pub(crate) const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
@@ -53,7 +53,16 @@ pub(crate) enum Request {
     /// The client is closing, and acknowledges all commands below this sequence number.
     End { session: u64, first_unacked: u64 },
     /// A peer asks for a copy of the state. See [`state_transfer`](crate::backend::state_transfer).
-    Transfer,
+    Transfer {
+        /// Whether the peer wants the log entries after a copy of a database, too. Releases before 0.1.6 neither send nor read
+        /// this field.
+        #[serde(deserialize_with = "false_if_missing")]
+        wants_log: bool,
+    },
+}
+
+fn false_if_missing<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
+    Ok(bool::deserialize(from).unwrap_or(false))
 }
 
 /// The consistency of a query. The variant names are part of the JSON protocol.

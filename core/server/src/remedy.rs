@@ -44,7 +44,7 @@ pub enum Action {
     Restart,
     /// Stop the node, and keep its data directory.
     Stop,
-    /// Free space on the node's disk, then start the node.
+    /// Free space on the node's disk, then start the node if it has stopped.
     FreeDiskSpace,
     /// Repair a disk that is slow or failing.
     CheckDisk,
@@ -170,7 +170,7 @@ impl Action {
             Self::Start => "start NODE if it is down, or resume it if it is paused",
             Self::Restart => "restart NODE",
             Self::Stop => "stop NODE, and keep its data directory",
-            Self::FreeDiskSpace => "free some space, then start NODE again",
+            Self::FreeDiskSpace => "free some space, then start NODE again if it has stopped",
             Self::CheckDisk => "check the disk of NODE for faults and for other load",
             Self::RestartMachine => "restart the machine before you start NODE again",
             Self::CheckNetwork => "check the network, the firewall and the address of NODE",

@@ -160,7 +160,7 @@ async fn after_a_full_disk_a_plain_restart_is_enough() {
     let text = stop.to_string();
     assert!(text.contains("the disk is full"), "{text}");
     assert!(
-        text.ends_with("Free some space, then start this node again"),
+        text.ends_with("Free some space, then start this node again if it has stopped"),
         "{text}"
     );
 }

@@ -4,6 +4,7 @@
 
 pub(crate) mod checksum;
 pub(crate) mod deadline;
+pub(crate) mod free_space;
 pub(crate) mod histogram;
 pub(crate) mod lock;
 pub(crate) mod panics;

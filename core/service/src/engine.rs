@@ -124,7 +124,7 @@ pub use frame::Packet;
 pub use members::{Change, NodeInfo};
 pub use migrations::{Finalization, Mismatch, StepCheck, StepHash};
 pub use options::Options;
-pub use replay::Replay;
+pub use replay::{Ahead, Replay};
 pub use reports::Checksum;
 pub use requests::ClientWrite;
 pub use rollback::RollbackWindow;

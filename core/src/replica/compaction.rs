@@ -112,9 +112,14 @@ impl<P: Payload> Replica<P> {
         let len = self.log_len();
         let is_overdue = len >= options.snapshot_after.saturating_mul(2)
             || self.output.applied_bytes >= options.snapshot_after_bytes.saturating_mul(2);
-        let is_short = !is_overdue || self.payloads.cost() <= options.keep_bytes.saturating_mul(2);
+        let (cost, sending) = (self.payloads.cost(), &self.output.sending);
+        let is_short = !is_overdue || cost <= options.keep_bytes.saturating_mul(2);
+        let waits = match self.max_log_during_transfer {
+            Some(max_bytes) => cost <= max_bytes && sending.is_under_way(),
+            None => is_short && sending.makes_progress(),
+        };
         let has_room = len < options.max_log.saturating_sub(options.max_uncommitted);
-        is_short && has_room && self.output.sending.makes_progress()
+        waits && has_room
     }
 
     /// §7: takes the next part of a snapshot, if this node needs it.

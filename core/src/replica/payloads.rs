@@ -149,6 +149,13 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         start.max(self.start)
     }
 
+    /// Returns the cost of the entries after this index.
+    pub(crate) fn cost_after(&self, index: LogIndex) -> usize {
+        let before = usize::try_from(index.distance_from(self.prev)).unwrap_or(usize::MAX);
+        let costs = self.slots.iter().skip(before).map(cost_of);
+        costs.fold(0, usize::saturating_add)
+    }
+
     /// Returns the number of bytes in the commands after the index `prev`, up to `last`.
     pub(crate) fn len_between(&self, prev: LogIndex, last: LogIndex) -> usize {
         let slots_up_to =

@@ -52,6 +52,25 @@ impl<P: Payload> Replica<P> {
         chunk_in(envelope, &self.output.options.envelope_limits())
     }
 
+    /// Returns the bytes that the log entries after this index take in memory, as
+    /// [`keep_bytes`](super::ReplicaOptions::keep_bytes) counts them.
+    #[must_use]
+    pub fn log_bytes_after(&self, index: LogIndex) -> usize {
+        self.payloads.cost_after(index)
+    }
+
+    /// Changes [`keep_bytes`](super::ReplicaOptions::keep_bytes) for the snapshots that are finished from now on.
+    pub fn set_keep_bytes(&mut self, bytes: usize) {
+        self.output.options.keep_bytes = bytes;
+    }
+
+    /// While a follower receives the snapshot, the next snapshot waits until the log takes this many bytes in memory, or the
+    /// follower has been silent for [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts). That
+    /// replaces the limit which follows from [`snapshot_after`](super::ReplicaOptions::snapshot_after).
+    pub fn set_max_log_during_transfer(&mut self, bytes: usize) {
+        self.max_log_during_transfer = Some(bytes);
+    }
+
     /// Returns whether a [partial envelope](Self::handle_partial_envelope) to or from this follower has made progress since
     /// this leader's last timeout.
     #[must_use]

@@ -133,6 +133,11 @@ impl Sending {
         self.0.iter().any(|transfer| transfer.pace.is_steady())
     }
 
+    /// Like [`makes_progress`](Self::makes_progress), but a follower that has a part of the snapshot may pause.
+    pub(crate) fn is_under_way(&self) -> bool {
+        self.0.iter().any(|it| it.stored > 0 || it.pace.is_steady())
+    }
+
     /// Returns the number of bytes that this follower has acknowledged.
     pub(crate) fn progress(&self, to: NodeId) -> Option<u64> {
         let transfer = self.0.iter().find(|transfer| transfer.to == to)?;

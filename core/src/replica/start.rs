@@ -89,6 +89,7 @@ impl<P: Payload> Replica<P> {
             stall: Stall::default(),
             append_waits: false,
             own_snapshot: OwnSnapshot::None,
+            max_log_during_transfer: None,
             incoming: None,
             contacts: Contacts::default(),
             exclusion: Exclusion::default(),

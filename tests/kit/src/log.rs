@@ -41,6 +41,11 @@ pub async fn logged(text: &str) {
     until(&what, || LOG.lock().unwrap().contains(text)).await;
 }
 
+/// Returns how often the log contains this text.
+pub fn count(text: &str) -> usize {
+    LOG.lock().unwrap().matches(text).count()
+}
+
 /// Blocks each thread that logs a given text, until the pause is dropped.
 #[derive(Debug)]
 pub struct Pause(String);

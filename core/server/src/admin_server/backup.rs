@@ -59,9 +59,9 @@ pub(super) async fn send(handle: &NodeHandle, to: &mut Stream) -> io::Result<()>
             send_part(to, &[]).await
         }
         #[cfg(feature = "sqlite")]
-        Exported::Database(copy) => {
+        Exported::Database(transfer) => {
             protocol::send(to, &header(None)).await?;
-            copy.send(to).await
+            transfer.send(to).await
         }
     }
 }

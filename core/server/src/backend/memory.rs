@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::task::Poll;
 
-use raftbare::replica::{NewSnapshot, Snapshot};
+use raftbare::replica::{NewSnapshot, Replica, Snapshot};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::StateMachine;
 use raftbare_service::control_plane::DatabaseFrames;
@@ -16,20 +16,23 @@ use raftbare_service::engine::{ConsistencyCheck, Done, Engine, Replicated};
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
-use crate::Stop;
 use crate::backend::memory::read_copy::ReadCopy;
 use crate::backend::memory::resync::Resync;
+use crate::backend::retention::{self, Retention};
 use crate::backend::state_transfer;
 use crate::backend::{Backend, BackendContext, BackendProperties, BackendType, EventSender};
-use crate::inbox::{Callback, EncodedSnapshot, Export, Exported, Input};
+use crate::inbox::{Callback, EncodedSnapshot, Export, Exported, Input, Purpose};
 use crate::net::peers::Peers;
 use crate::storage::backup;
 use crate::storage::disk::{Disk, Payload, Task};
 use crate::storage::spool::Spool;
 use crate::util::tasks::{discard, job, task};
+use crate::{Problem, Stop};
 
 /// The delay before a failed state transfer is retried.
 const RETRY_MS: u64 = 2_000;
+/// How often a leader that sends its snapshot looks at the free memory.
+const MEMORY_POLL_MS: u64 = 500;
 
 /// Maintains the read copy, and fetches another member's state if this node cannot apply a command.
 pub(super) struct MemoryBackend<M> {
@@ -44,6 +47,8 @@ pub(super) struct MemoryBackend<M> {
     /// A fetched state and its index, held until this node's log has reached that index.
     fetched: Option<(u64, Spool)>,
     resync: Option<Resync<M>>,
+    retention: Retention,
+    next_memory_poll_ms: u64,
 }
 
 /// The progress of a state transfer. Each variant has the index of the state.
@@ -71,7 +76,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
 
     fn start(
         context: BackendContext,
-        _: &mut Engine<M, Payload>,
+        engine: &mut Engine<M, Payload>,
     ) -> Result<Box<dyn Backend<M>>, Stop> {
         let copy = ReadCopy::start(context.id, context.store_dir, context.inbox.clone());
         let (event_sender, events) = EventSender::new(context.inbox);
@@ -84,6 +89,8 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
             fetches: 0,
             fetched: None,
             resync: None,
+            retention: Retention::new(engine.replica(), false),
+            next_memory_poll_ms: 0,
         }))
     }
 
@@ -116,6 +123,16 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
                 .unwrap_or_else(|it| Err(it.into()));
             event_sender.send(fetched.map_err(|it| it.to_string()));
         }));
+    }
+
+    /// Makes the next snapshot wait for the members that receive the current one, for as long as memory allows.
+    fn limit_log_during_transfer(&mut self, replica: &mut Replica<Payload>, now_ms: u64) {
+        let is_receiving = |id| replica.snapshot_progress(id).is_some();
+        if now_ms >= self.next_memory_poll_ms && replica.servers().any(is_receiving) {
+            self.next_memory_poll_ms = now_ms + MEMORY_POLL_MS;
+            let max_bytes = retention::memory_limit(max_log_bytes(replica));
+            replica.set_max_log_during_transfer(max_bytes);
+        }
     }
 
     fn on_transfer(&mut self, engine: &mut Engine<M, Payload>, step: Transfer<M>) {
@@ -151,6 +168,8 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         check: &mut ConsistencyCheck,
         now_ms: u64,
     ) -> Result<(), Stop> {
+        self.retention.step(engine.replica());
+        self.limit_log_during_transfer(engine.replica_mut(), now_ms);
         while let Ok(step) = self.events.try_recv() {
             self.next_fetch_ms = Some(now_ms + RETRY_MS);
             match step {
@@ -203,6 +222,9 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     }
 
     fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot) {
+        let max_bytes = max_log_bytes(engine.replica());
+        self.retention
+            .before_snapshot(engine.replica_mut(), max_bytes);
         let then = |spool, version| {
             Input::SnapshotEncoded(Box::new(EncodedSnapshot {
                 new,
@@ -223,14 +245,27 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     }
 
     fn export(&mut self, engine: &Engine<M, Payload>, end: LogPosition, export: Export) {
+        let is_for_new_cluster = export.purpose == Purpose::Backup;
         let then = move |spool: Result<_, _>, version| {
             let _ = export
                 .sender
                 .send(spool.map(|it| Exported::Snapshot(end, it)));
             with_engine::<M>(move |engine| engine.on_state_encoded(version))
         };
-        self.copy.save(engine, export.is_for_new_cluster, then);
+        self.copy.save(engine, is_for_new_cluster, then);
     }
+
+    fn add_problems(&self, _: &Engine<M, Payload>, problems: &mut Vec<Problem>) {
+        self.retention.add_problems(problems);
+    }
+}
+
+/// Returns the most log that a leader keeps for a member.
+///
+/// If the link is faster than the commands arrive, they add less than a snapshot's length while that snapshot is sent. The rest
+/// is for the log that existed before, and for the overhead of short entries.
+fn max_log_bytes(replica: &Replica<Payload>) -> u64 {
+    (64 << 20) + 2 * replica.snapshot().map_or(0, Snapshot::len)
 }
 
 /// Returns an input that calls `work` with the node's engine.

@@ -1,67 +1,87 @@
-//! [`Retention`]: a leader postpones log compaction for a lagging member, which would otherwise need a copy of the whole
-//! database.
+//! [`Retention`]: after a snapshot, a leader keeps the log entries that a lagging member needs. That member would otherwise
+//! need a copy of the whole state, and fall behind again during the copy.
 
-use std::ops::Range;
+use std::collections::BTreeMap;
 
 use raftbare::replica::Replica;
-use raftbare::{LogIndex, LogPosition};
+use raftbare::{LogIndex, NodeId};
 
-use crate::storage::database::wal::Wal;
+use crate::Problem;
+use crate::cluster::problem_table::OUTRUN;
 use crate::storage::log::Payload;
+use crate::util::free_space;
 
-/// The bounds of the retained log, which is in memory. Between them, the log may grow to the size of the database.
-const BYTES: (u64, u64) = (64 << 20, 256 << 20);
-/// The overhead of an entry beyond its payload, in bytes.
-const ENTRY: u64 = 64;
-
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Retention {
-    /// The entries since the last snapshot whose sizes are summed up in `bytes`.
-    counted: Range<u64>,
-    bytes: u64,
+    /// The bytes that are kept even if no member needs them.
+    min_bytes: usize,
+    /// Whether entries are kept for a member that does not answer.
+    includes_silent: bool,
+    /// The members that answer, and have lost entries at the limit. Each has the index from which it can go on.
+    outrun: BTreeMap<NodeId, LogIndex>,
+}
+
+/// Returns the limit for entries in memory: `max_bytes`, unless less memory is free. The entries themselves use up that
+/// memory, so they take at most half of it.
+pub(super) fn memory_limit(max_bytes: u64) -> usize {
+    usize::try_from(max_bytes.min(free_space::memory())).unwrap_or(usize::MAX)
+}
+
+/// Returns whether this node leads, and the log of a member ends before the entries that this node still has.
+pub(super) fn needs_snapshot(replica: &Replica<Payload>, id: NodeId) -> bool {
+    let node = replica.node();
+    node.match_index(id)
+        .is_some_and(|it| it < node.log_start().index)
+}
+
+pub(super) fn is_silent(replica: &Replica<Payload>, id: NodeId) -> bool {
+    replica.problems().any(|it| it == Problem::MemberSilent(id))
 }
 
 impl Retention {
-    /// Returns whether a snapshot that is due must wait.
-    pub(super) fn holds(&mut self, replica: &Replica<Payload>, wal: &Wal) -> bool {
-        let (node, applied) = (replica.node(), replica.applied().get());
-        let start = node.log().snapshot_position().index.get();
-        let slack = replica.options().keep_bytes as u64 / 2;
-        let is_behind = |index: u64| match index < node.log_start().index.get() {
-            // The member is down, or needs a copy. The log must start where that copy ends.
-            true => !wal.has_bulk_copy(),
-            false => index < start || sizes(replica, index..applied).any(exceeds(slack)),
-        };
-        let stored = |id| node.match_index(id).map(LogIndex::get);
-        let is_full = applied - start >= replica.options().snapshot_after;
-        if is_full || !replica.servers().filter_map(stored).any(is_behind) {
-            return false;
+    pub(super) fn new(replica: &Replica<Payload>, includes_silent: bool) -> Self {
+        Self {
+            min_bytes: replica.options().keep_bytes,
+            includes_silent,
+            outrun: BTreeMap::new(),
         }
-        if self.counted.start != start {
-            (self.counted, self.bytes) = (start..start, 0);
-        }
-        self.bytes += sizes(replica, self.counted.end..applied).sum::<u64>();
-        self.counted.end = applied;
-        self.bytes < wal.database_len().clamp(BYTES.0, BYTES.1)
     }
-}
 
-/// Returns the bytes of the entries after the start of the range, up to its end.
-fn sizes(replica: &Replica<Payload>, range: Range<u64>) -> impl Iterator<Item = u64> {
-    let len = move |before: u64| {
-        let index = LogIndex::new(before + 1);
-        let term = replica.node().log().entries().get_term(index);
-        let payload = term.and_then(|term| replica.payload(LogPosition { term, index }));
-        ENTRY + payload.map_or(0, |it| it.len() as u64)
-    };
-    range.map(len)
-}
+    /// Decides how many entries outlive the snapshot that begins now. A member that needs more than `max_bytes` gets none.
+    pub(super) fn before_snapshot(&mut self, replica: &mut Replica<Payload>, max_bytes: u64) {
+        let node = replica.node();
+        let mut keep_bytes = self.min_bytes;
+        for id in replica.servers() {
+            let is_silent = is_silent(replica, id);
+            let needs_after = match node.match_index(id) {
+                None => continue,
+                Some(_) if is_silent && !self.includes_silent => continue,
+                Some(index) if !needs_snapshot(replica, id) => index,
+                // A new leader does not know where the log of a silent member ends.
+                Some(_) if is_silent => node.log_start().index,
+                Some(_) => node.log().snapshot_position().index,
+            };
+            let bytes = replica.log_bytes_after(needs_after);
+            if bytes <= keep_bytes || bytes <= memory_limit(max_bytes) {
+                keep_bytes = keep_bytes.max(bytes);
+            } else if !is_silent {
+                self.outrun.insert(id, replica.applied());
+            }
+        }
+        replica.set_keep_bytes(keep_bytes);
+    }
 
-/// Returns a function that adds up sizes, and returns whether they are above the limit.
-fn exceeds(limit: u64) -> impl FnMut(u64) -> bool {
-    let mut sum = 0;
-    move |size| {
-        sum += size;
-        sum > limit
+    /// Forgets the members that have caught up or gone. Call this in each turn.
+    pub(super) fn step(&mut self, replica: &Replica<Payload>) {
+        let node = replica.node();
+        self.outrun.retain(|&id, needed| {
+            node.match_index(id).is_some_and(|it| it < *needed) && !is_silent(replica, id)
+        });
+    }
+
+    pub(super) fn add_problems(&self, problems: &mut Vec<Problem>) {
+        let trouble = OUTRUN;
+        let outrun = self.outrun.keys();
+        problems.extend(outrun.map(|&node| Problem::Troubled { node, trouble }));
     }
 }

@@ -2,7 +2,7 @@
 //! complete.
 //!
 //! The response to [`Request::Transfer`] is a frame with the index and the length, followed by frames with the bytes. A
-//! database has its own format.
+//! database has its own format, in `storage::database::transfer`.
 
 use std::io::{self, Write as _};
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub(crate) async fn send(to: &mut BufReader<Stream>, state: Exported) -> io::Res
     match state {
         Exported::Snapshot(end, spool) => send_snapshot(to, end.index.get(), spool).await,
         #[cfg(feature = "sqlite")]
-        Exported::Database(copy) => copy.send(to).await,
+        Exported::Database(transfer) => transfer.send(to).await,
     }
 }
 
@@ -44,7 +44,7 @@ async fn send_snapshot(to: &mut BufReader<Stream>, index: u64, spool: Spool) -> 
 }
 
 /// Requests the state of a member. Returns the connection on which the state will arrive.
-pub(crate) async fn request(peers: &Peers, id: u64) -> io::Result<Stream> {
+pub(crate) async fn request(peers: &Peers, id: u64, wants_log: bool) -> io::Result<Stream> {
     let address = peers.links.address(id).unwrap_or_default();
     let (mut stream, welcome, _) = peers.dial(&address, &Hello::Client).await?;
     let peer = welcome.and_then(|peer| peers.identity.check(&peer).map(|()| peer));
@@ -55,13 +55,13 @@ pub(crate) async fn request(peers: &Peers, id: u64) -> io::Result<Stream> {
     {
         return Err(io::Error::other(format!("node {id} is not at {address}")));
     }
-    write_value(&mut stream, &Request::Transfer, Spool::PART).await?;
+    write_value(&mut stream, &Request::Transfer { wants_log }, Spool::PART).await?;
     Ok(stream)
 }
 
 /// Downloads the state of a member into `spool`. Returns the index of the state, too.
 pub(crate) async fn fetch(peers: &Peers, id: u64, mut spool: Spool) -> io::Result<(u64, Spool)> {
-    let mut stream = request(peers, id).await?;
+    let mut stream = request(peers, id, false).await?;
     let (index, len) = timeout(FRAME_TIMEOUT, read_value(&mut stream, Spool::PART)).await??;
     while spool.len() < len {
         let part = timeout(FRAME_TIMEOUT, read_frame(&mut stream, Spool::PART)).await??;

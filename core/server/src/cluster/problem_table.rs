@@ -93,6 +93,18 @@ table! {
     Lagging = "lagging" {
         trouble(Trouble::LAGGING) => at_node(ReduceLoad), "is over 5 s behind the leader";
     }
+    CannotCatchUp = "cannot_catch_up" {
+        define(OUTRUN) => at_node(ReduceLoad),
+            "has fallen further behind than the log that the leader can keep in memory, so it needs a new copy of the state. \
+             If that repeats, its link or its disk is slower than the commands arrive, or the leader lacks free memory";
+        define(SLOW_LINK) => at_node(ReduceLoad),
+            "cannot catch up, because commands arrive faster than its link carries them";
+        define(SLOW_APPLY) => at_node(ReduceLoad),
+            "cannot catch up, because commands arrive faster than its disk and its processor apply them";
+        define(COPY_OUTDATED) => at_node(Wait),
+            "needs another copy of the database, because it did not get the log after the last copy. The donor has gone away, \
+             or runs raftbare 0.1.5 or older. If that repeats, upgrade all servers, or reduce the writes";
+    }
     MemberRejectsEntries = "member_rejects_entries" {
         problem(MemberTakesNothing(_)) => at_node(CorrectSettings),
             "node {node} rejects log entries. Its limits may be lower than the leader's";
@@ -294,6 +306,21 @@ table! {
     FetchingDatabase = "fetching_database" {
         problem(FetchingDatabase { .. }) => here(Wait),
             "this node copies the database of node {node}. Its log shows the progress";
+    }
+    NoRoomForCopy = "no_room_for_copy" {
+        define(DONOR_LACKS_ROOM) => at_node(FreeDiskSpace),
+            "has given up a copy of its database, because its WAL grew too much for its disk meanwhile. It keeps serving, and \
+             the copy is retried. Fewer writes or a faster link help, too";
+        define(RECEIVER_LACKS_ROOM) => at_node(FreeDiskSpace),
+            "has too little disk space for a copy of the database beside its own file, and for the commands that arrive during \
+             that copy. It keeps trying";
+    }
+    LargeWal = "large_wal" {
+        define(WAL_HELD_BY_COPY) => at_node(Wait),
+            "has a WAL of over 128 MiB, which grows until a copy or a backup of its database has ended";
+        define(WAL_HELD_BY_READ) => at_node(ReduceLoad),
+            "has a WAL of over 128 MiB, which grows until a long read has ended. The reader can be another process, or the check \
+             of a large table";
     }
     NoDonor = "no_donor" {
         define(NO_DONOR) => DOCTOR,

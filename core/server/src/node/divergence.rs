@@ -13,7 +13,7 @@ use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
 use super::Node;
-use crate::inbox::{Export, ResyncReply};
+use crate::inbox::{Export, Purpose, ResyncReply};
 use crate::storage::disk::Task;
 use crate::storage::markers;
 use crate::util::tasks::{job, task};
@@ -180,7 +180,7 @@ impl<M: StateMachine + Send> Node<M> {
     fn set_state_aside(&mut self) -> oneshot::Receiver<io::Result<PathBuf>> {
         let ((sender, exported), (done, result)) = (oneshot::channel(), oneshot::channel());
         self.exports.push(Export {
-            is_for_new_cluster: true,
+            purpose: Purpose::Backup,
             sender,
         });
         let (store_dir, id) = (self.store_dir.clone(), self.engine.replica().node().id());

@@ -16,6 +16,7 @@ impl<M: StateMachine + Send> Node<M> {
                 &self.work,
                 &self.status.borrow(),
                 self.control.diagnostics(),
+                self.backend.wal_bytes(),
             ))),
             Inquiry::Read(_) if self.control.is_shutting_down() => {}
             Inquiry::Read(probe) if self.control.consistency_check().is_quarantined() => {

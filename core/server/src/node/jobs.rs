@@ -7,7 +7,7 @@ use raftbare_service::engine::{self, Done, Job};
 
 use super::Node;
 use crate::Stop;
-use crate::inbox::EncodedSnapshot;
+use crate::inbox::{EncodedSnapshot, Purpose};
 use crate::storage::disk::Task;
 use crate::storage::open::failure;
 
@@ -57,7 +57,7 @@ impl<M: StateMachine + Send> Node<M> {
         while let Some(export) = self.exports.pop_if(|_| is_decided) {
             let log = replica.node().log();
             match log.get_position_and_config(replica.applied()) {
-                _ if !export.is_for_new_cluster
+                _ if export.purpose != Purpose::Backup
                     && self.control.consistency_check().diverged_at().is_some() =>
                 {
                     let error = io::Error::other("this node has diverged from the majority");

@@ -18,7 +18,7 @@ use crate::Status;
 use crate::backend::state_transfer;
 use crate::cluster::quorum::Quorum;
 use crate::inbox::batcher::Batcher;
-use crate::inbox::{Call, Callback, InboxSender, Input, export};
+use crate::inbox::{Call, Callback, InboxSender, Input, Purpose, export};
 use crate::machine_type::MachineType;
 use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::{read_frame, read_value, write_frame, write_long, write_value};
@@ -328,8 +328,8 @@ impl Connections {
         let (mut sent, max) = (None, self.max_frame);
         loop {
             let request = timeout(IDLE, read_value(&mut stream, max)).await??;
-            if let Request::Transfer = request {
-                let state = export(&self.inbox, false).await;
+            if let Request::Transfer { wants_log } = request {
+                let state = export(&self.inbox, Purpose::Peer { wants_log }).await;
                 return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
                     .await;
             }

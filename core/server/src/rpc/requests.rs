@@ -69,7 +69,7 @@ impl Connections {
                 Response::NotModified
             }
             // A state transfer takes over the whole connection, so it cannot be handled here.
-            Request::Transfer => Response::Failed,
+            Request::Transfer { .. } => Response::Failed,
         }
     }
 

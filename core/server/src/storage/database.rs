@@ -5,14 +5,17 @@
 //! consistent but may lag behind the log. The store's snapshot is only a marker that the database is durable up to its
 //! index.
 
+pub(crate) mod backlog;
 pub(crate) mod catalog;
 pub(crate) mod error;
 pub(crate) mod files;
+pub(crate) mod log_queue;
 pub(crate) mod metadata;
 mod offline;
 pub(crate) mod receive_snapshot;
 pub(crate) mod schema;
 mod send_snapshot;
+pub(crate) mod transfer;
 pub(crate) mod vacuum;
 pub(crate) mod wal;
 

@@ -9,7 +9,7 @@ use super::atomic_file::temporary;
 use super::data_dir;
 use crate::util::checksum::Hasher;
 
-/// A buffer that is written once and then read. All but its tail spills to an unlinked temporary file, which is never
+/// A buffer that only grows, and is read at any offset. All but its tail spills to an unlinked temporary file, which is never
 /// fsynced.
 #[derive(Debug)]
 pub(crate) struct Spool {
@@ -88,6 +88,8 @@ impl Spool {
                 none.insert(file)
             }
         };
+        // A read can have moved the position.
+        file.seek(SeekFrom::Start(self.spilled))?;
         file.write_all(&self.tail)?;
         self.hasher.update(&self.tail);
         self.spilled += self.tail.len() as u64;

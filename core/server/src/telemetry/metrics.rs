@@ -50,9 +50,13 @@ pub(crate) fn render<M: StateMachine>(
     work: &Work,
     status: &Status,
     diagnostics: &Diagnostics,
+    wal_bytes: Option<u64>,
 ) -> String {
     let mut text = Text(render_status(status));
     write_raft(engine, &mut text);
+    if let Some(bytes) = wal_bytes {
+        text.gauge("wal_bytes", "Length of the WAL of the database.", bytes);
+    }
     write_versions(engine, &mut text);
     write_reachable_voters(status, diagnostics, &mut text);
     write_work(work, &mut text);

@@ -19,6 +19,7 @@ mod queries;
 mod queue;
 #[cfg(unix)]
 mod serial;
+mod slow_joins;
 mod strangers;
 mod tolerance;
 mod upgrades;

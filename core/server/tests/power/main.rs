@@ -41,6 +41,26 @@ async fn no_image_of_a_member_that_fetches_a_database_loses_a_write() {
     examine(&stories::member().await, &expected).await;
 }
 
+#[tokio::test]
+async fn the_entries_after_a_copy_are_durable_before_the_snapshot_that_needs_them() {
+    let cluster = stories::late_copy().await;
+    let node = &cluster.nodes[&3];
+    let record = fs::read(node.record()).unwrap();
+    let events = record::events(&record, node.disk().metadata().unwrap().ino());
+    let labels: Vec<_> = events.iter().map(|it| it.label()).collect();
+    let installed = labels.iter().rposition(|it| it == "rename to state.sqlite");
+    let labels = &labels[installed.unwrap()..];
+    let marker = labels.iter().position(|it| it == "rename to snapshot-");
+    let on_wal = |it: &&String| it.ends_with(" state.sqlite-wal");
+    let before_marker: Vec<_> = labels[..marker.unwrap()].iter().filter(on_wal).collect();
+    assert!(before_marker.iter().any(|it| it.starts_with("write")));
+    assert_eq!(
+        before_marker.last().unwrap().as_str(),
+        "sync state.sqlite-wal"
+    );
+    expect_no_loss(&Trial::new(&cluster, events)).await;
+}
+
 /// Checks images of a record. It must have the events with these labels, at least this often.
 async fn examine(cluster: &Cluster, expected: &[(&str, usize)]) {
     let node = &cluster.nodes[&cluster.recorded];

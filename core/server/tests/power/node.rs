@@ -156,13 +156,25 @@ impl Node {
     }
 }
 
+/// While this file exists, the node in this data directory does not check a copy that it has fetched.
+pub(crate) fn hold_of(directory: &Path) -> PathBuf {
+    directory.ancestors().nth(2).unwrap().join("hold")
+}
+
 /// Runs a node and ends the process, if [`Node`] has started it.
 pub(crate) async fn run_if_child() {
     let Some(settings) = child_settings::<Settings>() else {
         return;
     };
+    let hold = hold_of(&settings.directory);
+    let writer = move || {
+        while std::thread::current().name() == Some("raft-fetch") && hold.exists() {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        std::io::stderr()
+    };
     let log = tracing_subscriber::fmt().with_ansi(false);
-    log.with_writer(std::io::stderr).init();
+    log.with_writer(writer).init();
     let result = match settings.is_new {
         true => run::<Notes<true>>(settings).await,
         false => run::<Notes<false>>(settings).await,

@@ -1,10 +1,13 @@
 //! The work that a node does while its file operations are recorded.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::Path;
 
+use raftbare_kit::wait::until;
+
 use crate::cluster::{Cluster, FOR_LOG, FOR_WAL, SMALL, Size};
+use crate::node::hold_of;
 
 /// A node without others. Nobody can replace what it loses.
 pub(crate) async fn alone() -> Cluster {
@@ -77,6 +80,31 @@ pub(crate) async fn member() -> Cluster {
     kill_before(&mut cluster, "R state.sqlite", SMALL).await;
     cluster.write(5, FOR_LOG).await;
     cluster.node(3).shut_down().await.unwrap();
+    cluster
+}
+
+/// Node 3 of three needs the entries that its donor has applied during the check of the copy.
+pub(crate) async fn late_copy() -> Cluster {
+    let mut cluster = Cluster::start(3, Some(3)).await;
+    cluster.lead(1);
+    cluster.node(2).shut_down().await.unwrap();
+    miss_writes(&mut cluster, 1, 2).await;
+    cluster.node(1).start();
+    cluster.chapter("a late copy");
+    let directory = cluster.node(3).directory().to_owned();
+    File::create(hold_of(&directory)).unwrap();
+    cluster.node(3).start();
+    let has_begun = || {
+        directory
+            .join("state.new")
+            .metadata()
+            .is_ok_and(|it| it.len() > 0)
+    };
+    until("the copy has begun", has_begun).await;
+    cluster.write(12, FOR_LOG).await;
+    fs::remove_file(hold_of(&directory)).unwrap();
+    cluster.lead(2);
+    cluster.node(3).kill();
     cluster
 }
 

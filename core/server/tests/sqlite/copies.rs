@@ -2,16 +2,14 @@
 
 use std::fs;
 
-use raftbare_kit::log::{Pause, logged};
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Service, StopKind, recover, restore, restore_unsealed};
 
 use crate::cluster::{
     Cluster, Node, assert_stop, compact, database, has_problem, names, running, start,
-    until_snapshot,
 };
-use crate::scripts::{Scripts, add, ballast, script};
+use crate::scripts::{Scripts, add, script};
 
 #[tokio::test]
 async fn a_new_node_copies_the_database_while_writes_go_on() {
@@ -43,28 +41,6 @@ async fn a_new_node_copies_the_database_while_writes_go_on() {
     two.shutdown().await.unwrap();
     let two: Node = start(&cluster, 2).await;
     assert_eq!(names(&two).await, names(&one).await);
-}
-
-#[tokio::test]
-async fn a_node_whose_check_outlasts_the_log_says_so_and_copies_again() {
-    let (cluster, [one]) = running().await;
-    compact(&cluster, &one, &[1]).await;
-    let check = format!("all pages of {}", cluster.path(2).display());
-    let pause = Pause::at(&check);
-    let write = async {
-        logged(&check).await;
-        let copied = one.status().applied;
-        one.write(add("milk")).await.unwrap();
-        // The leader keeps 64 MiB of log for a member.
-        for _ in 0..80 {
-            one.write(ballast()).await.unwrap();
-        }
-        until_snapshot(&cluster, 1, copied + 20).await;
-        drop(pause);
-    };
-    let (two, ()): (Node, ()) = tokio::join!(start(&cluster, 2), write);
-    assert_eq!(names(&two).await, "milk");
-    logged("so this node needs another copy").await;
 }
 
 #[cfg(unix)]

@@ -19,7 +19,8 @@ const STEPS: [&str; 3] = [
 /// The program with the first `VERSION` steps.
 ///
 /// A command is a list of statements, and its answer the number of items. The "statements" `panic at 1 3`, `loop at 1` and
-/// `differ at 2` plant mistakes at these nodes, and one that begins with `?` ignores its error.
+/// `differ at 2` plant mistakes at these nodes, and one that begins with `?` ignores its error. `dawdle at 2 until FILE` is
+/// slow until that file exists.
 pub(crate) struct Scripts<const VERSION: usize = 1>;
 
 impl<const VERSION: usize> Database for Scripts<VERSION> {
@@ -49,6 +50,11 @@ impl<const VERSION: usize> Database for Scripts<VERSION> {
                 tables.execute("UPDATE items SET data = ?", [is_here(nodes)])?;
             } else if let Some(nodes) = line.strip_prefix("loop at ") {
                 while tables.query_one("SELECT ?", [is_here(nodes)], |row| row.get(0))? {}
+            } else if let Some(rest) = line.strip_prefix("dawdle at ") {
+                let (nodes, file) = rest.split_once(" until ").unwrap();
+                if is_here(nodes) && !std::path::Path::new(file).exists() {
+                    std::thread::sleep(std::time::Duration::from_millis(300));
+                }
             } else if let Some(sql) = line.strip_prefix('?') {
                 let _ = tables.execute(sql, []);
             } else {

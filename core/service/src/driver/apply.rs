@@ -194,6 +194,25 @@ impl<S: ReplicatedState> Applier<S> {
         self.drop_tickets(emit);
     }
 
+    /// Returns whether [`apply_ahead`](Self::apply_ahead) must wait, because of a pause, a commit, or entries that the log has.
+    pub(super) fn must_wait_to_apply_ahead<P: Payload>(&self, replica: &Replica<P>) -> bool {
+        self.is_paused
+            || self.state.needs_commit()
+            || self.applied(replica) < replica.applied().get()
+    }
+
+    /// Applies a committed entry that the replica has not delivered. The state must have all earlier commands. Returns `false`
+    /// if apply halts or the state is poisoned.
+    pub(super) fn apply_ahead(&mut self, index: u64, command: Option<&[u8]>) -> bool {
+        self.fall_behind();
+        self.last_applied = index.saturating_sub(1);
+        let is_applied = command.is_none_or(|it| self.try_apply(index, it).is_some());
+        if is_applied {
+            self.last_applied = index;
+        }
+        is_applied
+    }
+
     /// Reports an unknown outcome for the proposals that a snapshot has covered.
     fn drop_tickets<P>(&mut self, emit: &mut impl FnMut(Event<'_, S, P>)) {
         while let Some(&ticket) = self.tickets.front()

@@ -15,6 +15,21 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         old
     }
 
+    pub(crate) fn must_wait_to_apply_ahead(&self) -> bool {
+        self.applier.must_wait_to_apply_ahead(&self.replica)
+    }
+
+    /// Applies a committed entry that is not in the log, after `prepare` has seen the state. Returns whether that succeeds.
+    pub(crate) fn apply_ahead(
+        &mut self,
+        index: u64,
+        command: Option<&[u8]>,
+        prepare: impl FnOnce(&mut S),
+    ) -> bool {
+        prepare(&mut self.applier.state);
+        self.applier.apply_ahead(index, command)
+    }
+
     pub(crate) fn is_poisoned(&self) -> bool {
         self.applier.is_poisoned()
     }

@@ -57,8 +57,8 @@ use crate::state::sessions::{ACK_ONLY, FIRST_SEQ};
 pub struct PoisonRecovery {
     /// The log was scanned for skip entries up to this position.
     scanned_to: LogPosition,
-    /// The last log index when this process started. A node applies only entries that it has stored, so no earlier
-    /// process has applied a later entry.
+    /// The last log index when this process started. A node responds only to commands that it has stored, so no earlier
+    /// process has acknowledged a later entry.
     last_index_at_start: u64,
     /// The commands up to `last_index_at_start` that no earlier process has applied either.
     never_applied: Vec<u64>,

@@ -9,11 +9,18 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use tracing::warn;
+
+use super::read_gate::ReadGate;
 use crate::storage::database::error::{DatabaseError, Result};
-use crate::storage::database::wal::Wal;
+use crate::storage::database::wal::{Wal, WalSize};
 
 /// The size at which a WAL is checkpointed, in bytes.
 const FULL_WAL: u64 = 32 << 20;
+/// New reads wait once this many bytes of a WAL are checkpointed, and the WAL still has not restarted.
+const OVERLAPPED_WAL: u64 = 48 << 20;
+/// The size at which a WAL is a problem.
+const LARGE_WAL: u64 = 128 << 20;
 /// The thread tries to get the pending bytes down to this number before it pauses apply.
 const MAX_PENDING: u64 = 4 << 20;
 /// A WAL of any size is checkpointed if that cuts an eighth off the database file, and at least this many bytes.
@@ -30,6 +37,8 @@ pub(super) enum Event {
     /// The node must commit, pause apply, and call [`Checkpoints::restart`].
     WantsPause,
     PauseOver,
+    /// The WAL has grown beyond [`LARGE_WAL`], or has been checkpointed since.
+    WalIsLarge(bool),
     Failed(DatabaseError),
 }
 
@@ -49,11 +58,14 @@ pub(super) struct Checkpoints {
 impl Checkpoints {
     pub(super) fn start(
         wal: Arc<Wal>,
+        gate: Arc<ReadGate>,
         notify: impl Fn(Event) + Send + 'static,
     ) -> io::Result<Self> {
         let (jobs, inbox) = channel();
         let run = move || {
-            run(&wal, &inbox, &notify).unwrap_or_else(|error| notify(Event::Failed(error)));
+            let result = run(&wal, &gate, &inbox, &notify);
+            gate.retire();
+            result.unwrap_or_else(|error| notify(Event::Failed(error)));
         };
         let thread = thread::Builder::new()
             .name("raft-checkpoint".into())
@@ -86,14 +98,17 @@ impl Drop for Checkpoints {
     }
 }
 
-fn run(wal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
+fn run(wal: &Wal, gate: &ReadGate, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
     // The earliest time for the next checkpoint, or `None` while a pause is requested.
     let mut next = Some(Instant::now());
+    let mut drain = Drain::new(gate);
+    let mut is_large = false;
     loop {
         match jobs.recv_timeout(POLL_INTERVAL) {
             Ok(Job::Sync(then)) => wal.sync().map(|()| then())?,
             Ok(Job::Restart) => {
                 wal.restart()?;
+                drain.end(wal.size()?);
                 notify(Event::PauseOver);
                 next = Some(Instant::now() + MIN_PAUSE_INTERVAL);
             }
@@ -101,16 +116,81 @@ fn run(wal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
         wal.check_linked()?;
-        if next.is_some_and(|it| it <= Instant::now()) && copy_most(wal)? {
+        let size = wal.size()?;
+        if is_large != (size.pending > 0 && size.len > LARGE_WAL) {
+            is_large = !is_large;
+            notify(Event::WalIsLarge(is_large));
+        }
+        limit_copies(wal, size);
+        if next.is_none_or(|it| Instant::now() < it) || drain.must_wait(wal, size) {
+            continue;
+        }
+        if copy_most(wal, size)? {
             notify(Event::WantsPause);
             next = None;
+        } else {
+            // A reader that does not pass the gate holds the WAL back.
+            drain.end(wal.size()?);
+        }
+    }
+}
+
+/// Aborts the copies once the WAL has taken half of the free space. Its checkpoint can need the other half.
+fn limit_copies(wal: &Wal, size: WalSize) {
+    if wal.has_copy() && size.pending > wal.free_disk_space() {
+        warn!(
+            megabytes = size.pending / 1_000_000,
+            "the WAL has grown too much for this node's disk, so the copies and backups of the database fail: free some \
+             space, or reduce the writes"
+        );
+        wal.abort_copies();
+    }
+}
+
+/// Holds new reads back until the running reads have ended, if overlapping reads keep the WAL from restarting.
+///
+/// A single long read stops the checkpoints at its beginning. Overlapping reads let them advance, but never to the end. So the
+/// checkpointed part of the WAL tells the two apart, and a single long read delays no other.
+struct Drain<'a> {
+    gate: &'a ReadGate,
+    is_running: bool,
+    /// The checkpointed bytes at the end of the last drain, until the WAL has restarted.
+    drained: u64,
+}
+
+impl<'a> Drain<'a> {
+    fn new(gate: &'a ReadGate) -> Self {
+        Self {
+            gate,
+            is_running: false,
+            drained: 0,
+        }
+    }
+
+    /// Begins a drain if one is due. Returns whether the next checkpoint must wait for readers.
+    fn must_wait(&mut self, wal: &Wal, size: WalSize) -> bool {
+        if size.checkpointed() < self.drained {
+            self.drained = 0;
+        }
+        // No checkpoint runs during a copy, so reads would wait in vain.
+        let can_help = size.pending > 0 && !wal.has_copy();
+        if can_help && size.checkpointed() >= self.drained + OVERLAPPED_WAL {
+            self.is_running = true;
+            self.gate.close();
+        }
+        self.is_running && can_help && self.gate.has_timely_reader()
+    }
+
+    fn end(&mut self, size: WalSize) {
+        if std::mem::take(&mut self.is_running) {
+            self.drained = size.checkpointed();
+            self.gate.open();
         }
     }
 }
 
 /// Returns whether the WAL is full or the database has shrunk, and a pause would complete a checkpoint.
-fn copy_most(wal: &Wal) -> Result<bool> {
-    let fill = wal.size()?;
+fn copy_most(wal: &Wal, fill: WalSize) -> Result<bool> {
     if fill.pending == 0 {
         return Ok(false);
     }
@@ -123,7 +203,7 @@ fn copy_most(wal: &Wal) -> Result<bool> {
         return Ok(has_shrunk()?
             && wal
                 .checkpoint()?
-                .is_some_and(|it| it.len - it.pending >= fill.len)
+                .is_some_and(|it| it.checkpointed() >= fill.len)
             && has_shrunk()?);
     }
     for _ in 0..ATTEMPTS {

@@ -1,7 +1,7 @@
 //! [`Fetcher`]: downloads another member's database into the staging file, verifies it, and retries with backoff.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{self, JoinHandle};
@@ -13,9 +13,10 @@ use tracing::{info, warn};
 
 use crate::backend::state_transfer;
 use crate::net::peers::Peers;
+use crate::storage::database::backlog::{Backlog, Limit};
 use crate::storage::database::error::{DatabaseError, Result};
-use crate::storage::database::files;
 use crate::storage::database::receive_snapshot::{self, Part};
+use crate::storage::database::{files, transfer};
 
 /// The bounds of the exponential backoff after a failure.
 const BACKOFF_MS: (u64, u64) = (500, 30_000);
@@ -25,6 +26,8 @@ const BUFFERED: usize = 8;
 pub(super) struct Fetcher {
     peers: Arc<Peers>,
     path: PathBuf,
+    /// The directory for the temporary file of a backlog.
+    store_dir: Arc<Path>,
     running: Option<Transfer>,
     /// The number of failed transfers in a row. It selects the donor and the backoff.
     attempts: u32,
@@ -35,17 +38,30 @@ pub(super) struct Fetcher {
 
 struct Transfer {
     from: NodeId,
+    wants_log: bool,
+    /// The network task ends when this is dropped.
+    backlog: Arc<Backlog>,
     network: AbortHandle,
     disk: JoinHandle<Result<u64>>,
     /// Cancels the integrity check, which takes minutes for a large file.
     is_cancelled: Arc<AtomicBool>,
 }
 
+/// How a transfer has ended.
+pub(super) enum Outcome {
+    /// The staged file is an intact copy that is new enough. The backlog has the entries after the copy, as far as the donor
+    /// sends them.
+    Fetched { from: NodeId, backlog: Arc<Backlog> },
+    /// The log has the reason.
+    Failed { from: NodeId, limit: Option<Limit> },
+}
+
 impl Fetcher {
-    pub(super) fn new(peers: Arc<Peers>, path: PathBuf) -> Self {
+    pub(super) fn new(peers: Arc<Peers>, path: PathBuf, store_dir: Arc<Path>) -> Self {
         Self {
             peers,
             path,
+            store_dir,
             running: None,
             attempts: 0,
             not_before_ms: 0,
@@ -53,9 +69,9 @@ impl Fetcher {
         }
     }
 
-    /// Returns the member from which a copy is arriving.
-    pub(super) fn donor(&self) -> Option<NodeId> {
-        self.running.as_ref().map(|it| it.from)
+    /// Returns the member from which a copy is arriving, and the entries that arrive with that copy.
+    pub(super) fn source(&self) -> Option<(NodeId, &Backlog)> {
+        self.running.as_ref().map(|it| (it.from, &*it.backlog))
     }
 
     /// Returns the members that have sent a damaged database.
@@ -67,11 +83,16 @@ impl Fetcher {
     pub(super) fn restart(&mut self, donor: NodeId, now_ms: u64) {
         self.cancel();
         self.not_before_ms = 0;
-        self.begin(&[donor], now_ms);
+        self.begin(&[donor], false, now_ms);
     }
 
     /// Starts a transfer from one of these members, unless a transfer is running or the backoff has not expired.
-    pub(super) fn begin(&mut self, donors: &[NodeId], now_ms: u64) {
+    ///
+    /// Set `wants_log` if this node's own log will not continue the copy. A transfer without the log then starts again.
+    pub(super) fn begin(&mut self, donors: &[NodeId], wants_log: bool, now_ms: u64) {
+        if wants_log && self.running.as_ref().is_some_and(|it| !it.wants_log) {
+            self.cancel();
+        }
         self.damaged.retain(|it| donors.contains(it));
         if donors.is_empty() && now_ms > self.not_before_ms + BACKOFF_MS.1 {
             self.attempts = 0;
@@ -97,39 +118,56 @@ impl Fetcher {
         else {
             return self.back_off(now_ms);
         };
+        let backlog = Arc::new(Backlog::new(self.store_dir.clone()));
+        let weak_backlog = Arc::downgrade(&backlog);
         let network = self.peers.links.runtime().spawn(async move {
             let receive = async {
-                receive_snapshot::receive(
-                    &mut state_transfer::request(&peers, from.get()).await?,
-                    &sender,
-                )
-                .await
+                let mut stream = state_transfer::request(&peers, from.get(), wants_log).await?;
+                transfer::receive(&mut stream, &sender, &weak_backlog).await
             };
-            if let Err(error) = receive.await {
-                let _ = sender.send(Part::Failed(error)).await;
+            let result = receive.await;
+            if let Some(backlog) = weak_backlog.upgrade() {
+                backlog.end(result.as_ref().ok().copied().flatten());
             }
+            // The thread no longer listens if it has the whole copy.
+            let error = match result {
+                Ok(None) => return,
+                Ok(Some(limit)) => {
+                    warn!(%from, "the transfer has ended early: {}", limit.reason());
+                    return;
+                }
+                Err(error) => error,
+            };
+            let _ = sender.send(Part::Failed(error)).await;
         });
         self.running = Some(Transfer {
             from,
+            wants_log,
+            backlog,
             network: network.abort_handle(),
             disk,
             is_cancelled,
         });
     }
 
-    /// Returns whether a transfer has finished with an intact database that is newer than `index`. Fails only on an error of
-    /// this node's disk.
-    pub(super) fn has_newer(&mut self, index: u64, now_ms: u64) -> Result<bool> {
-        let Some(Transfer { from, disk, .. }) = self.running.take_if(|it| it.disk.is_finished())
+    /// Returns the outcome of a transfer that has ended. Its copy must be newer than `index`. Fails only on an error of this
+    /// node's disk.
+    pub(super) fn poll(&mut self, index: u64, now_ms: u64) -> Result<Option<Outcome>> {
+        let Some(Transfer {
+            from,
+            disk,
+            backlog,
+            ..
+        }) = self.running.take_if(|it| it.disk.is_finished())
         else {
-            return Ok(false);
+            return Ok(None);
         };
         self.damaged.remove(&from);
         match disk.join() {
             Ok(Ok(fetched)) if fetched > index => {
                 info!(%from, index = fetched, "has fetched a database");
                 self.attempts = 0;
-                return Ok(true);
+                return Ok(Some(Outcome::Fetched { from, backlog }));
             }
             // Each further attempt would fill the disk again, and hold back the checkpoints of that member.
             Ok(Err(DatabaseError::Other(reason))) => {
@@ -145,12 +183,14 @@ impl Fetcher {
                 );
                 self.damaged.insert(from);
             }
+            Ok(Err(_)) if backlog.limit().is_some() => {}
             Ok(Err(reason)) => warn!(%from, %reason, "cannot fetch a database"),
             _ => info!(%from, "the database of that member is not new enough"),
         }
         let _ = files::remove(&self.path);
         self.back_off(now_ms);
-        Ok(false)
+        let limit = backlog.limit();
+        Ok(Some(Outcome::Failed { from, limit }))
     }
 
     fn back_off(&mut self, now_ms: u64) {

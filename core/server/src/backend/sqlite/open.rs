@@ -11,6 +11,7 @@ use tracing::warn;
 use super::checkpoints::{Checkpoints, Event};
 use super::database::Database;
 use super::page_check::PageCheck;
+use super::read_gate::ReadGate;
 use super::read_pool::ReadPool;
 use super::rehearsal::Rehearsal;
 use super::schema::{self, Failure, Schema};
@@ -38,6 +39,8 @@ pub(super) struct OpenDatabase<D> {
     pub(super) failed_step: Option<Failure>,
     pub(super) checkpoints: Checkpoints,
     pub(super) wal: Arc<Wal>,
+    /// Whether the WAL is so long that the status should say so.
+    pub(super) is_wal_large: bool,
     events: Receiver<Event>,
     /// The bookmark of the last commit.
     cursor: MetadataCursor,
@@ -58,13 +61,15 @@ impl<D: Database> OpenDatabase<D> {
         )?;
         check(Schema::of::<D>(), &connection)?;
         let (wal, (event_sender, events)) = (Arc::new(Wal::open(&path)?), EventSender::new(inbox));
+        let gate = Arc::new(ReadGate::default());
         Ok(Self {
-            read_pool: ReadPool::new(&path),
+            read_pool: ReadPool::new(&path, gate.clone()),
             page_check: PageCheck::start(&path, D::prepare)?,
             rehearsal: Rehearsal::new(Schema::of::<D>(), files.clone()),
             failed_step: None,
-            checkpoints: Checkpoints::start(wal.clone(), move |it| event_sender.send(it))?,
+            checkpoints: Checkpoints::start(wal.clone(), gate, move |it| event_sender.send(it))?,
             wal,
+            is_wal_large: false,
             events,
             cursor: resume(connection, engine)?,
         })
@@ -104,6 +109,7 @@ impl<D: Database> OpenDatabase<D> {
                     self.checkpoints.restart();
                 }
                 Event::PauseOver => engine.set_paused(false),
+                Event::WalIsLarge(is_large) => self.is_wal_large = is_large,
                 Event::Failed(error) => return Err(error),
             }
         }

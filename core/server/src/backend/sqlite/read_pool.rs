@@ -14,6 +14,7 @@ use tracing::warn;
 
 use super::database::Database;
 use super::functions;
+use super::read_gate::ReadGate;
 use super::state::Sqlite;
 use super::writer::Writer;
 use crate::erased::AnyState;
@@ -38,6 +39,7 @@ struct Shared<D> {
     path: PathBuf,
     queue: Mutex<Queue>,
     wakeup: Condvar,
+    gate: Arc<ReadGate>,
     is_closed: Arc<AtomicBool>,
     /// The deadline and the connection of each thread.
     readers: Mutex<HashMap<ThreadId, (Deadline, InterruptHandle)>>,
@@ -51,7 +53,7 @@ struct Queue {
 }
 
 impl<D: Database> ReadPool<D> {
-    pub(super) fn new(path: &Path) -> Self {
+    pub(super) fn new(path: &Path, gate: Arc<ReadGate>) -> Self {
         let shared = Shared {
             path: path.to_owned(),
             queue: Mutex::new(Queue {
@@ -59,6 +61,7 @@ impl<D: Database> ReadPool<D> {
                 idle: 0,
             }),
             wakeup: Condvar::new(),
+            gate,
             is_closed: Arc::default(),
             readers: Mutex::default(),
             database: PhantomData,
@@ -106,6 +109,7 @@ impl<D> Drop for ReadPool<D> {
         self.shared.is_closed.store(true, Relaxed);
         drop(queue);
         self.shared.wakeup.notify_all();
+        self.shared.gate.retire();
         // An interrupt between two statements has no effect.
         while !self.threads.iter().all(JoinHandle::is_finished) {
             lock(&self.shared.readers)
@@ -121,6 +125,7 @@ impl<D: Database> Shared<D> {
     fn run(&self) {
         let mut state = None;
         while let Some(then) = self.next() {
+            let pass = self.gate.enter();
             let begun = self
                 .begin(&mut state)
                 .inspect_err(|error| warn!(%error, "cannot read the database"));
@@ -134,6 +139,7 @@ impl<D: Database> Shared<D> {
             Deadline::of_this_thread().clear();
             // A transaction that stays open would keep the WAL from being reused.
             state.take_if(|it| run(it, "ROLLBACK").is_err());
+            drop(pass);
             lock(&self.queue).idle += 1;
             last_step.into_iter().for_each(|step| step());
         }

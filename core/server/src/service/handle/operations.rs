@@ -11,7 +11,7 @@ use tracing::warn;
 use super::NodeHandle;
 use crate::cluster::reachability::{check_removal, check_transfer};
 use crate::cluster::{bootstrap, problems};
-use crate::inbox::{Call, Exported, VisitContext, export};
+use crate::inbox::{Call, Exported, Purpose, VisitContext, export};
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::util::tasks::{job, task};
@@ -73,7 +73,7 @@ impl NodeHandle {
         if problems::has_diverged(&self.status()) {
             warn!("{}", problems::DIVERGED_BACKUP);
         }
-        match export(&self.inbox, true).await {
+        match export(&self.inbox, Purpose::Backup).await {
             Some(exported) => exported,
             None => Err(io::Error::other(Error::Stopped(self.stopped().await))),
         }

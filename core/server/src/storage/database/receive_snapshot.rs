@@ -1,4 +1,4 @@
-//! Receives a copy of a database: first the bytes of the database file, then the bytes of its WAL.
+//! Stores a copy of a database: first the bytes of the database file, then the bytes of its WAL.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -7,23 +7,14 @@ use std::path::{Path, PathBuf};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use tokio::io::AsyncRead;
-use tokio::sync::mpsc::{Receiver, Sender};
-use tokio::time::timeout;
+use tokio::sync::mpsc::Receiver;
 use tracing::info;
 
 use super::error::{DatabaseError::Interrupted, Result};
 use super::files;
 use super::metadata;
-use crate::net::frames::{read_frame, read_value};
 use crate::storage::data_dir;
 
-/// The maximum length of a frame's content.
-pub(super) const MAX_CHUNK: usize = 1 << 20;
-/// Marks a transfer as a database. It takes the position that a snapshot's index has in the first frame.
-pub(super) const DATABASE_TAG: u64 = u64::MAX;
-/// The timeout for each frame.
-const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// An fsync starts after this many bytes. The limit is low, because the Raft log's fsync can queue behind this fsync.
 const MAX_UNSYNCED: u64 = 16 << 20;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
@@ -33,29 +24,9 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) enum Part {
     /// The transfer begins, with the length of the database file.
     Begin(u64),
-    /// The next chunk. An empty chunk ends the transfer.
+    /// The next chunk. An empty chunk ends the copy.
     Bytes(Vec<u8>),
     Failed(io::Error),
-}
-
-/// Reads a transfer from a peer, and forwards its parts to `to`.
-pub(crate) async fn receive(
-    from: &mut (impl AsyncRead + Unpin),
-    to: &Sender<Part>,
-) -> io::Result<()> {
-    let (DATABASE_TAG, len) = timeout(FRAME_TIMEOUT, read_value(from, MAX_CHUNK)).await?? else {
-        return Err(io::Error::other(
-            "that node has no database: run the same application on all nodes",
-        ));
-    };
-    let mut part = Part::Begin(len);
-    loop {
-        let is_last = matches!(&part, Part::Bytes(it) if it.is_empty());
-        if to.send(part).await.is_err() || is_last {
-            return Ok(());
-        }
-        part = Part::Bytes(timeout(FRAME_TIMEOUT, read_frame(from, MAX_CHUNK)).await??);
-    }
 }
 
 /// Writes the parts to `path` as a database, and returns its applied index.
@@ -68,7 +39,7 @@ pub(crate) fn store(mut parts: Receiver<Part>, path: &Path) -> Result<u64> {
             Some(Part::Bytes(bytes)) if staged.write(&bytes)? => {}
             Some(Part::Bytes(_)) => return staged.finish(),
             Some(Part::Failed(error)) => return Err(Interrupted(error.to_string())),
-            None => return Err(Interrupted("this node is stopping".into())),
+            None => return Err(Interrupted("the transfer has ended".into())),
         }
     }
 }

@@ -1,7 +1,8 @@
-//! [`SnapshotSender`]: streams a copy of a live database to a peer or into a backup.
+//! [`SnapshotSender`]: reads a copy of a live database, for a peer or a backup.
 //!
-//! While checkpoints are suspended, the database file does not change and the WAL only grows. So both are copied as raw
-//! bytes, at the speed of the disk. The WAL comes last, so the copy is nearly current when it ends.
+//! While checkpoints are suspended, the database file does not change and the WAL only grows. So the copy consists of raw
+//! bytes, read at the speed of the disk. It has the state at its beginning: the file, and the WAL as far as it reached then.
+//! Usually a checkpoint makes that WAL unnecessary.
 
 use std::error::Error as _;
 use std::fs;
@@ -9,77 +10,46 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
-use std::time::Duration;
 
-use tokio::io::AsyncWrite;
-use tokio::task::spawn_blocking;
-use tokio::time::timeout;
 use tracing::info;
 
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
-use super::receive_snapshot::{DATABASE_TAG, MAX_CHUNK, StagedCopy};
-use super::wal::{HEADER, Wal};
+use super::receive_snapshot::StagedCopy;
+use super::wal::{DATABASE, HEADER, Suspension, WAL, Wal};
 use crate::StopKind;
-use crate::net::frames::{write_long, write_value};
 use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
 use crate::util::lock::lock;
 
-/// The timeout for each frame. It bounds how long a stuck receiver can block checkpoints.
-const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
-/// How many times the copy catches up with the growing WAL.
-const MAX_ROUNDS: usize = 8;
+/// The maximum length of a chunk.
+pub(super) const MAX_CHUNK: usize = 1 << 20;
 
-/// A copy in progress. Checkpoints are suspended until it is dropped.
+/// A copy in progress. Checkpoints are suspended from [`begin`](Self::begin) until it is dropped.
 #[derive(Debug)]
 pub(crate) struct SnapshotSender {
     wal: Arc<Wal>,
-    /// The header of the WAL. `None` while the database file is being copied.
-    header: Option<Vec<u8>>,
-    /// The offset of the next byte in the current file. At most `end`.
+    suspension: Option<Suspension>,
+    database_len: u64,
+    /// The number of bytes that the copy needs of the WAL. Can be 0.
+    wal_len: u64,
+    /// The header of the WAL at the beginning. Empty if `wal_len` is 0.
+    wal_header: Vec<u8>,
+    /// The number of bytes that were read of both files.
     offset: u64,
-    /// The offset at which the current round ends.
-    end: u64,
-    /// The number of rounds over the WAL that have begun.
-    rounds: usize,
 }
 
 impl SnapshotSender {
-    /// Starts a copy, which will contain at least the transactions that are committed now.
+    /// Prepares a copy, which will contain at least the transactions that are committed now.
     pub(crate) fn new(wal: Arc<Wal>) -> Self {
-        wal.copies.fetch_add(1, SeqCst);
-        wal.bulk_copies.fetch_add(1, SeqCst);
         Self {
             wal,
-            header: None,
+            suspension: None,
+            database_len: 0,
+            wal_len: 0,
+            wal_header: Vec::new(),
             offset: 0,
-            end: 0,
-            rounds: 0,
         }
-    }
-
-    /// Sends a frame with the length of the database file, then frames with that file and the WAL, then an empty frame.
-    pub(crate) async fn send(self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
-        let (mut copy, len) = self.blocking(Self::begin).await?;
-        info!(len, "sending the database");
-        write_value(to, &(DATABASE_TAG, len), MAX_CHUNK).await?;
-        loop {
-            let part;
-            (copy, part) = copy.blocking(Self::next).await?;
-            timeout(FRAME_TIMEOUT, write_long(to, [&[], &part, &[]])).await??;
-            if part.is_empty() {
-                return Ok(());
-            }
-        }
-    }
-
-    async fn blocking<T: Send + 'static>(
-        mut self,
-        step: fn(&mut Self) -> Result<T>,
-    ) -> io::Result<(Self, T)> {
-        let result = spawn_blocking(move || step(&mut self).map(|it| (self, it)));
-        result.await?.map_err(io::Error::other)
     }
 
     /// Writes the copy as a single file, which replaces an existing file only once the copy is complete and verified.
@@ -125,96 +95,149 @@ impl SnapshotSender {
         staged.finish().map(drop)
     }
 
-    /// Waits for any running checkpoint, and returns the length of the database file.
-    fn begin(&mut self) -> Result<u64> {
-        self.wal.size()?;
-        self.end = self.wal.database_len();
-        Ok(self.end)
+    /// Suspends the checkpoints, and returns the length of the database file.
+    pub(super) fn begin(&mut self) -> Result<u64> {
+        let (suspension, size) = self.wal.suspend_checkpoints()?;
+        self.suspension = Some(suspension);
+        self.database_len = self.wal.database_len();
+        if size.pending > 0 {
+            self.wal_len = HEADER + size.len;
+            self.wal_header = self.read(WAL, 0, HEADER)?;
+        }
+        Ok(self.database_len)
     }
 
-    /// Returns the next bytes of one of the two files. At the end, the result is empty.
-    fn next(&mut self) -> Result<Vec<u8>> {
-        if self.offset == self.end {
-            self.begin_round()?;
+    /// Returns the next chunk, which is from one of the two files. At the end, the result is empty.
+    pub(super) fn next(&mut self) -> Result<Vec<u8>> {
+        let chunk = match self.offset.checked_sub(self.database_len) {
+            None => self.read(DATABASE, self.offset, self.database_len),
+            Some(offset) => self.read(WAL, offset, self.wal_len),
+        };
+        // These checks follow the read, so the chunk is from before any change.
+        if self.lacks_room() {
+            return Err(DatabaseError::new(
+                StopKind::DiskFull,
+                "the WAL has grown too much for this node's disk during the copy: free some space, or reduce the writes",
+            ));
         }
-        let len = (self.end - self.offset).min(MAX_CHUNK as u64);
-        let part = self.read(usize::from(self.header.is_some()), self.offset, len)?;
-        self.offset += len;
-        // A fully checkpointed WAL can restart once, even during a copy. Its header changes then.
-        let is_mixed = len == 0 && self.offset > 0 && self.header != Some(self.read(1, 0, HEADER)?);
-        match is_mixed || self.wal.is_closed.load(SeqCst) {
-            true => Err(DatabaseError::new(
+        // A WAL that was completely checkpointed just before the copy can restart once. Its header changes then.
+        let has_restarted = self.wal_len > 0 && self.wal_header != self.read(WAL, 0, HEADER)?;
+        if has_restarted || self.wal.is_closed.load(SeqCst) {
+            return Err(DatabaseError::new(
                 StopKind::Other,
                 "the database has changed during the copy: try again",
-            )),
-            false => Ok(part),
+            ));
         }
+        let chunk = chunk?;
+        self.offset += chunk.len() as u64;
+        Ok(chunk)
     }
 
-    fn begin_round(&mut self) -> Result<()> {
-        let size = self.wal.size()?;
-        // A fully checkpointed WAL is not needed, and the next commit would overwrite it.
-        let is_needed = size.pending > 0 || self.header.is_some();
-        let len = if is_needed { size.len } else { 0 };
-        if self.header.is_none() {
-            self.header = Some(self.read(1, 0, len.min(HEADER))?);
-            self.wal.bulk_copies.fetch_sub(1, SeqCst);
-            (self.offset, self.end) = (0, 0);
-        }
-        self.rounds += 1;
-        if len > 0 && self.rounds <= MAX_ROUNDS {
-            // After a short round, the receiver catches up faster from the Raft log.
-            let is_short = (HEADER + len).saturating_sub(self.end) < MAX_CHUNK as u64;
-            self.rounds = if is_short { MAX_ROUNDS } else { self.rounds };
-            self.end = self.end.max(HEADER + len);
-        }
-        Ok(())
+    /// Returns whether the checkpoints have resumed, which makes this copy fail, because the disk lacks room for the WAL.
+    pub(super) fn lacks_room(&self) -> bool {
+        self.suspension.as_ref().is_some_and(Suspension::is_lifted)
     }
 
-    fn read(&self, file: usize, offset: u64, len: u64) -> io::Result<Vec<u8>> {
-        let (mut file, mut bytes) = (lock(&self.wal.readable[file]), vec![0; len as usize]);
-        file.seek(SeekFrom::Start(offset))?;
+    /// Reads up to a chunk of a file, from `start` towards `end`.
+    fn read(&self, file: usize, start: u64, end: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; (end - start).min(MAX_CHUNK as u64) as usize];
+        let mut file = lock(&self.wal.readable[file]);
+        file.seek(SeekFrom::Start(start))?;
         file.read_exact(&mut bytes).map(|()| bytes)
-    }
-}
-
-impl Drop for SnapshotSender {
-    fn drop(&mut self) {
-        self.wal.copies.fetch_sub(1, SeqCst);
-        if self.header.is_none() {
-            self.wal.bulk_copies.fetch_sub(1, SeqCst);
-        }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use rusqlite::Connection;
+
     use super::*;
 
-    #[test]
-    fn a_checkpoint_does_not_change_the_file_under_a_copy() -> Result<()> {
-        let dir = tempfile::tempdir()?;
-        let files = Files::of(dir.path());
-        let tables = files.open()?;
-        tables.execute_batch("CREATE TABLE raftbare AS SELECT 0 AS applied, NULL AS bytes")?;
-        let wal = Arc::new(Wal::open(&files.database())?);
-        let write = |index: u8| {
-            let sql = "UPDATE raftbare SET applied = ?, bytes = ?";
-            tables.execute(sql, (index, vec![index; 2 * MAX_CHUNK]))?;
-            wal.checkpoint()
-        };
-        write(1)?;
+    /// A database in which transaction `index` fills two chunks with that number.
+    struct Source {
+        files: Files,
+        tables: Connection,
+        wal: Arc<Wal>,
+        _dir: tempfile::TempDir,
+    }
 
-        let mut copy = SnapshotSender::new(wal.clone());
-        let mut staged = StagedCopy::create(&files.staged())?;
-        staged.set_database_len(copy.begin()?);
-        staged.write(&copy.next()?)?;
-        write(2)?;
-        while staged.write(&copy.next()?)? {}
-        assert_eq!(staged.finish()?, 2);
-        let copied = files::connect(&files.staged())?;
-        let bytes: Vec<u8> = copied.query_one("SELECT bytes FROM raftbare", [], |it| it.get(0))?;
-        assert!(bytes == vec![2; 2 * MAX_CHUNK], "the copy mixes two states");
+    impl Source {
+        fn new() -> Result<Self> {
+            let dir = tempfile::tempdir()?;
+            let files = Files::of(dir.path());
+            let tables = files.open()?;
+            tables.execute_batch("CREATE TABLE raftbare AS SELECT 0 AS applied, NULL AS bytes")?;
+            let wal = Arc::new(Wal::open(&files.database())?);
+            Ok(Self {
+                files,
+                tables,
+                wal,
+                _dir: dir,
+            })
+        }
+
+        fn write(&self, index: u8) -> Result<()> {
+            let sql = "UPDATE raftbare SET applied = ?, bytes = ?";
+            self.tables
+                .execute(sql, (index, vec![index; 2 * MAX_CHUNK]))?;
+            Ok(())
+        }
+
+        /// Makes a copy, and tries a transaction and a checkpoint after each chunk. Returns the index and the bytes copied.
+        fn copy(&self) -> Result<(u64, u64)> {
+            let mut copy = SnapshotSender::new(self.wal.clone());
+            files::remove(&self.files.staged())?;
+            let mut staged = StagedCopy::create(&self.files.staged())?;
+            staged.set_database_len(copy.begin()?);
+            while staged.write(&copy.next()?)? {
+                self.write(100 + (copy.offset >> 20) as u8)?;
+                self.wal.checkpoint()?;
+            }
+            let index = staged.finish()?;
+            let copied = files::connect(&self.files.staged())?;
+            let bytes: Vec<u8> =
+                copied.query_one("SELECT bytes FROM raftbare", [], |it| it.get(0))?;
+            assert!(bytes == vec![index as u8; 2 * MAX_CHUNK], "mixed states");
+            Ok((index, copy.offset))
+        }
+    }
+
+    #[test]
+    fn a_copy_has_the_state_at_its_beginning_and_no_wal() -> Result<()> {
+        let source = Source::new()?;
+        (1..=3).try_for_each(|index| source.write(index))?;
+        assert_eq!(source.copy()?, (3, source.wal.database_len()));
+        Ok(())
+    }
+
+    #[test]
+    fn a_copy_has_the_wal_if_a_reader_prevents_the_checkpoint() -> Result<()> {
+        let source = Source::new()?;
+        source.write(1)?;
+        let reader = files::connect_to_read(&source.files.database())?;
+        reader.execute_batch("BEGIN; SELECT 1 FROM raftbare")?;
+        source.write(2)?;
+        let wal_len = HEADER + source.wal.size()?.len;
+        assert_eq!(source.copy()?, (2, source.wal.database_len() + wal_len));
+        Ok(())
+    }
+
+    #[test]
+    fn a_copy_fails_once_the_checkpoints_have_resumed() -> Result<()> {
+        let source = Source::new()?;
+        source.write(1)?;
+        let mut copy = SnapshotSender::new(source.wal.clone());
+        copy.begin()?;
+        source.write(2)?;
+        source.wal.abort_copies();
+        assert!(source.wal.checkpoint()?.is_some_and(|it| it.pending == 0));
+        let error = copy.next().unwrap_err().into_stop();
+        assert_eq!(error.kind(), StopKind::DiskFull);
+        // The failed copy neither blocks nor releases the next one.
+        let mut next = SnapshotSender::new(source.wal.clone());
+        next.begin()?;
+        drop(copy);
+        assert!(source.wal.has_copy());
         Ok(())
     }
 }

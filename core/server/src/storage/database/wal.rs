@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::Duration;
 
@@ -13,12 +13,16 @@ use rusqlite::{Connection, Error, ffi};
 use super::error::{DatabaseError, Result};
 use super::files::{connect, wal_of};
 use crate::StopKind;
+use crate::util::free_space;
 use crate::util::lock::lock;
 
 /// The length of the WAL's header.
 pub(super) const HEADER: u64 = 32;
 /// The length of the header before each page in the WAL.
 const FRAME_HEADER: u64 = 24;
+/// The positions of the two files in an array of handles.
+pub(super) const DATABASE: usize = 0;
+pub(super) const WAL: usize = 1;
 
 /// Returns an error if this version of SQLite can corrupt the database or its copies.
 ///
@@ -59,12 +63,22 @@ pub(crate) struct Wal {
     pub(super) readable: [Mutex<File>; 2],
     /// The length of a page in the WAL, including its header.
     frame_len: u64,
-    /// The number of copies in progress. No checkpoint changes the database file while this is not 0.
-    pub(super) copies: AtomicUsize,
-    /// The number of copies that are still reading the database file. At most `copies`.
-    pub(super) bulk_copies: AtomicUsize,
+    /// The flag that all copies in progress share. No checkpoint changes the database file while that flag exists.
+    suspension: Mutex<Weak<AtomicBool>>,
     /// Whether the database was closed, which aborts all copies.
     pub(super) is_closed: AtomicBool,
+}
+
+/// Suspends the checkpoints of a WAL, until all suspensions are dropped or [`Wal::abort_copies`] lifts the suspension.
+#[derive(Debug)]
+pub(super) struct Suspension {
+    is_lifted: Arc<AtomicBool>,
+}
+
+impl Suspension {
+    pub(super) fn is_lifted(&self) -> bool {
+        self.is_lifted.load(SeqCst)
+    }
 }
 
 /// The size of a WAL.
@@ -74,6 +88,13 @@ pub(crate) struct WalSize {
     pub(crate) len: u64,
     /// The length of the frames that are not checkpointed yet. At most `len`.
     pub(crate) pending: u64,
+}
+
+impl WalSize {
+    /// Returns the length of the frames that are checkpointed.
+    pub(crate) fn checkpointed(self) -> u64 {
+        self.len - self.pending
+    }
 }
 
 impl Wal {
@@ -94,8 +115,7 @@ impl Wal {
             files: both()?,
             readable: both()?.map(Mutex::new),
             frame_len: FRAME_HEADER + page_len,
-            copies: AtomicUsize::new(0),
-            bulk_copies: AtomicUsize::new(0),
+            suspension: Mutex::default(),
             is_closed: AtomicBool::new(false),
         };
         wal.files.iter().try_for_each(File::sync_data)?;
@@ -104,14 +124,14 @@ impl Wal {
 
     /// Makes all commits durable. SQLite syncs the database itself before it reuses the WAL.
     pub(crate) fn sync(&self) -> Result<()> {
-        self.files[1].sync_data()?;
+        self.files[WAL].sync_data()?;
         self.check_linked()
     }
 
     /// Returns an error if the WAL was unlinked. A crash would then lose its commits, even after a sync.
     pub(crate) fn check_linked(&self) -> Result<()> {
         #[cfg(unix)]
-        if std::os::unix::fs::MetadataExt::nlink(&self.files[1].metadata()?) == 0 {
+        if std::os::unix::fs::MetadataExt::nlink(&self.files[WAL].metadata()?) == 0 {
             return Err(DatabaseError::new(
                 StopKind::Io,
                 "`state.sqlite-wal` was deleted while the node was running: start the node again. Never open or copy \
@@ -124,7 +144,7 @@ impl Wal {
 
     /// Returns the number of bytes of the database without its WAL.
     pub(crate) fn database_len(&self) -> u64 {
-        self.files[0].metadata().map_or(0, |it| it.len())
+        self.files[DATABASE].metadata().map_or(0, |it| it.len())
     }
 
     /// Returns the number of bytes that a complete checkpoint would cut off the database file.
@@ -137,12 +157,38 @@ impl Wal {
     }
 
     pub(crate) fn has_copy(&self) -> bool {
-        self.copies.load(SeqCst) > 0
+        lock(&self.suspension).strong_count() > 0
     }
 
-    /// Returns whether a copy is still reading the database file, and so can take long.
-    pub(crate) fn has_bulk_copy(&self) -> bool {
-        self.bulk_copies.load(SeqCst) > 0
+    /// Runs a last checkpoint, unless a copy is in progress, and suspends further checkpoints. If no frames are pending in the
+    /// result, the database file alone has a state with all earlier commits.
+    pub(super) fn suspend_checkpoints(&self) -> Result<(Suspension, WalSize)> {
+        let connection = lock(&self.connection);
+        let running = lock(&self.suspension).upgrade();
+        // The files of a closed database can have a new owner.
+        let may_write = running.is_none() && !self.is_closed.load(SeqCst);
+        let size = self.run_checkpoint(&connection, if may_write { "PASSIVE" } else { "NOOP" })?;
+        let is_lifted = running.unwrap_or_default();
+        *lock(&self.suspension) = Arc::downgrade(&is_lifted);
+        Ok((Suspension { is_lifted }, size))
+    }
+
+    /// Makes the copies in progress fail, and resumes the checkpoints at once.
+    pub(crate) fn abort_copies(&self) {
+        let _connection = lock(&self.connection);
+        if let Some(is_lifted) = std::mem::take(&mut *lock(&self.suspension)).upgrade() {
+            is_lifted.store(true, SeqCst);
+        }
+    }
+
+    /// Returns the number of bytes of the WAL's file, which keeps its length for a while after the WAL has restarted.
+    pub(crate) fn file_len(&self) -> u64 {
+        self.files[WAL].metadata().map_or(0, |it| it.len())
+    }
+
+    /// Returns the free space on the disk of the database.
+    pub(crate) fn free_disk_space(&self) -> u64 {
+        free_space::disk(&self.path)
     }
 
     /// Returns the size of the WAL, after waiting for any running checkpoint.
@@ -154,7 +200,7 @@ impl Wal {
     pub(crate) fn checkpoint(&self) -> Result<Option<WalSize>> {
         let size = self.checkpoint_unless_copying("PASSIVE")?;
         // SQLite would leave this fsync to the final checkpoint, which blocks commands.
-        self.files[0].sync_data()?;
+        self.files[DATABASE].sync_data()?;
         Ok(size)
     }
 
@@ -180,7 +226,7 @@ impl Wal {
             .run_checkpoint(&lock(&self.connection), "FULL")?
             .pending
         {
-            0 => Ok(self.files[0].sync_data()?),
+            0 => Ok(self.files[DATABASE].sync_data()?),
             _ => Err(DatabaseError::new(
                 StopKind::Locked,
                 "another process is reading it",
@@ -188,8 +234,9 @@ impl Wal {
         }
     }
 
-    /// Aborts the copies in progress.
+    /// Aborts the copies in progress, after waiting for any running checkpoint.
     pub(crate) fn close(&self) {
+        let _connection = lock(&self.connection);
         self.is_closed.store(true, SeqCst);
     }
 

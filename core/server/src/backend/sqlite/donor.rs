@@ -1,0 +1,97 @@
+//! [`Donor`]: what a node does for the members that copy its database.
+
+use raftbare::replica::Replica;
+
+use super::database::Database;
+use super::open::SqliteEngine;
+use crate::Problem;
+use crate::backend::retention;
+use crate::storage::database::log_queue::LogQueue;
+use crate::storage::database::wal::Wal;
+use crate::storage::log::Payload;
+
+/// The bounds of the log that waits in memory for a member. Between them, that log may grow to the size of the database.
+const LOG_BYTES: (u64, u64) = (64 << 20, 256 << 20);
+
+#[derive(Debug, Default)]
+pub(super) struct Donor {
+    feeds: Vec<Feed>,
+}
+
+/// Passes the applied entries to one transfer, without a gap.
+#[derive(Debug)]
+struct Feed {
+    queue: LogQueue,
+    /// The index of the last entry that was queued.
+    queued: u64,
+}
+
+/// Returns the most log that waits in memory for a member, however much memory is free.
+pub(super) fn max_log_bytes(wal: &Wal) -> u64 {
+    wal.database_len().clamp(LOG_BYTES.0, LOG_BYTES.1)
+}
+
+impl Donor {
+    /// Returns a queue that gets all entries after `index`.
+    pub(super) fn follow(&mut self, index: u64, wal: &Wal) -> LogQueue {
+        // The queue's buffer can be twice as large as its content.
+        let max_len = retention::memory_limit(2 * max_log_bytes(wal)) / 2;
+        let [queue, other_end] = LogQueue::pair(max_len);
+        self.feeds.push(Feed {
+            queue,
+            queued: index,
+        });
+        other_end
+    }
+
+    /// Queues the entries that were applied since the last call. Call this before a snapshot drops them.
+    pub(super) fn feed<D: Database>(&mut self, engine: &SqliteEngine<D>) {
+        let snapshot_index = engine.replica().node().log().snapshot_position().index;
+        self.feeds.retain_mut(|feed| {
+            if let Some(replay) = engine.replay(feed.queued) {
+                let mut bytes = Vec::new();
+                if replay.encode(&mut bytes).is_err() {
+                    return false;
+                }
+                feed.queue.push(&bytes);
+                feed.queued = replay.end();
+            }
+            feed.queue.is_connected() && feed.queued >= snapshot_index.get()
+        });
+    }
+
+    /// Ends the feeds. Call this when the database is replaced: the new state can be ahead of the log.
+    pub(super) fn end_feeds(&mut self) {
+        self.feeds.clear();
+    }
+
+    /// Returns whether a snapshot that is due must wait for a member that copies the database without the log, as releases
+    /// before 0.1.6 do. That member can accept only a snapshot that is no newer than its copy.
+    pub(super) fn postpones_snapshot(&self, replica: &Replica<Payload>, wal: &Wal) -> bool {
+        let is_waiting =
+            |id| retention::needs_snapshot(replica, id) && !retention::is_silent(replica, id);
+        if replica.servers().filter(|id| is_waiting(*id)).count() <= self.feeds.len() {
+            return false;
+        }
+        let start = replica.node().log().snapshot_position().index;
+        // This log is on the disk, too.
+        let max_bytes = max_log_bytes(wal).min(wal.free_disk_space());
+        replica.applied().get() - start.get() < replica.options().snapshot_after
+            && replica.log_bytes_after(start) < retention::memory_limit(max_bytes)
+    }
+
+    /// Removes the complaints about members that take no entries from this leader only because they copy its database.
+    pub(super) fn excuse_receivers(
+        &self,
+        replica: &Replica<Payload>,
+        wal: &Wal,
+        problems: &mut Vec<Problem>,
+    ) {
+        if wal.has_copy() || !self.feeds.is_empty() {
+            problems.retain(|it| match *it {
+                Problem::MemberTakesNothing(id) => !retention::needs_snapshot(replica, id),
+                _ => true,
+            });
+        }
+    }
+}

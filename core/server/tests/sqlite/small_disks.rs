@@ -1,0 +1,130 @@
+//! Copies that do not fit on a disk. Each test runs in a namespace of its own, where it can mount a small file system.
+#![cfg(target_os = "linux")]
+
+use std::fs;
+use std::io::{Write as _, stderr};
+use std::process::Command;
+
+use raftbare_kit::Link;
+use raftbare_kit::log::{self, Pause, logged};
+use raftbare_kit::process::{child_settings, this_test};
+use raftbare_kit::wait::until;
+
+use crate::cluster::{Cluster, names};
+use crate::joins::{Newcomer, donor, fill};
+use crate::scripts::{add, ballast};
+
+/// Returns `true` in the namespace. Outside, runs the test with this name there.
+fn is_in_namespace(name: &str) -> bool {
+    if child_settings::<()>().is_some() {
+        return true;
+    }
+    let unshare = || {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--mount"]);
+        command
+    };
+    let probe = unshare()
+        .args(["mount", "-t", "tmpfs", "none", "/tmp"])
+        .output();
+    if !probe.is_ok_and(|it| it.status.success()) {
+        // The test harness would hide the output of `eprintln!`.
+        let reason =
+            "skipped: the test of a small disk needs user namespaces, `unshare` and `mount`";
+        writeln!(stderr(), "{reason}").unwrap();
+        return false;
+    }
+    let test = this_test(&format!("small_disks::{name}"), &());
+    let mut command = unshare();
+    command.arg(test.get_program()).args(test.get_args());
+    command.envs(test.get_envs().map(|(key, value)| (key, value.unwrap())));
+    let output = command.output().unwrap();
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(text.contains("1 passed"), "{text}");
+    false
+}
+
+/// The data directory of a node, on a disk of its own.
+struct SmallDisk(std::path::PathBuf);
+
+impl SmallDisk {
+    fn new(cluster: &Cluster, id: u64, megabytes: u64) -> Self {
+        let disk = Self(cluster.path(id));
+        fs::create_dir(&disk.0).unwrap();
+        disk.mount(&format!("size={megabytes}m"));
+        disk
+    }
+
+    fn resize(&self, megabytes: u64) {
+        self.mount(&format!("remount,size={megabytes}m"));
+    }
+
+    fn mount(&self, options: &str) {
+        let mut mount = Command::new("mount");
+        mount
+            .args(["-t", "tmpfs", "-o", options, "none"])
+            .arg(&self.0);
+        assert!(mount.status().unwrap().success());
+    }
+}
+
+impl Drop for SmallDisk {
+    /// Lets the cluster delete its directory.
+    fn drop(&mut self) {
+        let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+    }
+}
+
+#[tokio::test]
+async fn a_donor_gives_up_a_copy_before_its_disk_is_full() {
+    if !is_in_namespace("a_donor_gives_up_a_copy_before_its_disk_is_full") {
+        return;
+    }
+    let cluster = Cluster::new(1).with_proxies();
+    let _disk = SmallDisk::new(&cluster, 1, 200);
+    let one = donor(&cluster, 20_000_000).await;
+    cluster.proxy(1).set(Link::Throttled(200_000));
+    let two = Newcomer::start(&cluster, 2);
+    logged("sending the database").await;
+    let gave_up = || log::count("the WAL has grown too much") > 0;
+    let mut round = 0;
+    while !gave_up() {
+        round += 1;
+        one.write(fill(2, 1_000_000 + round)).await.unwrap();
+        // A read commits the transaction.
+        names(&one).await;
+    }
+    let pause = Pause::at("checking all pages");
+    cluster.proxy(1).set(Link::Open);
+    two.until_blames(1, "no_room_for_copy", "its WAL").await;
+    one.write(add("milk")).await.unwrap();
+    drop(pause);
+    assert_eq!(names(&two.joined().await).await, "milk");
+}
+
+#[tokio::test]
+async fn a_newcomer_waits_for_room_for_the_copy_and_for_the_commands() {
+    if !is_in_namespace("a_newcomer_waits_for_room_for_the_copy_and_for_the_commands") {
+        return;
+    }
+    let cluster = Cluster::new(1);
+    let one = donor(&cluster, 12_000_000).await;
+    let disk = SmallDisk::new(&cluster, 2, 10);
+    let pause = Pause::at("checking all pages");
+    let two = Newcomer::start(&cluster, 2);
+    two.until_blames(2, "no_room_for_copy", "disk space").await;
+
+    // The copy fits now, but the commands during its check do not.
+    disk.resize(40);
+    logged("checking all pages").await;
+    let ended = "the transfer has ended early: this node has too little disk space";
+    let before = log::count(ended);
+    for _ in 0..20 {
+        one.write(ballast()).await.unwrap();
+    }
+    one.write(add("milk")).await.unwrap();
+    until("the node takes no more", || log::count(ended) > before).await;
+    disk.resize(200);
+    drop(pause);
+    assert_eq!(names(&two.joined().await).await, "milk");
+}
