@@ -2,6 +2,7 @@
 //!
 //! A Raft snapshot is only a marker here, so a node needs a database that reaches the snapshot's index before it accepts the
 //! snapshot. The node fetches that database first, from a *donor*: another member whose database is new enough.
+//! [`catch_up`](super::catch_up) explains how it then reaches the snapshot.
 
 mod copies;
 
