@@ -1,5 +1,6 @@
 //! Snapshots, taken and sent.
 
+use raftbare::Message;
 use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_tests::values::{id, index, joint};
 
@@ -96,9 +97,11 @@ fn a_follower_that_receives_the_snapshot_gets_no_entries() {
         cluster.run(1);
         if was_receiving && cluster.replica(1).snapshot_progress(id(4)).is_some() {
             rounds += 1;
-            let calls = cluster.wire.iter().filter(|it| it.to == 4);
-            let mut entries = calls.filter_map(|it| it.message.as_ref()?.entries());
-            assert!(entries.all(|it| it.is_empty()), "{:?}", cluster.wire);
+            for packet in cluster.wire.iter().filter(|it| it.to == 4) {
+                if let Some(Message::AppendEntriesCall { entries, .. }) = &packet.message {
+                    assert!(entries.is_empty(), "{}", packet.text);
+                }
+            }
         }
         cluster.deliver();
         (2..=4).for_each(|node| drop(cluster.run(node)));

@@ -62,7 +62,9 @@ impl Retention {
                 Some(_) => node.log().snapshot_position().index,
             };
             let bytes = replica.log_bytes_after(needs_after);
-            if bytes <= keep_bytes || bytes <= memory_limit(max_bytes) {
+            // The new snapshot replaces the one that this member has begun to receive.
+            let must_start_over = replica.snapshot_progress(id).is_some_and(|it| it > 0);
+            if !must_start_over && (bytes <= keep_bytes || bytes <= memory_limit(max_bytes)) {
                 keep_bytes = keep_bytes.max(bytes);
             } else if !is_silent {
                 self.outrun.insert(id, replica.applied());

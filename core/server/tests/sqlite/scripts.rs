@@ -53,7 +53,7 @@ impl<const VERSION: usize> Database for Scripts<VERSION> {
             } else if let Some(rest) = line.strip_prefix("dawdle at ") {
                 let (nodes, file) = rest.split_once(" until ").unwrap();
                 if is_here(nodes) && !std::path::Path::new(file).exists() {
-                    std::thread::sleep(std::time::Duration::from_millis(300));
+                    std::thread::sleep(Duration::from_millis(300));
                 }
             } else if let Some(sql) = line.strip_prefix('?') {
                 let _ = tables.execute(sql, []);
