@@ -70,6 +70,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}. Read its /status before you stop a node."
 
+      - alert: RaftbareCertificateExpiring
+        expr: raftbare_problems_by_kind{kind=~"certificate_expiring"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} or its witness needs a new certificate soon. Its /status has the file and the date."
+
+      - alert: RaftbareCertificateInvalid
+        expr: max by (job) (raftbare_problems_by_kind{kind=~"certificate_invalid|tls_mismatch"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A node of {{ $labels.job }} has invalid TLS files. Restart no node, and run raftbare-ctl doctor."
+
       - alert: RaftbareRollbackWindow
         expr: raftbare_rollback_window_used_ratio >= 0.5
         labels: { severity: warning }

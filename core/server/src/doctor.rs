@@ -13,13 +13,14 @@ mod reported;
 mod split;
 #[cfg(test)]
 mod tests;
+mod tls;
 
 use census::{Census, Server};
 pub use diagnosis::{Cause, Condition, Diagnosis, Step};
 pub use health::Health;
 #[cfg(feature = "ctl")]
 pub(crate) use health::NodeHealth;
-pub use observation::{Answer, MemberView, Observation, View};
+pub use observation::{Answer, FailedHandshake, MemberView, Observation, TlsFiles, View};
 
 /// Diagnoses a cluster. The first observation is that of the node which has asked the others.
 ///
@@ -28,16 +29,20 @@ pub use observation::{Answer, MemberView, Observation, View};
 /// - Unless the cluster is healthy, there is a step.
 /// - A step that can lose writes is never unconditional.
 /// - A member is taken out only if the rest keeps a quorum and a sound copy of the data.
+/// - While TLS handshakes between members fail, no step restarts a node or can lose writes, unless the cluster is split.
 #[must_use]
 pub fn diagnose(observations: &[Observation]) -> Diagnosis {
     let servers = Server::all(observations);
     let mut diagnosis = Diagnosis::default();
+    let has_hidden_members = tls::handshakes(observations, &servers, &mut diagnosis);
     // No other step is safe until it is clear which cluster continues, and that the asking node belongs to that cluster.
     let is_split = split::two_clusters(observations, &servers, &mut diagnosis)
         || split::removed(&servers, &mut diagnosis);
     if !is_split {
         match Census::take(observations, &servers) {
+            Some(census) if has_hidden_members => tls::urgent(&census, &mut diagnosis),
             Some(census) => diagnose_members(observations, &census, &mut diagnosis),
+            None if has_hidden_members => {}
             None => missing::cluster(observations, &servers, &mut diagnosis),
         }
     }

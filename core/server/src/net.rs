@@ -21,3 +21,4 @@ pub(crate) mod surveyor;
 pub(crate) mod tls;
 #[cfg(feature = "tls")]
 pub(crate) mod tls;
+pub(crate) mod tls_report;

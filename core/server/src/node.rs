@@ -24,6 +24,7 @@ mod shared_runtime;
 mod shutdown;
 pub(crate) mod start;
 mod store_watch;
+mod tls_watch;
 mod turn;
 mod witness_task;
 
@@ -52,6 +53,7 @@ use crate::node::network::Network;
 use crate::node::poison_log::PoisonLog;
 use crate::node::publish::LastRebuild;
 use crate::node::store_watch::StoreWatch;
+use crate::node::tls_watch::TlsWatch;
 use crate::storage::disk::{Disk, Payload};
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{RequestCounts, Work};
@@ -111,6 +113,7 @@ struct Node<M> {
 
     // The other nodes.
     connectivity: ConnectivityChecker,
+    tls_watch: TlsWatch,
     witness_links: WitnessLinks,
     network: Network,
     address_book: AddressBook,

@@ -92,6 +92,8 @@ pub enum Action {
     Recover,
     /// Create a new cluster from a backup. This [can lose data](Remedy::can_lose_data).
     Restore,
+    /// Replace the TLS file that the message names. The node reads the new file without a restart.
+    RenewCertificate,
 }
 
 impl Action {
@@ -175,6 +177,9 @@ impl Action {
             Self::RestartMachine => "restart the machine before you start NODE again",
             Self::CheckNetwork => "check the network, the firewall and the address of NODE",
             Self::ReduceLoad => "give NODE more resources, or less work",
+            Self::RenewCertificate => {
+                "renew or correct the TLS files of NODE, which needs no restart"
+            }
             Self::CorrectSettings => "correct the settings of NODE, then start it again",
             Self::MountVolume => {
                 "mount the volume of NODE, or correct the path of its data directory, then start it again"

@@ -14,10 +14,12 @@ use tokio::task::JoinSet;
 use tracing::info;
 
 use crate::admin::socket;
+use crate::cluster::certificates::log_own;
 use crate::net::accept::accept;
 use crate::net::handshake::check_address;
 use crate::net::listen::{Settings, listen};
 use crate::net::tls::Tls;
+use crate::util::tasks::task;
 use crate::{Stop, StopKind};
 
 mod admin;
@@ -181,6 +183,8 @@ impl WitnessBuilder {
             }));
         }
         tasks.spawn(probe::run(voter.clone(), self.data_dir.clone()));
+        let log_files = log_own(self.tls.clone(), self.address.clone());
+        tasks.spawn(task(async { match log_files.await {} }));
         let relay = Relay {
             voter: voter.clone(),
             member: self.join.clone().map(|it| it.1),

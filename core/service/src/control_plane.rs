@@ -22,9 +22,10 @@ mod commit_notice;
 mod fault_tolerance;
 mod handover;
 mod quorum_probe;
+mod refused_leader;
 mod term;
 
-pub use fault_tolerance::{FaultTolerance, LocalHealth};
+pub use fault_tolerance::{Admission, FaultTolerance, LocalHealth};
 pub use handover::Departure;
 pub use quorum_probe::{Leadership, QuorumContact, Subscribers};
 
@@ -32,6 +33,7 @@ use commit_notice::CommitNotice;
 use fault_tolerance::ToleranceTracker;
 use handover::Handover;
 use quorum_probe::QuorumProbe;
+use refused_leader::RefusedLeader;
 
 /// The steps of a server around its engine.
 ///
@@ -52,6 +54,7 @@ pub struct ControlPlane {
     commit_notice: CommitNotice,
     tolerance: ToleranceTracker,
     quorum_probe: QuorumProbe,
+    refused_leader: RefusedLeader,
     /// Set from the start of a graceful shutdown on. A shutdown cannot be cancelled.
     handover: Option<Handover>,
 }
@@ -88,6 +91,8 @@ pub struct TurnEvents<M> {
     pub leader_change: Option<LeaderChange>,
     /// Whether this leader has given way, because it has lost its network.
     pub has_given_way: bool,
+    /// The target of a leadership transfer that this node has begun, because its peers refuse it.
+    pub refused_leader_target: Option<NodeId>,
     /// Whether the engine's turn began with a timeout.
     pub is_timeout: bool,
     /// The state that a rebuild has replaced. Dropping it can be slow.
@@ -125,6 +130,7 @@ impl ControlPlane {
             commit_notice: CommitNotice::default(),
             tolerance: ToleranceTracker::new(seed),
             quorum_probe: QuorumProbe::default(),
+            refused_leader: RefusedLeader::default(),
             handover: None,
         }
     }
@@ -205,15 +211,18 @@ impl ControlPlane {
 
         // 6. The assessment follows the engine, whose timers can have changed the leader. The status then shows no result
         //    of an earlier term.
+        let mut refused_leader_target = None;
         if self.tolerance.is_due(engine.replica(), now_ms) {
             let local = local_health();
             let may_send = local.may_send_reports;
+            let is_refused = local.admission != Admission::Accepted;
             let report = self
                 .tolerance
                 .step(engine, local, &self.diagnostics, now_ms);
             for to in engine.replica().servers().filter(|_| may_send) {
                 emit(Output::Send(to, Packet::Frame(report.clone())));
             }
+            refused_leader_target = self.step_refused_leader(engine, is_refused, now_ms);
         }
 
         // 7. The probe comes last, so that it confirms only a term that has survived this turn. A new read makes the next
@@ -223,9 +232,29 @@ impl ControlPlane {
         Ok(TurnEvents {
             leader_change,
             has_given_way,
+            refused_leader_target,
             is_timeout,
             poisoned_state,
         })
+    }
+
+    fn step_refused_leader<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        is_refused: bool,
+        now_ms: u64,
+    ) -> Option<NodeId> {
+        let own = engine.replica().node().id();
+        let check = self.maintenance.consistency_check();
+        let is_sound = |&node: &NodeId| {
+            let trouble = ConsistencyCheck::DIVERGED;
+            let diverged = Problem::Troubled { node, trouble };
+            check.verdicts(own).all(|it| it != diverged)
+        };
+        let successors = self.tolerance.accepted_servers(own, now_ms);
+        let successors = successors.filter(is_sound);
+        self.refused_leader
+            .step(engine.replica_mut(), is_refused, successors, now_ms)
     }
 
     /// Returns when the next turn is due, if no input arrives earlier. That is at most 100 ms after the last turn.

@@ -9,10 +9,13 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::protocol::{Reply, Request, Session};
-use crate::doctor::{Answer, Observation, View};
+use crate::Finding;
+use crate::cluster::certificates::OwnFiles;
+use crate::doctor::{Answer, FailedHandshake, Observation, View};
 use crate::net::handshake::{Details, Hello, PeerInfo, dial};
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
+use crate::net::tls_report::TlsFailure;
 use crate::util::tasks::task;
 
 /// Longer than a node tries its linearizable read.
@@ -35,6 +38,7 @@ impl Observer {
         mut addresses: BTreeSet<String>,
     ) -> Vec<Observation> {
         let (mut all, mut known) = (vec![own], BTreeSet::new());
+        let mut failures = Vec::new();
         // The second round finds the members that this node has not heard of.
         for _ in 0..2 {
             for observation in &all {
@@ -59,16 +63,38 @@ impl Observer {
                 let this = self.clone();
                 requests.spawn(task(async move {
                     let answer = this.ask(&address).await;
-                    Observation { address, answer }
+                    (address, answer)
                 }));
             }
-            all.extend(requests.join_all().await);
+            for (address, answer) in requests.join_all().await {
+                let answer = answer.unwrap_or_else(|failure| {
+                    failures.push(FailedHandshake::new(&address, &failure));
+                    Answer::Stranger(failure.text)
+                });
+                all.push(Observation { address, answer });
+            }
         }
         all[1..].sort_by(|a, b| a.address.cmp(&b.address));
+        self.add_failures(&mut all[0], failures).await;
         all
     }
 
-    async fn ask(&self, address: &str) -> Answer {
+    /// Adds failed handshakes to this node's own view, with the present state of its files. Its status is seconds behind.
+    async fn add_failures(&self, own: &mut Observation, mut failures: Vec<FailedHandshake>) {
+        let (Some(tls), Answer::Server(view)) = (&self.tls, &mut own.answer) else {
+            return;
+        };
+        failures.sort_by(|a, b| a.address.cmp(&b.address));
+        view.failed_handshakes = failures;
+        let files = OwnFiles::check(tls, &own.address).await;
+        for finding in files.problems(view.id).map(Finding::of) {
+            if !view.problems.contains(&finding) {
+                view.problems.push(finding);
+            }
+        }
+    }
+
+    async fn ask(&self, address: &str) -> Result<Answer, TlsFailure> {
         let (service, tls) = (self.service.to_owned(), self.tls.as_ref());
         let details = Details {
             service,
@@ -77,20 +103,23 @@ impl Observer {
         // Without a survey request, a node also responds while its thread hangs.
         let (peer, nodes) = match dial(address, &Hello::Witness, &details, tls).await {
             Ok((_, Ok(peer), details)) => (peer, details.unwrap_or_default().nodes),
-            Ok((_, Err(refusal), _)) => return Answer::Stranger(refusal.to_string()),
+            Ok((_, Err(refusal), _)) => return Ok(Answer::Stranger(refusal.to_string())),
             Err(error) => {
-                return match error.kind() {
+                if let Some(failure) = TlsFailure::of(&error) {
+                    return Err(failure.clone());
+                }
+                return Ok(match error.kind() {
                     ErrorKind::InvalidData => Answer::Stranger(error.to_string()),
                     ErrorKind::UnexpectedEof => Answer::Silent(
                         "it closes the connection, as a proxy or raftbare before 0.1.4 does".into(),
                     ),
                     _ => Answer::Silent(error.to_string()),
-                };
+                });
             }
         };
         let mut view = View::of_handshake(&peer, nodes);
         let Some(own) = &self.own else {
-            return Answer::Server(view);
+            return Ok(Answer::Server(view));
         };
         match dial(address, &Hello::Admin(self.own.clone()), &details, tls).await {
             Ok((stream, Ok(_), _)) => match request_view(stream).await {
@@ -102,7 +131,7 @@ impl Observer {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => {}
             Err(error) => view.add_missing_status(error),
         }
-        Answer::Server(view)
+        Ok(Answer::Server(view))
     }
 }
 

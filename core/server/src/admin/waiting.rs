@@ -10,6 +10,7 @@ use super::observe::Observer;
 use super::protocol::{self, MemberReport, NodeInfo, NodeReport, Reply, Request, State};
 use super::socket;
 use crate::Status;
+use crate::cluster::certificates::{OwnFiles, log_own};
 use crate::doctor::{Answer, Observation, View};
 use crate::net::stream::Stream;
 use crate::net::surveyor::Surveyor;
@@ -23,6 +24,7 @@ pub(crate) async fn serve(
     status: watch::Receiver<Status>,
 ) -> Infallible {
     let (path, address) = (data_dir.join(socket::NAME), address.to_owned());
+    let log_files = log_own(surveyor.tls.clone(), address.clone());
     // This node holds no lock, so it must leave the socket of another process alone.
     if data_dir.is_dir() && socket::connect(&path).await.is_err() {
         let serve = move |stream| {
@@ -34,16 +36,17 @@ pub(crate) async fn serve(
             );
             task(async { drop(answered.await) })
         };
-        socket::serve(&path, serve).await;
+        tokio::join!(socket::serve(&path, serve), log_files).1
+    } else {
+        log_files.await
     }
-    std::future::pending().await
 }
 
 async fn answer(
     mut stream: Stream,
     surveyor: Surveyor,
     address: String,
-    status: Status,
+    mut status: Status,
 ) -> io::Result<()> {
     let Surveyor {
         service,
@@ -58,6 +61,10 @@ async fn answer(
         },
     )
     .await?;
+    if let Some(tls) = &tls {
+        let files = OwnFiles::check(tls, &address).await;
+        status.problems.extend(files.problems(0));
+    }
     if let Request::Observe = request {
         let answer = Answer::Server(View {
             serves: Some(false),

@@ -12,7 +12,7 @@ use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, S
 use crate::cluster::problem_table::Kind;
 use crate::cluster::status::problem_kind::kind_of;
 use crate::cluster::{problems, reachability};
-use crate::doctor::{Answer, Observation, View};
+use crate::doctor::{Answer, Observation, TlsFiles, View};
 use crate::net::peers::Peers;
 use crate::service::handle::NodeHandle;
 use crate::util::lock::lock;
@@ -48,6 +48,7 @@ pub(super) async fn view(handle: &NodeHandle, config: &AdminConfig) -> View {
         cluster: own.cluster,
         peers: config.peers.clone(),
         socket: socket.ok().and_then(|it| it.to_str().map(String::from)),
+        tls_files: handle.peers.tls().and_then(TlsFiles::of),
         ..identity.with_membership(|it| View::of_status(&status, it, serves))
     }
 }

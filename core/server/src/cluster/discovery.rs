@@ -15,10 +15,12 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+use crate::cluster::certificates;
 use crate::cluster::problem_table::TWO_CLUSTERS;
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::net::peers::Peers;
 use crate::net::surveyor::identify_all;
+use crate::net::tls_report::TlsFailure;
 use crate::{Problem, Status};
 
 /// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.
@@ -63,6 +65,8 @@ type Found = (PeerInfo, BTreeMap<u64, String>);
 #[derive(Debug)]
 struct Failure {
     problem: Problem,
+    /// The cause of `problem`, if it lies in TLS files.
+    tls_problem: Option<Problem>,
     address: String,
     reason: String,
 }
@@ -140,7 +144,9 @@ impl Discovery {
                 }
                 Err(failure) => {
                     let is_initial = own.first_nodes.is_some();
+                    let tls_problem = failure.tls_problem;
                     let problem = self.on_failure(id, failure, is_initial);
+                    problems.extend(problem.and(tls_problem));
                     problems.extend(problem.filter(|it| is_initial || self.is_relevant(it)));
                 }
             }
@@ -233,6 +239,7 @@ impl Discovery {
             problem,
             address,
             reason,
+            ..
         } = failure;
         let (since, logged) = self
             .unreachable
@@ -273,6 +280,7 @@ async fn probe(peers: &Peers, to: u64, address: &str) -> Result<Found, Failure> 
     let (identity, node) = (&peers.identity, NodeId::new(to));
     let failure = |problem, reason: String| Failure {
         problem,
+        tls_problem: None,
         address: address.to_owned(),
         reason,
     };
@@ -284,7 +292,10 @@ async fn probe(peers: &Peers, to: u64, address: &str) -> Result<Found, Failure> 
     }
     let dialed = peers.probe(to, address).await;
     let (welcome, details) = dialed.map_err(|error| match error.kind() {
-        ErrorKind::InvalidData => failure(Problem::RefusedBy { node }, error.to_string()),
+        ErrorKind::InvalidData => Failure {
+            tls_problem: TlsFailure::of(&error).map(|it| certificates::of_failure(to, it)),
+            ..failure(Problem::RefusedBy { node }, error.to_string())
+        },
         _ => failure(Problem::Unreachable { node }, error.to_string()),
     })?;
     // An unrelated node at an outdated address must not be able to stop this node with a refusal.

@@ -22,7 +22,8 @@ use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use crate::Action::{
     Backup, CheckDisk, CheckNetwork, CorrectAllBinaries, CorrectBinary, CorrectSettings,
-    FreeDiskSpace, InstallVersion, MountVolume, ReduceLoad, Resync, Start, Stop, Wait,
+    FreeDiskSpace, InstallVersion, MountVolume, ReduceLoad, RenewCertificate, Resync, Start, Stop,
+    Wait,
 };
 use row::{DOCTOR, at_node, at_receiver, here, table};
 pub(crate) use row::{Details, Source, Target};
@@ -120,6 +121,19 @@ table! {
     }
     LostData = "lost_data" {
         problem(LostData) => DOCTOR, "this node has lost data and is excluded";
+    }
+
+    // TLS.
+    CertificateExpiring = "certificate_expiring" {
+        detailed(CERTIFICATE_EXPIRING) => at_node(RenewCertificate), "needs a renewal of {file}, which is valid only until {date}";
+    }
+    CertificateInvalid = "certificate_invalid" {
+        detailed(CERTIFICATE_INVALID) => at_node(RenewCertificate), "has invalid TLS files: {defect}";
+        named(BAD_FILES_AT) => DOCTOR, "{name} has invalid TLS files: {reason}. Its own status and log have the path";
+    }
+    TlsMismatch = "tls_mismatch" {
+        detailed(TLS_MISMATCH) => DOCTOR, "fails the TLS handshake with this node: {reason}";
+        named(NO_HANDSHAKE_AT) => DOCTOR, "{asker} fails the TLS handshake with {name}: {reason}";
     }
 
     // Bootstrap and joining. A node with a peer list has the node ID 0 until it has joined.

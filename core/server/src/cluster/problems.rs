@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica};
+use raftbare_service::control_plane::Admission;
 use raftbare_service::engine::ConsistencyCheck;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -42,9 +43,7 @@ pub(crate) fn of<P: Payload>(
 
 /// Returns the problem that keeps this node out of its cluster, even if all other nodes are up.
 pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
-    let problems = || shown(&status.problems);
-    let is_refusal = |it: &Problem| matches!(it, Problem::RefusedBy { .. });
-    problems().find(|&problem| match kind_of(problem) {
+    let problem = shown(&status.problems).find(|&problem| match kind_of(problem) {
         Kind::Outdated
         | Kind::CommandUnreadable
         | Kind::CommandNotSkipped
@@ -56,10 +55,37 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
         Kind::NotJoined => problem == Problem::NotJoined,
         Kind::FetchingDatabase => !status.has_vote,
         Kind::TwoClusters => status.is_only_server(),
-        Kind::RefusedBy => {
-            status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len()
-        }
+        Kind::RefusedBy => is_refused(status),
         _ => false,
+    })?;
+    match problem {
+        Problem::RefusedBy { .. } => invalid_tls_files(status).or(Some(problem)),
+        _ => Some(problem),
+    }
+}
+
+/// Returns whether this node's peers can open new connections with it.
+pub(crate) fn admission(status: &Status) -> Admission {
+    if invalid_tls_files(status).is_some() {
+        Admission::InvalidTlsFiles
+    } else if is_refused(status) {
+        Admission::Refused
+    } else {
+        Admission::Accepted
+    }
+}
+
+/// Returns whether the members that accept this voter are no majority.
+fn is_refused(status: &Status) -> bool {
+    let problems = status.problems.iter();
+    let refusals = problems.filter(|it| matches!(it, Problem::RefusedBy { .. }));
+    status.has_vote && 2 * refusals.count() >= status.members.len()
+}
+
+fn invalid_tls_files(status: &Status) -> Option<Problem> {
+    status.problems.iter().copied().find(|&problem| {
+        matches!(problem, Problem::Troubled { node, .. } if node.get() == status.id)
+            && kind_of(problem) == Kind::CertificateInvalid
     })
 }
 

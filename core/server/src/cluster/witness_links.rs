@@ -147,6 +147,7 @@ impl WitnessLinks {
                     .retain(|it| ![problem, Problem::MemberSilent(NodeId::new(id))].contains(it));
                 problems.push(problem);
             }
+            problems.extend(report.tls_problem);
             let node = NodeId::new(id);
             let trouble = match Storage::of(report.store_ms) {
                 Storage::Healthy | Storage::Unknown => None,

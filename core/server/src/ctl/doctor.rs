@@ -11,7 +11,8 @@ use super::target::{Target, program};
 use crate::Action;
 use crate::admin::protocol::Request;
 use crate::admin::socket;
-use crate::doctor::{Answer, Condition, Health, Observation, Step, diagnose};
+use crate::doctor::{Answer, Condition, Health, Observation, Step, View, diagnose};
+use crate::net::tls_report::HANDSHAKE_FAILS;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -31,6 +32,11 @@ impl Doctor {
             Ok(observations) => observations,
             Err(failure) => {
                 let reason = failure.into_transient()?;
+                if reason.contains(HANDSHAKE_FAILS) {
+                    return Err(Failure::failed(format!(
+                        "{reason}\nThe doctor needs no certificate on the machine of a server: run it there, with --data-dir"
+                    )));
+                }
                 return Err(Failure::failed(format!(
                     "{reason}\nThe doctor cannot know the state of the cluster. Run it at another node. If none is running, \
                      start them: a node that stops says why. If no member has usable data, `recover` a removed server that \
@@ -133,7 +139,9 @@ impl Printer<'_> {
         }));
         words.extend(step.without_witness.then(|| "--without-witness".into()));
         words.extend(self.target.service.arguments());
-        if action != Action::Restore {
+        if action == Action::Recover {
+            words.extend(self.tls_arguments(address));
+        } else if machine.is_none() {
             words.extend(self.target.tls.arguments());
         }
         Some((
@@ -142,17 +150,42 @@ impl Printer<'_> {
         ))
     }
 
+    /// Returns the TLS options for the machine of the node at `address`. The files of this tool can be on another machine.
+    fn tls_arguments(&self, address: &str) -> Vec<String> {
+        let files = self.view(address).and_then(|it| it.tls_files.as_ref());
+        let has_tls = |it: &Observation| {
+            self.view(&it.address)
+                .is_some_and(|it| it.tls_files.is_some())
+        };
+        let [ca, certificate, key] = match files {
+            Some(it) => [&*it.ca, &it.certificate, &it.key],
+            None if self.observations.iter().any(has_tls) => {
+                ["CA_FILE", "CERTIFICATE_FILE", "KEY_FILE"]
+            }
+            None => return self.target.tls.arguments(),
+        };
+        let words = [
+            "--tls-ca",
+            ca,
+            "--tls-certificate",
+            certificate,
+            "--tls-key",
+            key,
+        ];
+        words.map(String::from).into()
+    }
+
+    fn view(&self, address: &str) -> Option<&View> {
+        let observation = self.observations.iter().find(|it| it.address == address)?;
+        match &observation.answer {
+            Answer::Server(view) => Some(view),
+            _ => None,
+        }
+    }
+
     /// Nodes that share a directory are told apart by their sockets.
     fn data_dir(&self, address: &str) -> Option<&str> {
-        let Answer::Server(view) = &self
-            .observations
-            .iter()
-            .find(|it| it.address == address)?
-            .answer
-        else {
-            return None;
-        };
-        let path = Path::new(view.socket.as_ref()?);
+        let path = Path::new(self.view(address)?.socket.as_ref()?);
         path.parent()
             .filter(|_| path.ends_with(socket::NAME))
             .unwrap_or(path)

@@ -11,6 +11,7 @@ use crate::admin::protocol::{self, Session};
 use crate::admin::socket;
 use crate::net::handshake::check_address;
 use crate::net::stream::Stream;
+use crate::net::tls_report::{HANDSHAKE_FAILS, TlsFailure};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Target {
@@ -86,6 +87,9 @@ impl Target {
                 ErrorKind::UnexpectedEof => format!(
                     "{address} has closed the connection: check that the node uses TLS, and raftbare 0.1.5 or newer"
                 ),
+                _ if TlsFailure::of(&error).is_some() => {
+                    format!("cannot connect to {address}, because {HANDSHAKE_FAILS}: {error}")
+                }
                 _ => format!("cannot connect to {address}: {error}"),
             })
         })

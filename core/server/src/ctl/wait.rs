@@ -71,11 +71,30 @@ impl Wait {
     async fn ask(&self, service: &str) -> Outcome<(FaultTolerance, Vec<Finding>)> {
         let mut session = self.target.connect(service).await?;
         let report: NodeReport = session.request(Request::Node, REQUEST_TIMEOUT).await?;
-        let tolerance = fault_tolerance(Some(&report));
-        let tolerance = match tolerance.survives_any_loss() && report.state != State::Ok {
-            true => FaultTolerance::unknown("this node does not serve yet"),
-            false => tolerance,
-        };
-        Ok((tolerance, findings(&report)))
+        let (mut tolerance, problems) = (fault_tolerance(Some(&report)), findings(&report));
+        let tls_facts = tls_facts(&problems);
+        if tolerance.survives_any_loss() && report.state != State::Ok {
+            tolerance = FaultTolerance::unknown(match tls_facts.is_empty() {
+                true => "this node does not serve yet",
+                false => "this node does not serve",
+            });
+        }
+        if !tolerance.survives_any_loss() {
+            tolerance.reasons.extend(tls_facts);
+        }
+        Ok((tolerance, problems))
+    }
+}
+
+/// Returns what is wrong with TLS files. The fault tolerance shows only the effects, and no wait ends them.
+fn tls_facts(problems: &[Finding]) -> Vec<String> {
+    let facts = |kind| {
+        let matching = problems.iter().filter(|it| it.known_kind() == kind);
+        Vec::from_iter(matching.map(|it| it.fact.clone()))
+    };
+    let certain = facts(Kind::CertificateInvalid);
+    match certain.is_empty() {
+        true => facts(Kind::TlsMismatch),
+        false => certain,
     }
 }

@@ -186,7 +186,7 @@ impl Diagnosis {
         self.steps.sort_by_key(|it| match it.remedy.action {
             Action::Backup => 0,
             Action::Stop | Action::CheckDisk | Action::CheckNetwork | Action::ReduceLoad => 1,
-            Action::Start | Action::MountVolume => 2,
+            Action::Start | Action::MountVolume | Action::RenewCertificate => 2,
             Action::Transfer => 4,
             Action::Remove
             | Action::Replace

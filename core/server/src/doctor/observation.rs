@@ -12,6 +12,8 @@ use super::health::NodeHealth;
 use crate::cluster::problem_table::{Kind, NO_STATUS};
 use crate::cluster::status::problem_kind::shown;
 use crate::net::handshake::{PeerInfo, Refusal};
+use crate::net::tls::Tls;
+use crate::net::tls_report::TlsFailure;
 use crate::{Finding, Status};
 
 /// What was found at the address of a server. Witnesses are known only from the problems of the servers.
@@ -76,6 +78,55 @@ pub struct View {
     pub problems: Vec<Finding>,
     /// The absolute path of the node's admin socket.
     pub socket: Option<String>,
+    /// The node's TLS files, if it uses TLS.
+    pub tls_files: Option<TlsFiles>,
+    /// The addresses at which the TLS handshake has just failed. Only the asking node has any.
+    pub failed_handshakes: Vec<FailedHandshake>,
+}
+
+/// The absolute paths of a node's TLS files.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TlsFiles {
+    /// The certificate of the CA.
+    pub ca: String,
+    /// The node's certificate.
+    pub certificate: String,
+    /// The private key.
+    pub key: String,
+}
+
+impl TlsFiles {
+    pub(crate) fn of(tls: &Tls) -> Option<Self> {
+        let absolute = |path| Some(std::path::absolute(path).ok()?.to_str()?.to_owned());
+        let [ca, certificate, key] = tls.paths().map(absolute);
+        Some(Self {
+            ca: ca?,
+            certificate: certificate?,
+            key: key?,
+        })
+    }
+}
+
+/// Why an address has given [`Answer::Stranger`], if the reason lies in TLS files.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct FailedHandshake {
+    /// The address that was asked.
+    pub address: String,
+    /// Whether the files at that address are certainly at fault. Otherwise, those of the asking node can be.
+    pub is_peers_fault: bool,
+    /// The description.
+    pub reason: String,
+}
+
+impl FailedHandshake {
+    pub(crate) fn new(address: &str, failure: &TlsFailure) -> Self {
+        let defect = failure.peer_defect.as_ref();
+        Self {
+            address: address.to_owned(),
+            is_peers_fault: defect.is_some(),
+            reason: defect.unwrap_or(&failure.text).clone(),
+        }
+    }
 }
 
 /// A member, as one server lists it.

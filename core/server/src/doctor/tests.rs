@@ -142,6 +142,15 @@ fn recovered(view: &mut View) {
 }
 
 #[test]
+fn a_node_with_invalid_tls_files_does_not_give_up_silent_peers() {
+    let invalid = detailed_trouble::new(CERTIFICATE_INVALID, &[("defect", &"expired")]);
+    let case = cluster("sss").leaderless().down(2).down(3);
+    case.troubled(1, 1, invalid).gives(
+        "certificate_invalid member_silent member_silent: RenewCertificate1; Start2; Start3",
+    );
+}
+
+#[test]
 #[rustfmt::skip]
 fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
     cluster("sss").gives(": ");

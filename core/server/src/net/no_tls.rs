@@ -1,10 +1,12 @@
 //! Replaces `tls.rs` when the feature `tls` is off. This [`Tls`] is uninhabited, so an `Option<Tls>` is always `None`.
 
 use std::io;
+use std::path::PathBuf;
 
 use tokio::net::TcpStream;
 
 use super::stream::Stream;
+use super::tls_report::{Expiry, Inspection};
 
 /// TLS settings, which cannot be constructed without the feature `tls`.
 #[derive(Debug, Clone)]
@@ -12,6 +14,18 @@ pub enum Tls {}
 
 impl Tls {
     pub(crate) fn check(&self) -> Result<(), String> {
+        match *self {}
+    }
+
+    pub(crate) fn paths(&self) -> [&PathBuf; 3] {
+        match *self {}
+    }
+
+    pub(crate) fn inspect(&self, _: &str) -> Inspection {
+        match *self {}
+    }
+
+    pub(crate) fn peer_expiry(&self, _: &Stream) -> Option<Expiry> {
         match *self {}
     }
 

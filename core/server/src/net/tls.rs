@@ -1,7 +1,11 @@
 //! [`Tls`]: mutual TLS between nodes and clients whose certificates come from one certificate authority.
 
+mod explain;
+mod inspect;
+mod pem;
+
 use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio::io::{AsyncWriteExt as _, copy, sink};
@@ -9,23 +13,24 @@ use tokio::net::TcpStream;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
-use tokio_rustls::rustls::pki_types::pem::{self, PemObject as _};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{
-    AlertDescription, CertificateError, ClientConfig, Error, RootCertStore, ServerConfig,
-};
+use tokio_rustls::rustls::{ClientConfig, Error, RootCertStore, ServerConfig};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::stream::{CONNECT_TIMEOUT, Stream};
+use super::tls_report::TlsFailure;
+use pem::unusable;
 
 /// A TLS record with the fatal alert `internal_error`. Without usable files, rustls has no connection that could send it.
 const INTERNAL_ERROR: [u8; 7] = [21, 3, 3, 0, 2, 2, 80];
 
 /// The PEM files with which a node or a client authenticates itself and verifies the other end.
 ///
-/// The files are read again for each connection, so you can renew certificates without a restart.
+/// The files are read again for each connection, so you can renew certificates without a restart. A node also
+/// checks them every second, and reports in its [`Status`](crate::Status) if they are invalid or will soon expire.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tls {
     /// The certificate of the CA that has signed the certificates of all nodes and clients. The file can contain several
@@ -33,7 +38,8 @@ pub struct Tls {
     pub ca: PathBuf,
     /// The certificate of this node or client, followed by any intermediate certificates.
     ///
-    /// A node's certificate must contain the host of the node's address: a name or an IP address.
+    /// A node's certificate must contain the host of the node's address: a name or an IP address. If it
+    /// lists extended key usages, it needs both `serverAuth` and `clientAuth`.
     pub certificate: PathBuf,
     /// The private key of this certificate, without a passphrase.
     pub key: PathBuf,
@@ -42,6 +48,7 @@ pub struct Tls {
 /// The parsed contents of the files.
 struct Files {
     roots: Arc<RootCertStore>,
+    /// Never empty.
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 }
@@ -52,13 +59,16 @@ impl Tls {
         self.server().map(drop)
     }
 
+    /// Returns the files of the CA, the certificate and the key.
+    pub(crate) fn paths(&self) -> [&PathBuf; 3] {
+        [&self.ca, &self.certificate, &self.key]
+    }
+
     /// Performs the client side of the TLS handshake with the node at `address`.
     pub(crate) async fn connect(&self, stream: TcpStream, address: &str) -> io::Result<Stream> {
-        let host = address.rsplit_once(':').map_or(address, |it| it.0);
-        let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
-        let name = name.map_err(|_| {
+        let name = server_name(address).ok_or_else(|| {
             refused(format!(
-                "`{host}` is neither a name nor an IP address: correct the address"
+                "the host of `{address}` is neither a name nor an IP address: correct the address"
             ))
         })?;
         let connector = TlsConnector::from(self.read(Self::client).await?);
@@ -91,53 +101,6 @@ impl Tls {
         }
     }
 
-    /// Replaces a rustls error by a message with the cause and the remedy. Other errors pass through.
-    pub(crate) fn explain(&self, error: io::Error) -> io::Error {
-        let reason = error.get_ref().and_then(|it| it.downcast_ref::<Error>());
-        let Some(reason) = reason else {
-            return error;
-        };
-        let (ca, certificate) = (self.ca.display(), self.certificate.display());
-        refused(match reason {
-            Error::InvalidMessage(_) => {
-                "the other end does not use TLS: switch it on there, too".to_owned()
-            }
-            Error::NoCertificatesPresented => {
-                format!("the other end has no certificate: give it one of the authority in {ca}")
-            }
-            Error::InvalidCertificate(reason) => match reason {
-                CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                    "the certificate of the other end has expired: renew it".to_owned()
-                }
-                CertificateError::NotValidForNameContext { expected, .. } => format!(
-                    "the certificate of the other end does not contain {}: make one with the host of its address",
-                    expected.to_str()
-                ),
-                // `BadSignature` results from a different CA with the same name.
-                CertificateError::UnknownIssuer | CertificateError::BadSignature => format!(
-                    "the certificate of the other end is not from the authority in {ca}: make one with this authority"
-                ),
-                reason => format!(
-                    "the certificate of the other end cannot be used ({reason}): create one as in `docs/guides/operations.md` in the repository"
-                ),
-            },
-            Error::AlertReceived(alert) => match alert {
-                AlertDescription::CertificateExpired => {
-                    format!("the other end refuses {certificate}, which has expired: renew it")
-                }
-                AlertDescription::UnknownCA | AlertDescription::DecryptError => format!(
-                    "the other end refuses {certificate}, because it trusts another authority: use the same `ca` at both ends"
-                ),
-                AlertDescription::InternalError => {
-                    let remedy = "check that its key and its certificate belong together";
-                    format!("the other end cannot use its own TLS files: {remedy}, and see its log")
-                }
-                alert => format!("the other end refuses {certificate} ({alert:?}): see its log"),
-            },
-            reason => format!("TLS has failed: {reason}"),
-        })
-    }
-
     /// Reads the files on another thread, so that a slow disk does not hold up other connections.
     async fn read<T: Send + 'static>(
         &self,
@@ -145,7 +108,9 @@ impl Tls {
     ) -> io::Result<T> {
         let this = self.clone();
         let read = spawn_blocking(move || configure(&this)).await;
-        read.map_err(io::Error::other)?.map_err(refused)
+        let peer_defect = None;
+        read.map_err(io::Error::other)?
+            .map_err(|text| TlsFailure { text, peer_defect }.into())
     }
 
     fn client(&self) -> Result<Arc<ClientConfig>, String> {
@@ -160,11 +125,10 @@ impl Tls {
 
     fn server(&self) -> Result<Arc<ServerConfig>, String> {
         let files = self.files()?;
-        let clients = WebPkiClientVerifier::builder_with_provider(files.roots, provider());
         let config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13])
             .map_err(|error| error.to_string())?
-            .with_client_cert_verifier(clients.build().map_err(|error| error.to_string())?)
+            .with_client_cert_verifier(client_verifier(files.roots)?)
             .with_single_cert(files.chain, files.key);
         let mut config = config.map_err(|error| self.mismatch(&error))?;
         // No session resumption, so that every connection verifies the certificates.
@@ -174,15 +138,14 @@ impl Tls {
 
     fn files(&self) -> Result<Files, String> {
         let mut roots = RootCertStore::empty();
-        for authority in certificates(&self.ca)? {
+        for authority in pem::certificates(&self.ca)? {
             let added = roots.add(authority);
             added.map_err(|_| unusable(&self.ca, "certificate"))?;
         }
-        let key = PrivateKeyDer::from_pem_file(&self.key);
         Ok(Files {
             roots: Arc::new(roots),
-            chain: certificates(&self.certificate)?,
-            key: key.map_err(|error| unreadable(&self.key, "private key", &error))?,
+            chain: pem::certificates(&self.certificate)?,
+            key: pem::key(&self.key)?,
         })
     }
 
@@ -215,28 +178,15 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
-    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect);
-    let read: Vec<_> = read.map_err(|error| unreadable(path, "certificate", &error))?;
-    match read.is_empty() {
-        true => Err(unusable(path, "certificate")),
-        false => Ok(read),
-    }
+fn client_verifier(roots: Arc<RootCertStore>) -> Result<Arc<dyn ClientCertVerifier>, String> {
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider());
+    verifier.build().map_err(|error| error.to_string())
 }
 
-fn unreadable(path: &Path, content: &str, error: &pem::Error) -> String {
-    let pem::Error::Io(error) = error else {
-        return unusable(path, content);
-    };
-    let path = path.display();
-    format!(
-        "cannot read the {content} {path}: correct the path, or the rights of the file ({error})"
-    )
-}
-
-fn unusable(path: &Path, content: &str) -> String {
-    let path = path.display();
-    format!("{path} contains no {content} in PEM form, or is damaged: replace the file")
+/// Returns the name that the certificate of the node at `address` must contain.
+fn server_name(address: &str) -> Option<ServerName<'static>> {
+    let host = address.rsplit_once(':').map_or(address, |it| it.0);
+    ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).ok()
 }
 
 /// Returns a permanent error, which clients do not retry.

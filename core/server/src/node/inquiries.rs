@@ -4,20 +4,23 @@ use raftbare_service::StateMachine;
 
 use super::Node;
 use crate::inbox::Inquiry;
-use crate::telemetry::metrics::render;
+use crate::telemetry::metrics::{render, render_tls};
 
 impl<M: StateMachine + Send> Node<M> {
     pub(super) fn on_inquiry(&mut self, inquiry: Inquiry, now_ms: u64) {
         match inquiry {
-            Inquiry::Metrics(sender) => drop(sender.send(render(
-                &self.engine,
-                &self.requests,
-                self.disk.times(),
-                &self.work,
-                &self.status.borrow(),
-                self.control.diagnostics(),
-                self.backend.wal_bytes(),
-            ))),
+            Inquiry::Metrics(sender) => {
+                let metrics = render(
+                    &self.engine,
+                    &self.requests,
+                    self.disk.times(),
+                    &self.work,
+                    &self.status.borrow(),
+                    self.control.diagnostics(),
+                    self.backend.wal_bytes(),
+                );
+                let _ = sender.send(metrics + &render_tls(&self.tls_watch.inspection()));
+            }
             Inquiry::Read(_) if self.control.is_shutting_down() => {}
             Inquiry::Read(probe) if self.control.consistency_check().is_quarantined() => {
                 let _ = probe.sender.send(false);

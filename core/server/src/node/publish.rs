@@ -128,6 +128,7 @@ impl<M: StateMachine + Send> Node<M> {
             .add_problems(node, self.address_book.membership(), &mut problems);
         problems.extend(self.control.problems(&self.engine));
         self.witness_links.add_problems(replica, &mut problems);
+        self.tls_watch.add_problems(node.id().get(), &mut problems);
         self.backend.add_problems(&self.engine, &mut problems);
         problems.extend(self.store_watch.problem(node.id()));
         problems

@@ -39,6 +39,7 @@ use crate::node::panic_guard;
 use crate::node::poison_log::PoisonLog;
 use crate::node::publish::LastRebuild;
 use crate::node::store_watch::StoreWatch;
+use crate::node::tls_watch::TlsWatch;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
 use crate::service::handle::NodeHandle;
@@ -207,6 +208,7 @@ fn create_node<M: StateMachine + Send>(
         gauges: Gauges::start(),
         watchdog,
         store_watch: StoreWatch::start(&store_dir, network.links.runtime()),
+        tls_watch: TlsWatch::start(&network.peers, network.links.runtime()),
         last_rebuild: LastRebuild::new(),
         witness_links: WitnessLinks::new(witnesses, witness_task::spawner(connections.clone())),
         network,

@@ -59,6 +59,7 @@ impl<M: StateMachine + Send> Node<M> {
         let own_id = self.engine.replica().node().id();
         let local_health = || LocalHealth {
             can_serve: problems::exclusion(&self.status.borrow()).is_none(),
+            admission: problems::admission(&self.status.borrow()),
             lacks_store: self.store_watch.problem(own_id).is_some(),
             witnesses: self.witness_links.answering().collect(),
             // A predecessor has no membership.
@@ -95,6 +96,9 @@ impl<M: StateMachine + Send> Node<M> {
             warn!(
                 "this leader has lost the other server and its own network, so it gives way: check its cable"
             );
+        }
+        if let Some(to) = events.refused_leader_target {
+            warn!(%to, "this leader hands over, because its peers cannot open new connections with it");
         }
         let node = self.engine.replica().node();
         self.recording

@@ -11,15 +11,18 @@ use raftbare::NodeId;
 use raftbare_service::engine::{Change, MemberState};
 use raftbare_service::witness::{Card, Engine, Frame, Seat};
 use tokio::sync::mpsc::Receiver;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{info, warn};
 
+use crate::cluster::certificates::{of_failure, watch_witness};
 use crate::cluster::problem_table::SUPERSEDED;
 use crate::cluster::witness_links::{
     SpawnTask, Verdict, WitnessEndpoint, WitnessReport, WitnessStream, dismissal,
 };
 use crate::inbox::Input;
+use crate::net::tls_report::TlsFailure;
 use crate::rpc::connection::Connections;
 use crate::util::tasks::task;
 use crate::{Problem, Role};
@@ -30,7 +33,14 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns the function that spawns witness tasks on the network's runtime.
 pub(crate) fn spawner(node: Connections) -> SpawnTask {
-    Arc::new(move |id, endpoint, outgoing| {
+    Arc::new(move |id, endpoint: WitnessEndpoint, outgoing| {
+        let (found, tls_problem) = watch::channel(None);
+        let (tls, place) = (node.tls.clone(), endpoint.clone());
+        let watch_certificate = async move {
+            if let (Some(tls), WitnessEndpoint::Address(address)) = (tls, place) {
+                watch_witness(&tls, id, &address, found).await;
+            }
+        };
         let link = WitnessTask {
             node: node.clone(),
             id,
@@ -41,9 +51,13 @@ pub(crate) fn spawner(node: Connections) -> SpawnTask {
             adding: JoinSet::new(),
             waits_for: None,
             logged: BTreeSet::new(),
+            tls_problem,
         };
         let runtime = node.peers.links.runtime();
-        runtime.spawn(task(link.run())).abort_handle()
+        let run = async move {
+            tokio::join!(link.run(), watch_certificate);
+        };
+        runtime.spawn(task(run)).abort_handle()
     })
 }
 
@@ -63,6 +77,8 @@ struct WitnessTask {
     waits_for: Option<u64>,
     /// The failures logged since the witness last worked. Each is logged once.
     logged: BTreeSet<String>,
+    /// The result of the last separate handshake. The link itself outlives a certificate.
+    tls_problem: watch::Receiver<Option<Problem>>,
 }
 
 impl WitnessTask {
@@ -74,6 +90,7 @@ impl WitnessTask {
                 let node = NodeId::new(self.id);
                 self.report(WitnessReport {
                     problem: Some(Problem::Unreachable { node }),
+                    tls_problem: TlsFailure::of(&error).map(|it| of_failure(self.id, it)),
                     ..WitnessReport::default()
                 });
             }
@@ -140,6 +157,7 @@ impl WitnessTask {
         });
         let mut report = WitnessReport {
             writes_left: card.writes_left,
+            tls_problem: *self.tls_problem.borrow(),
             ..WitnessReport::default()
         };
         let troubled = |trouble| {

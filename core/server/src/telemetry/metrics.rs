@@ -12,6 +12,7 @@ use raftbare_service::engine::{Cause, Diagnostics, Engine, History};
 use crate::cluster::reachability::witness_problem;
 use crate::cluster::status::problem_kind::kind_of;
 use crate::inbox::Call;
+use crate::net::tls_report::Inspection;
 use crate::storage::disk::{Payload, StoreTimes};
 use crate::util::histogram::Histogram;
 use crate::{Member, Status};
@@ -64,6 +65,21 @@ pub(crate) fn render<M: StateMachine>(
     write_requests(requests, &mut text);
     write_store_times(times, &mut text);
     write_leader_changes(diagnostics.history(), &mut text);
+    text.0
+}
+
+/// Returns the metrics of the TLS files. A node without TLS has none.
+pub(crate) fn render_tls(files: &Inspection) -> String {
+    let mut samples = Vec::new();
+    for (file, expiry) in [("certificate", &files.certificate), ("ca", &files.ca)] {
+        let end = expiry.as_ref().map(|it| it.end.as_secs());
+        samples.extend(end.map(|end| (format!("file=\"{file}\""), end)));
+    }
+    let mut text = Text::default();
+    if !samples.is_empty() {
+        let help = "Unix time at which the certificate chain of this node, or its CA, expires.";
+        text.family("tls_expiry_timestamp_seconds", "gauge", help, &samples);
+    }
     text.0
 }
 

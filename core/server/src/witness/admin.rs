@@ -11,6 +11,7 @@ use crate::admin::protocol;
 use crate::net::handshake::PeerInfo;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
+use crate::net::tls_report::{HANDSHAKE_FAILS, TlsFailure};
 use crate::util::tasks::{Task, task};
 
 #[derive(Clone)]
@@ -43,15 +44,20 @@ impl Relay {
         let mut addresses: BTreeSet<_> = self.voter.server_addresses();
         addresses.extend(self.member.clone());
         let mut reasons = String::new();
+        let mut remedy = "start a server";
         for address in addresses {
             match protocol::connect(&address, Some(own.clone()), self.tls.as_ref()).await {
                 Ok(stream) => return Ok(stream),
+                Err(error) if TlsFailure::of(&error).is_some() => {
+                    reasons += &format!(" ({address}: {HANDSHAKE_FAILS}: {error})");
+                    remedy = "correct the TLS files";
+                }
                 Err(error) => reasons += &format!(" ({address}: {error})"),
             }
         }
         Err(format!(
-            "witness {} runs, but reaches no server with raftbare 0.1.5 or newer{reasons}: start a server, or run this \
-             command there",
+            "witness {} runs, but reaches no server with raftbare 0.1.5 or newer{reasons}: {remedy}, or run this \
+             command at a server",
             seat.id
         ))
     }

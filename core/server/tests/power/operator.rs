@@ -9,7 +9,10 @@
 
 mod actions;
 mod advice;
+#[path = "../tls/authority.rs"]
+mod authority;
 mod binary;
+mod certificates;
 mod checks;
 mod follow;
 mod history;
@@ -29,13 +32,14 @@ use raftbare_server::Remedy;
 
 use crate::bugs::Bug;
 use advice::{Advice, Condition};
+use certificates::Defect;
 use follow::Operator;
 use site::{HOSTS, Site};
 use story::Fault::{self, *};
 use story::{Setup, Story};
 
 /// The remedies that the fixed stories must need. The operator in `tests/sim` exercises all others.
-const EXERCISED: [&str; 14] = [
+const EXERCISED: [&str; 15] = [
     "backup",
     "correct_all_binaries",
     "correct_settings",
@@ -44,6 +48,7 @@ const EXERCISED: [&str; 14] = [
     "recover",
     "rejoin",
     "remove",
+    "renew_certificate",
     "replace",
     "replace_database",
     "restart",
@@ -57,6 +62,7 @@ const WORKERS: u64 = 4;
 const MEMORY: Setup = Setup {
     has_sqlite: false,
     has_witness: false,
+    has_tls: false,
     holds_upgrades: false,
     adviser: None,
 };
@@ -83,7 +89,37 @@ fn remedies_heal_the_fixed_stories() {
         adviser: Some(1),
         ..setup
     };
+    let tls = |setup| Setup {
+        has_tls: true,
+        ..setup
+    };
     let stories = [
+        story(
+            tls(MEMORY),
+            &[
+                &[
+                    BadCertificate(1, Defect::Expired),
+                    BadCertificate(2, Defect::Expired),
+                    BadCertificate(3, Defect::Expired),
+                ],
+                &[BadCertificate(1, Defect::OtherAuthority), Kill(2)],
+                &[
+                    BadCertificate(1, Defect::OtherKey),
+                    LostVolume(2),
+                    LostVolume(3),
+                ],
+            ],
+        ),
+        story(
+            advised(tls(witness(MEMORY))),
+            &[
+                &[BadCertificate(3, Defect::NotYetValid), Kill(3)],
+                &[
+                    BadCertificate(1, Defect::ServerOnly),
+                    BadCertificate(2, Defect::OtherHost),
+                ],
+            ],
+        ),
         story(
             advised(MEMORY),
             &[

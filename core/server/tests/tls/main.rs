@@ -1,6 +1,9 @@
 //! Nodes and clients with TLS, and those that they must refuse.
 
 mod authority;
+#[cfg(unix)]
+mod doctor;
+mod own_files;
 
 use std::fs;
 use std::io;

@@ -14,6 +14,7 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub use report::Admission;
 pub use tracker::LocalHealth;
 pub(super) use tracker::ToleranceTracker;
 

@@ -179,3 +179,23 @@ tests:
           - exp_labels: { severity: warning, job: jobs, instance: a }
             exp_annotations:
               summary: a has used half of its rollback window, or more. Finish the upgrade, or read its /status before you roll back.
+
+  - interval: 1m
+    input_series:
+      - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="certificate_expiring"}', values: _x10 1 stale _x9 1x30 }
+      - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="certificate_invalid"}', values: _x10 1 stale _x9 1x30 }
+    alert_rule_test:
+      - { alertname: RaftbareCertificateExpiring, eval_time: 10m }
+      - { alertname: RaftbareCertificateInvalid, eval_time: 10m }
+      - alertname: RaftbareCertificateExpiring
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: jobs, instance: a, kind: certificate_expiring }
+            exp_annotations:
+              summary: a or its witness needs a new certificate soon. Its /status has the file and the date.
+      - alertname: RaftbareCertificateInvalid
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: jobs }
+            exp_annotations:
+              summary: A node of jobs has invalid TLS files. Restart no node, and run raftbare-ctl doctor.

@@ -121,7 +121,8 @@ impl Fields {
             (Source::Trouble(_), Some(node)) => format!("node {node} {}", row.fact),
             (Source::Trouble(_), None) => format!("this node {}", row.fact),
             // The trouble has the row's fact, with the details filled in.
-            (Source::Detailed, _) => problem.to_string(),
+            (Source::Detailed, Some(_)) => problem.to_string(),
+            (Source::Detailed, None) => problem.to_string().replacen("node 0", "this node", 1),
             (Source::Named, _) => row.fact_with(&[("text", &problem)]),
         }
     }

@@ -11,6 +11,8 @@ use raftbare_service::witness::{Record, Seat};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct WitnessReport {
     pub(crate) problem: Option<Problem>,
+    /// What is wrong with the witness's certificate, or with the TLS handshake.
+    pub(crate) tls_problem: Option<Problem>,
     /// The witness's persistent Raft state, if it is a member.
     pub(crate) record: Option<witness::Record>,
     /// The number of records that the witness's flash can still take, if it is a board.

@@ -5,6 +5,7 @@ use std::{fs, mem};
 use raftbare_server::remedy::Action;
 
 use super::advice::{Advice, Step};
+use super::certificates;
 use super::knowledge::{copies, unmounted_volume};
 use super::site::Site;
 
@@ -86,6 +87,11 @@ fn perform_on(site: &mut Site, advice: &Advice, step: &Step, host: u64) -> Outco
             Done
         }
         Action::CorrectSettings => Impossible,
+        Action::RenewCertificate if site[host].has_bad_certificate => {
+            certificates::renew(site, host);
+            Done
+        }
+        Action::RenewCertificate => Needless,
         Action::MountVolume => mount(site, host, node),
         Action::InstallVersion { version } if version < 2 || site[host].has_new_binary => Needless,
         Action::CorrectBinary if remove_bugs(site, host) => restart(site, host),

@@ -6,6 +6,7 @@ use raftbare_server::Remedy;
 use serde::Deserialize;
 use serde_json::{Value, from_value, json};
 
+use super::certificates;
 use super::site::{Site, WITNESS};
 
 /// The output of `doctor --json`. The other sources are brought into the same form.
@@ -113,7 +114,10 @@ impl Advice {
         let start = |host| Step::new(&json!({ "action": "start" }), &site.address(host));
         let mut steps = Vec::from_iter(site.servers().map(start));
         steps.last_mut().unwrap().alternatives.push(Step {
-            command: Some("raftbare-ctl recover".into()),
+            command: Some(format!(
+                "raftbare-ctl recover{}",
+                certificates::options(site)
+            )),
             only_if: Some(Condition::OnlyRemoved),
             ..Step::new(&json!({ "action": "recover" }), "")
         });

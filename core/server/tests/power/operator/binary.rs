@@ -11,7 +11,7 @@ use std::{io, thread};
 use clap::Parser;
 use raftbare_kit::process::{child_settings, this_test};
 use raftbare_server::sqlite::Sqlite;
-use raftbare_server::{Builder, Context, Service, StateMachine, Witness, cli, ctl};
+use raftbare_server::{Builder, Context, Service, StateMachine, Tls, Witness, cli, ctl};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::sleep;
@@ -38,6 +38,8 @@ pub(super) enum Binary {
         address: String,
         directory: PathBuf,
         join: Option<(u64, String)>,
+        /// The files of the CA, the certificate and the key.
+        tls: Option<[PathBuf; 3]>,
     },
     Ctl(Vec<String>),
 }
@@ -168,7 +170,8 @@ pub(super) fn run_if_child() {
             address,
             directory,
             join,
-        } => witness(address, directory, join),
+            tls,
+        } => witness(address, directory, join, tls),
         Binary::Ctl(arguments) => Ctl::parse_from(arguments).command.run(),
     };
     process::exit(
@@ -274,7 +277,12 @@ fn note(number: u32, ballast: usize) -> Note {
 
 /// Logs its stop as `cli` does.
 #[tokio::main(flavor = "current_thread")]
-async fn witness(address: String, directory: PathBuf, join: Option<(u64, String)>) -> ExitCode {
+async fn witness(
+    address: String,
+    directory: PathBuf,
+    join: Option<(u64, String)>,
+    tls: Option<[PathBuf; 3]>,
+) -> ExitCode {
     tracing_subscriber::fmt()
         .with_ansi(false)
         .with_writer(io::stderr)
@@ -282,6 +290,13 @@ async fn witness(address: String, directory: PathBuf, join: Option<(u64, String)
     let mut builder = Witness::builder(address, directory);
     if let Some((id, member)) = join {
         builder = builder.join(id, member);
+    }
+    if let Some([ca, certificate, key]) = tls {
+        builder = builder.tls(Tls {
+            ca,
+            certificate,
+            key,
+        });
     }
     let stop = match builder.start().await {
         Ok(witness) => witness.stopped().await,

@@ -16,7 +16,10 @@ pub(super) fn is_healed(site: &mut Site) -> Result<bool, String> {
         return Err("the held upgrade is finalized".into());
     }
     let works = |host| {
-        site.is_awake(host) && !site.disk_fault(host).is_symlink() && !site.mounted(host).is_gone
+        site.is_awake(host)
+            && !site[host].has_bad_certificate
+            && !site.disk_fault(host).is_symlink()
+            && !site.mounted(host).is_gone
     };
     if !HOSTS.into_iter().all(works)
         || !site
@@ -83,7 +86,9 @@ pub(super) fn check_clusters(
                 .host_at(&step.address)
                 .is_some_and(|it| before.contains_key(&it))
     };
-    match is_split && !is_reported && !advice.steps.iter().any(is_unreached) {
+    // The doctor cannot reach a node behind a failed TLS handshake.
+    let is_blind = advice.names("certificate_invalid") || advice.names("tls_mismatch");
+    match is_split && !is_reported && !is_blind && !advice.steps.iter().any(is_unreached) {
         true => Err(format!(
             "the doctor misses that the hosts have these lineages: {before:?}"
         )),

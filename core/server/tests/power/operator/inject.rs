@@ -8,6 +8,7 @@ use raftbare_kit::wait::TIMEOUT;
 use rustix::io::Errno;
 
 use super::binary::Order;
+use super::certificates;
 use super::site::{OUTSIDER, Site};
 use super::story::Fault;
 use crate::bugs::{Bug, TRIGGERS};
@@ -30,6 +31,7 @@ pub(super) fn inject(site: &mut Site, fault: Fault) {
         Fault::FullDisk(host) => break_disk(site, host, Errno::NOSPC, "W *"),
         Fault::FailingSync(host) => break_disk(site, host, Errno::IO, "S *"),
         Fault::WrongFlag(host) => restart(site, host, |it| it[host].has_wrong_flag = true),
+        Fault::BadCertificate(host, defect) => certificates::spoil(site, host, defect),
         Fault::LostVolume(host) => restart(site, host, |it| it.replace_volume(host)),
         Fault::LostMachine(host) => {
             site.kill(host);
@@ -171,10 +173,9 @@ fn recover_hastily(site: &mut Site) {
     site.set_frozen(leader, true);
     let others = Vec::from_iter(site.servers().filter(|it| *it != leader));
     others.iter().for_each(|host| site.kill(*host));
-    if site
-        .run(others[0], "raftbare-ctl recover --accept-data-loss")
-        .is_ok()
-    {
+    let options = certificates::options(site);
+    let recover = format!("raftbare-ctl recover --accept-data-loss{options}");
+    if site.run(others[0], &recover).is_ok() {
         let lineage = site.begin_lineage(others[0]);
         site.history.accept_loss(lineage);
     }

@@ -8,8 +8,11 @@ use std::{env, fmt, fs, iter, thread};
 
 use raftbare_kit::process::Signal;
 use raftbare_kit::{Process, Processes};
+use raftbare_server::Tls;
 
+use super::authority::Authority;
 use super::binary::{Binary, Event, LINEAGES, Order, Standing, Writer};
+use super::certificates;
 use super::history::History;
 use super::story::Setup;
 
@@ -49,6 +52,7 @@ pub(super) struct Host {
     pub(super) has_new_binary: bool,
     pub(super) had_new_binary: bool,
     pub(super) has_wrong_flag: bool,
+    pub(super) has_bad_certificate: bool,
     pub(super) bugs: Vec<PathBuf>,
     /// The log of a process that has exited by itself, until the operator reads it.
     pub(super) last_words: Option<String>,
@@ -65,6 +69,7 @@ pub(super) struct Site {
     pub(super) volumes: Vec<Volume>,
     pub(super) history: History,
     pub(super) allows_bootstrap: bool,
+    pub(super) authority: Authority,
     /// The node ID in the servers' flag `--witness`.
     pub(super) witness_id: u64,
     pub(super) witness_join: Option<(u64, String)>,
@@ -77,6 +82,8 @@ pub(super) struct Site {
 impl Site {
     /// Starts no process.
     pub(super) fn new(setup: Setup) -> Self {
+        // The shim compares paths.
+        let processes = Processes::new_in(&env::temp_dir().canonicalize().unwrap(), OUTSIDER);
         let mut this = Self {
             setup,
             volumes: Vec::new(),
@@ -85,14 +92,15 @@ impl Site {
             witness_id: 100,
             witness_join: None,
             hosts: (1..=OUTSIDER).map(|it| (it, Host::default())).collect(),
-            // The shim compares paths.
-            processes: Processes::new_in(&env::temp_dir().canonicalize().unwrap(), OUTSIDER),
+            authority: Authority::new(processes.dir(), "our authority"),
+            processes,
             serial: 0,
             journal: Vec::new(),
         };
         for host in 1..=OUTSIDER {
             fs::create_dir(this.home(host)).unwrap();
             this.mount_empty(host).owner = Some(host);
+            certificates::renew(&mut this, host);
         }
         this.volume(1).lineage = Some(LINEAGES.start);
         this
@@ -225,6 +233,7 @@ impl Site {
                 address: self.address(host),
                 directory: directory.clone(),
                 join: self.witness_join.clone(),
+                tls: certificates::files(self, host).map(|it| [it.ca, it.certificate, it.key]),
             },
             false => Binary::Server {
                 arguments: self.arguments(host),
@@ -243,6 +252,11 @@ impl Site {
         command
             .env("POWER_DISK", &directory)
             .env("RAFTBARE_DATA_DIR", directory);
+        if let Some(tls) = certificates::files(self, host) {
+            command.env("RAFTBARE_TLS_CA", tls.ca);
+            command.env("RAFTBARE_TLS_CERTIFICATE", tls.certificate);
+            command.env("RAFTBARE_TLS_KEY", tls.key);
+        }
         self.processes.start(host, &mut command);
         self[host].is_running = true;
     }
@@ -266,6 +280,7 @@ impl Site {
         if self.setup.holds_upgrades {
             line += " --hold-upgrades";
         }
+        // The flag is wrong because it needs TLS.
         if self[host].has_wrong_flag {
             line += " --remote-admin";
         }
@@ -360,6 +375,8 @@ impl Site {
     /// Runs a command line on a host, with its placeholders filled in. Returns its output, or its error.
     pub(super) fn run(&mut self, host: u64, line: &str) -> Result<String, String> {
         let (directory, serial) = (self.mounted(host).path.display().to_string(), self.serial());
+        let tls = certificates::files(self, host);
+        let file = |pick: fn(&Tls) -> &PathBuf| pick(tls.as_ref().unwrap()).display().to_string();
         let words = shlex::split(line)
             .unwrap()
             .into_iter()
@@ -367,6 +384,9 @@ impl Site {
                 "DATA_DIR" | "NEW_DATA_DIR" => directory.clone(),
                 "BACKUP_FILE" if line.contains(" restore ") => self.history.backup.clone(),
                 "BACKUP_FILE" => format!("backup-{serial}"),
+                "CA_FILE" => file(|it| &it.ca),
+                "CERTIFICATE_FILE" => file(|it| &it.certificate),
+                "KEY_FILE" => file(|it| &it.key),
                 _ => word,
             });
         let mut command = Binary::Ctl(words.collect()).command();

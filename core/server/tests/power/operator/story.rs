@@ -2,6 +2,7 @@
 
 use raftbare_sim::random::Random;
 
+use super::certificates::Defect;
 use crate::bugs::Bug;
 
 #[derive(Debug, Clone, Copy)]
@@ -9,6 +10,7 @@ pub(super) struct Setup {
     pub(super) has_sqlite: bool,
     /// Two servers and a witness, or else three servers.
     pub(super) has_witness: bool,
+    pub(super) has_tls: bool,
     pub(super) holds_upgrades: bool,
     /// The host whose own status the operator follows, before the doctor.
     pub(super) adviser: Option<u64>,
@@ -32,6 +34,8 @@ pub(super) enum Fault {
     FullDisk(u64),
     FailingSync(u64),
     WrongFlag(u64),
+    /// The TLS files of the host are replaced while its process runs.
+    BadCertificate(u64, Defect),
     /// The node restarts empty, and its volume is gone.
     LostVolume(u64),
     /// The node stays down, and its volume is gone.
@@ -102,6 +106,7 @@ impl Story {
         let setup = Setup {
             has_sqlite: seed & 1 != 0,
             has_witness: seed & 2 != 0,
+            has_tls: seed & 4 != 0,
             holds_upgrades: random.chance(500),
             adviser: random.chance(500).then(|| 1 + random.below(2)),
         };
@@ -168,5 +173,9 @@ fn fault(random: &mut Random, setup: Setup) -> Fault {
         Rollback(server),
     ];
     all.extend(setup.has_sqlite.then_some(DamagedDatabase(server)));
+    if setup.has_tls {
+        all.retain(|it| !matches!(it, WrongFlag(_)));
+        all.extend(Defect::ALL.map(|defect| BadCertificate(host, defect)));
+    }
     *random.pick(&all).unwrap()
 }

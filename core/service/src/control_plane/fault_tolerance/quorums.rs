@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::FaultTolerance;
-use super::report::Report;
+use super::report::{Admission, Report};
 use crate::witness::Storage;
 
 #[derive(Debug)]
@@ -117,12 +117,15 @@ impl Evidence<'_> {
 
     fn weakness(&self, id: u64) -> Option<String> {
         let is_behind = |it: &&Report| it.applied < Some(self.due);
+        let admission = self.reports.get(&id).map(|it| it.admission);
         let text = match self.storage(id) {
             _ if !self.is_up(id) => "is unavailable",
             Some(Storage::Failed) => "cannot write to its storage",
             Some(Storage::Slow) => "has slow storage",
             _ if self.witness_in_use == Some(id) => "is needed as a witness for each commit",
             _ if self.lacks_store(id) => "has lost its store",
+            _ if admission == Some(Admission::InvalidTlsFiles) => "has invalid TLS files",
+            _ if admission == Some(Admission::Refused) => "is refused by its peers",
             _ if self.lagging.contains(&id) => "lacks committed entries",
             _ if self.reports.get(&id).is_some_and(is_behind) => "has not applied the log",
             _ => return None,

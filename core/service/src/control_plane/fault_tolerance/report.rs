@@ -3,7 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::FaultTolerance;
 use crate::peer_frame::PeerFrame;
@@ -26,6 +26,27 @@ pub(super) struct Report {
     pub(super) lacks_store: bool,
     /// Only a leader sends this.
     pub(super) assessment: Option<Assessment>,
+    /// Since version 0.1.6.
+    #[serde(deserialize_with = "trailing")]
+    pub(super) admission: Admission,
+}
+
+/// Whether a server and its peers can open new connections with each other.
+// The order of the variants is a wire format.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Admission {
+    /// Nothing is known to prevent that.
+    #[default]
+    Accepted,
+    /// The members that accept the server are no majority.
+    Refused,
+    /// The server has found a defect in its own TLS files.
+    InvalidTlsFiles,
+}
+
+/// Decodes a field that an earlier release leaves out.
+fn trailing<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Admission, D::Error> {
+    Ok(Admission::deserialize(deserializer).unwrap_or_default())
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -72,11 +93,14 @@ mod tests {
                     reasons: ["x".into()].into(),
                 },
             }),
+            admission: Admission::InvalidTlsFiles,
         };
         let bytes = [
             0x27, 0x41, 0xac, 2, 1, 2, 5, 1, 2, 1, 9, 1, 7, 1, 8, 1, 1, 4, 1, 3, 1, 1, 1, 1, 1,
             b'x',
         ];
-        assert_eq!(report.encode(), bytes);
+        assert_eq!(report.encode(), [&bytes[..], &[2]].concat());
+        let released = Report::decode(&bytes[2..]).unwrap();
+        assert_eq!(released.admission, Admission::Accepted);
     }
 }

@@ -9,7 +9,7 @@ use raftbare::replica::{Payload, Problem, Replica};
 
 use super::FaultTolerance;
 use super::quorums::Evidence;
-use super::report::{Assessment, Report};
+use super::report::{Admission, Assessment, Report};
 use crate::control_plane::term::has_committed_in_term;
 use crate::engine::Engine;
 use crate::maintenance::diagnostics::Diagnostics;
@@ -28,6 +28,8 @@ const LAG_MS: u64 = 1_000;
 pub struct LocalHealth {
     /// Whether the node would serve its clients, if it had a quorum.
     pub can_serve: bool,
+    /// Whether new connections with the peers succeed. If not, a leader hands over.
+    pub admission: Admission,
     /// Whether the store was deleted or moved, so that writes are not durable.
     pub lacks_store: bool,
     /// The witnesses that answer this node, by node ID, each with the storage latency that it reports.
@@ -144,6 +146,7 @@ impl ToleranceTracker {
             applied: local.can_serve.then(|| engine.applied()),
             lacks_store: local.lacks_store,
             assessment: None,
+            admission: local.admission,
         };
         if engine.is_leader() {
             let assessment = self.assess(replica, &own, diagnostics, now_ms);
@@ -157,6 +160,19 @@ impl ToleranceTracker {
             self.result = self.outcome_from_leader(own_id, now_ms);
         }
         own.encode()
+    }
+
+    /// Returns the servers that have just reported that they can serve, have their store, and are not refused.
+    pub(crate) fn accepted_servers(
+        &self,
+        own: NodeId,
+        now_ms: u64,
+    ) -> impl Iterator<Item = NodeId> {
+        let reports = self.fresh_reports(own.get(), now_ms);
+        let accepted = reports.filter(|(_, it)| {
+            it.admission == Admission::Accepted && it.applied.is_some() && !it.lacks_store
+        });
+        accepted.map(|(id, _)| NodeId::new(id))
     }
 
     /// Returns the reports that echo a recent timestamp of this process, with their senders.

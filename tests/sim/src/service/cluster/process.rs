@@ -9,7 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use raftbare::NodeId;
 use raftbare::replica::Problem;
 use raftbare_service::RawMachine;
-use raftbare_service::control_plane::{ControlPlane, LocalHealth, TurnInputs};
+use raftbare_service::control_plane::{Admission, ControlPlane, LocalHealth, TurnInputs};
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::{
     Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery, Replicated,
@@ -264,6 +264,7 @@ impl<M: RawMachine + Default> Process<M> {
         };
         let local_health = || LocalHealth {
             can_serve,
+            admission: Admission::Accepted,
             lacks_store: false,
             witnesses: witness_ms
                 .map(|ms| (WITNESS, Some(ms)))

@@ -1,0 +1,114 @@
+//! Turns the errors of rustls into messages with a cause and a remedy.
+
+use std::io;
+use std::path::Path;
+
+use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
+
+use super::{Tls, refused};
+use crate::net::tls_report::TlsFailure;
+
+/// What is wrong with a certificate.
+pub(super) struct Defect {
+    /// Completes a sentence whose subject is the certificate.
+    pub(super) fact: String,
+    pub(super) remedy: String,
+}
+
+impl Defect {
+    /// `ca` is the file against which the certificate was verified.
+    pub(super) fn of(error: &CertificateError, ca: &Path) -> Self {
+        use CertificateError::*;
+        let new = |fact: &str, remedy: &str| Self {
+            fact: fact.to_owned(),
+            remedy: remedy.to_owned(),
+        };
+        match error {
+            Expired | ExpiredContext { .. } => new("has expired", "renew it"),
+            NotValidYet | NotValidYetContext { .. } => {
+                new("is not valid yet", "check the clocks, or renew it")
+            }
+            NotValidForNameContext {
+                expected,
+                presented,
+            } => {
+                let mut fact = format!("does not contain {}", expected.to_str());
+                if presented.iter().any(|name| name.contains("*.")) {
+                    fact += ". A wildcard needs two labels after the star, so one such as `*.jobs` matches no name";
+                }
+                new(&fact, "make one with the host of its address")
+            }
+            InvalidPurpose | InvalidPurposeContext { .. } => new(
+                "lacks an extended key usage",
+                "a node needs both serverAuth and clientAuth, and a client needs clientAuth",
+            ),
+            _ if is_foreign(error) => new(
+                &format!("is not from the authority in {}", ca.display()),
+                "make one with this authority",
+            ),
+            _ => new(
+                "cannot be used",
+                &format!(
+                    "create one as in `docs/guides/operations.md` in the repository ({error})"
+                ),
+            ),
+        }
+    }
+}
+
+/// `BadSignature` results from a different CA with the same name.
+fn is_foreign(error: &CertificateError) -> bool {
+    matches!(
+        error,
+        CertificateError::UnknownIssuer | CertificateError::BadSignature
+    )
+}
+
+impl Tls {
+    /// Replaces a rustls error by a message with the cause and the remedy. Other errors pass through.
+    pub(crate) fn explain(&self, error: io::Error) -> io::Error {
+        let reason = error.get_ref().and_then(|it| it.downcast_ref::<Error>());
+        match reason {
+            None => error,
+            Some(Error::InvalidCertificate(reason)) => self.refusal_of_peer(reason).into(),
+            Some(Error::AlertReceived(alert)) => self.refusal_by_peer(*alert).into(),
+            Some(Error::InvalidMessage(_)) => {
+                refused("the other end does not use TLS: switch it on there, too".to_owned())
+            }
+            Some(Error::NoCertificatesPresented) => refused(format!(
+                "the other end has no certificate: give it one of the authority in {}",
+                self.ca.display()
+            )),
+            Some(reason) => refused(format!("TLS has failed: {reason}")),
+        }
+    }
+
+    fn refusal_of_peer(&self, reason: &CertificateError) -> TlsFailure {
+        let Defect { fact, remedy } = Defect::of(reason, &self.ca);
+        TlsFailure {
+            text: format!("the certificate of the other end {fact}: {remedy}"),
+            // With two authorities, either end can have the wrong one.
+            peer_defect: (!is_foreign(reason)).then(|| format!("its certificate {fact}")),
+        }
+    }
+
+    fn refusal_by_peer(&self, alert: AlertDescription) -> TlsFailure {
+        let certificate = self.certificate.display();
+        let text = match alert {
+            AlertDescription::CertificateExpired => format!(
+                "the other end refuses {certificate}, which has expired or is not valid yet: renew it, or check the clocks"
+            ),
+            AlertDescription::UnknownCA | AlertDescription::DecryptError => format!(
+                "the other end refuses {certificate}, because it trusts another authority: use the same `ca` at both ends"
+            ),
+            AlertDescription::InternalError => {
+                let remedy = "check that its key and its certificate belong together";
+                format!("the other end cannot use its own TLS files: {remedy}, and see its log")
+            }
+            alert => format!("the other end refuses {certificate} ({alert:?}): see its log"),
+        };
+        let peer_defect = (alert == AlertDescription::InternalError)
+            .then(|| "its key does not belong to its certificate, or a file is unreadable".into());
+        TlsFailure { text, peer_defect }
+    }
+}

@@ -1,0 +1,133 @@
+//! Checks a node's own files with the verifiers that its peers use, and finds when certificates expire.
+
+use std::any::Any;
+use std::time::Duration;
+
+use tokio::net::TcpStream;
+use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::client::WebPkiServerVerifier;
+use tokio_rustls::rustls::client::danger::ServerCertVerifier as _;
+use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
+use tokio_rustls::rustls::{CertificateError, Error};
+use x509_cert::certificate::{CertificateInner, Raw};
+use x509_cert::der::{DateTime, Decode as _};
+
+use super::explain::Defect;
+use super::{Tls, client_verifier, pem, provider, server_name};
+use crate::net::stream::Stream;
+use crate::net::tls_report::{Expiry, Inspection};
+
+type Certificate = CertificateInner<Raw>;
+
+impl Tls {
+    /// Checks the files of the node at `address`, which is empty if unknown. This blocks on the disk.
+    pub(crate) fn inspect(&self, address: &str) -> Inspection {
+        let chain = pem::certificates(&self.certificate).unwrap_or_default();
+        let (chain, authorities) = (parse(&chain), self.authorities());
+        let path = Path::find(&chain, &authorities);
+        Inspection {
+            defect: self.verify(address).err(),
+            certificate: path.first_expiry(&self.certificate.display().to_string()),
+            ca: path.ca.map(|it| expiry(it, &self.ca.display().to_string())),
+        }
+    }
+
+    /// Returns when the chain expires that the other end of an outgoing connection has presented. This blocks on the disk.
+    pub(crate) fn peer_expiry(&self, stream: &Stream) -> Option<Expiry> {
+        let stream = (&**stream as &dyn Any).downcast_ref::<TlsStream<TcpStream>>()?;
+        let chain = parse(stream.get_ref().1.peer_certificates()?);
+        Path::find(&chain, &self.authorities()).first_expiry("its certificate")
+    }
+
+    fn authorities(&self) -> Vec<Certificate> {
+        parse(&pem::certificates(&self.ca).unwrap_or_default())
+    }
+
+    /// Fails unless a peer with the same CA would accept this node, both as a client and as a server.
+    fn verify(&self, address: &str) -> Result<(), String> {
+        self.check()?;
+        let files = self.files()?;
+        let (leaf, intermediates) = (&files.chain[0], &files.chain[1..]);
+        let now = UnixTime::now();
+        let as_client =
+            client_verifier(files.roots.clone())?.verify_client_cert(leaf, intermediates, now);
+        as_client.map_err(|error| self.describe(&error))?;
+        let Some(name) = server_name(address) else {
+            return Ok(());
+        };
+        let servers = WebPkiServerVerifier::builder_with_provider(files.roots, provider());
+        let servers = servers.build().map_err(|error| error.to_string())?;
+        let as_server = servers.verify_server_cert(leaf, intermediates, &name, &[], now);
+        as_server.map(drop).map_err(|error| self.describe(&error))
+    }
+
+    fn describe(&self, error: &Error) -> String {
+        let file = self.certificate.display();
+        let Error::InvalidCertificate(error) = error else {
+            return format!("{file} cannot be used: {error}");
+        };
+        let Defect { fact, remedy } = Defect::of(error, &self.ca);
+        let limit = match error {
+            CertificateError::ExpiredContext { not_after, .. } => Some(not_after),
+            CertificateError::NotValidYetContext { not_before, .. } => Some(not_before),
+            _ => None,
+        };
+        let since_1970 = limit.map(|it| Duration::from_secs(it.as_secs()));
+        match since_1970.and_then(|it| DateTime::from_unix_duration(it).ok()) {
+            Some(date) => format!("{file} {fact} ({date})"),
+            None => format!("{file} {fact}: {remedy}"),
+        }
+    }
+}
+
+/// The certificates that lead from a leaf to its CA. The files can hold others, whose dates do not matter.
+#[derive(Default)]
+struct Path<'a> {
+    chain: Vec<&'a Certificate>,
+    ca: Option<&'a Certificate>,
+}
+
+impl<'a> Path<'a> {
+    /// Follows the names of the issuers. Signatures are left to the verifiers.
+    fn find(chain: &'a [Certificate], authorities: &'a [Certificate]) -> Self {
+        let mut path = Self::default();
+        let mut next = chain.first();
+        // The length ends a cycle of names.
+        while let Some(certificate) = next.filter(|_| path.chain.len() < chain.len()) {
+            path.chain.push(certificate);
+            path.ca = issuer(certificate, authorities);
+            next = issuer(certificate, &chain[1..]).filter(|_| path.ca.is_none());
+        }
+        path
+    }
+
+    fn first_expiry(&self, file: &str) -> Option<Expiry> {
+        let expiries = self.chain.iter().map(|it| expiry(it, file));
+        expiries.min_by_key(|it| it.end)
+    }
+}
+
+/// A renewed issuer keeps its name, so the last to expire counts.
+fn issuer<'a>(of: &Certificate, candidates: &'a [Certificate]) -> Option<&'a Certificate> {
+    let name = of.tbs_certificate().issuer();
+    let named = candidates
+        .iter()
+        .filter(|it| it.tbs_certificate().subject() == name);
+    named.max_by_key(|it| it.tbs_certificate().validity().not_after.to_unix_duration())
+}
+
+fn parse(all: &[CertificateDer<'_>]) -> Vec<Certificate> {
+    let parsed = all.iter().filter_map(|it| Certificate::from_der(it).ok());
+    parsed.collect()
+}
+
+fn expiry(certificate: &Certificate, file: &str) -> Expiry {
+    let validity = certificate.tbs_certificate().validity();
+    let end = validity.not_after.to_unix_duration();
+    Expiry {
+        file: file.to_owned(),
+        end,
+        date: validity.not_after.to_date_time().to_string(),
+        lifetime: end.saturating_sub(validity.not_before.to_unix_duration()),
+    }
+}

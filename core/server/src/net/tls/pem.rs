@@ -1,0 +1,38 @@
+//! Reads PEM files, also as editors and Windows shells save them.
+
+use std::fs;
+use std::path::Path;
+
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+/// Returns at least one certificate.
+pub(super) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+    let text = read(path, "certificate")?;
+    let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
+    let all = all.ok().filter(|it| !it.is_empty());
+    all.ok_or_else(|| unusable(path, "certificate"))
+}
+
+pub(super) fn key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
+    let text = read(path, "private key")?;
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| unusable(path, "private key"))
+}
+
+pub(super) fn unusable(path: &Path, content: &str) -> String {
+    let path = path.display();
+    format!("{path} contains no {content} in PEM form, or is damaged: replace the file")
+}
+
+/// Returns the text of a file, with each section at the start of a line. The parser would silently skip any other section.
+fn read(path: &Path, content: &str) -> Result<String, String> {
+    let bytes = fs::read(path).map_err(|error| {
+        let path = path.display();
+        format!("cannot read the {content} {path}: correct the path, or the rights of the file ({error})")
+    })?;
+    // PEM is ASCII. So this decodes UTF-16 and drops byte order marks, also between files that were concatenated.
+    let ascii = bytes.into_iter().filter(|it| it.is_ascii() && *it != 0);
+    let text = String::from_iter(ascii.map(char::from));
+    let text = text.replace("----------BEGIN ", "-----\n-----BEGIN ");
+    Ok(Vec::from_iter(text.split(['\r', '\n']).map(str::trim)).join("\n"))
+}
