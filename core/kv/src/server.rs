@@ -102,7 +102,7 @@ pub async fn serve_with(
     raise_file_limit();
     let listeners = listen::listen(address, listen).await?;
     let store = open_store(id, &options.dir, options.form, options.syncs)?;
-    let mut signals = StopSignals::new()?;
+    let mut signals = StopSignals::of_node()?;
     for address in listeners.iter().flat_map(TcpListener::local_addr) {
         info!(id, %address, "listens");
     }

@@ -178,3 +178,14 @@ fn output_that_nobody_reads_is_no_error() {
     let bench = ["bench", "--dir", directory];
     assert_eq!(run(&bench, closed(), Stdio::null()), Some(0));
 }
+
+#[test]
+fn sighup_does_not_end_a_node() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut command, _) = serve(dir.path());
+    let mut node = Process::start(&mut command);
+    node.wait_for_log("listens");
+    node.signal(Signal::HUP);
+    node.signal(Signal::TERM);
+    assert!(node.wait().success());
+}

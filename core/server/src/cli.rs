@@ -18,6 +18,7 @@
 
 // May import `ctl` and the modules before it in `lib.rs`.
 
+mod environment;
 mod log;
 mod serve;
 mod supervisor;

@@ -14,7 +14,6 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::Error;
-use crate::net::peer_list;
 use crate::net::tls::Tls;
 use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::util::checksum::checksum;
@@ -78,7 +77,8 @@ struct State<M> {
 impl<M: StateMachine> Client<M> {
     /// Connects to a cluster through the addresses of some of its nodes. One reachable node is enough.
     ///
-    /// An element can be a list, separated by commas or white space.
+    /// An element can be a [peer list](crate::Service::with_peers). If no node accepts a connection within 10 seconds, this
+    /// fails with [`Error::Unreachable`].
     pub async fn connect<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
     ) -> Result<Self, Error> {
@@ -99,8 +99,7 @@ impl<M: StateMachine> Client<M> {
 
     async fn connect_with(addresses: Vec<String>, tls: Option<Tls>) -> Result<Self, Error> {
         let timeout = Duration::from_secs(10);
-        let addresses = peer_list::split(&addresses).map(str::to_owned).collect();
-        let nodes = Nodes::connect(addresses, (M::SERVICE_NAME, M::VERSION), tls, timeout).await?;
+        let nodes = Nodes::connect(&addresses, (M::SERVICE_NAME, M::VERSION), tls, timeout).await?;
         Ok(Self {
             nodes: Arc::new(nodes),
             sessions: Sessions::new(),

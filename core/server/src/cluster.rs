@@ -13,5 +13,6 @@ pub(crate) mod problems;
 pub(crate) mod quorum;
 pub(crate) mod reachability;
 pub(crate) mod removal;
+pub(crate) mod routine;
 pub(crate) mod status;
 pub(crate) mod witness_links;

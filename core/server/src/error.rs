@@ -17,6 +17,7 @@ use crate::remedy::{Action, Remedy};
 /// |---|---|---|
 /// | `Invalid` | no | change the command |
 /// | `Busy` | no | try again later |
+/// | `Unreachable` | no | check the addresses in the text, or connect again later |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | unknown: perhaps later, at most once | follow the advice in the text: waiting does not help |
 /// | `Stopped` | unknown | end the process with [`Stop::exit_code`] |
@@ -31,7 +32,7 @@ pub enum Error {
     /// Backpressure: too many requests are queued at this node. The command was not sent.
     Busy,
     /// No response arrived in time. The cluster may have lost its quorum, or a [`Client`](crate::Client) may be unable to
-    /// connect.
+    /// reconnect.
     TimedOut,
     /// This node has stopped. The [`Stop`] is also the error's [`source`](std::error::Error::source).
     Stopped(Stop),
@@ -39,6 +40,8 @@ pub enum Error {
     Excluded(String),
     /// The command was applied, but its answer is unavailable for this reason.
     Applied(String),
+    /// [`Client::connect`](crate::Client::connect) has reached no node. The text has each address with its error.
+    Unreachable(String),
 }
 
 impl Error {
@@ -81,6 +84,10 @@ impl fmt::Display for Error {
                  `tracing` log has the reason",
             ),
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
+            Self::Unreachable(reasons) => write!(
+                f,
+                "cannot connect to a node ({reasons}): check the addresses, and that the nodes are running"
+            ),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
         }
     }

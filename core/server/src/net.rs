@@ -3,6 +3,7 @@
 //! May import `error` and `util`.
 
 pub(crate) mod accept;
+pub(crate) mod address;
 pub(crate) mod carrier;
 mod connect;
 pub(crate) mod frames;

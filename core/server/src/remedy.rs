@@ -94,6 +94,8 @@ pub enum Action {
     Restore,
     /// Replace the TLS file that the message names. The node reads the new file without a restart.
     RenewCertificate,
+    /// Take the address of a node that is no member off the peer lists.
+    Unlist,
 }
 
 impl Action {
@@ -195,6 +197,9 @@ impl Action {
             Self::Backup => "keep NODE running, and take a backup there",
             Self::Transfer => "transfer the leadership to NODE",
             Self::Remove => "remove NODE",
+            Self::Unlist => {
+                "take NODE off the peer list of each member, which reads its list at its next restart"
+            }
             Self::Replace => {
                 "remove NODE, then move its data directory aside, and start it as a new member, under a new node ID"
             }

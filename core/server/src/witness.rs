@@ -16,9 +16,10 @@ use tracing::info;
 use crate::admin::socket;
 use crate::cluster::certificates::log_own;
 use crate::net::accept::accept;
-use crate::net::handshake::check_address;
+use crate::net::address::Address;
 use crate::net::listen::{Settings, listen};
 use crate::net::tls::Tls;
+use crate::storage::data_dir;
 use crate::util::tasks::task;
 use crate::{Stop, StopKind};
 
@@ -127,11 +128,12 @@ impl WitnessBuilder {
     }
 
     /// Starts the witness on its own thread. It resumes from the record in its data directory, if a record exists.
-    pub async fn start(self) -> Result<Witness, Stop> {
-        let member = self.join.iter().map(|it| &it.1);
-        for address in member.chain([&self.address]) {
-            check_address(address).map_err(Stop::usage)?;
+    pub async fn start(mut self) -> Result<Witness, Stop> {
+        let member = self.join.iter_mut().map(|it| &mut it.1);
+        for address in member.chain([&mut self.address]) {
+            *address = Address::clean(address).map_err(Stop::usage)?;
         }
+        data_dir::check_name(&self.data_dir)?;
         if let Some(tls) = &self.tls {
             tls.check().map_err(Stop::usage)?;
         }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
+use raftbare_server::internal::signals::ignore_hangup;
 use raftbare_server::{Stop, Witness};
 
 const AFTER_HELP: &str = "\
@@ -61,6 +62,10 @@ async fn main() -> ExitCode {
         .with_ansi(stderr().is_terminal())
         .with_target(false)
         .init();
+    if let Err(error) = ignore_hangup() {
+        let _ = writeln!(stderr(), "error: cannot install a signal handler: {error}");
+        return ExitCode::FAILURE;
+    }
     let stop = match start(cli).await {
         Ok(witness) => witness.stopped().await,
         Err(stop) => stop,

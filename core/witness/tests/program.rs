@@ -60,8 +60,20 @@ async fn it_joins_and_votes_after_it_was_killed() {
 
     assert_eq!(cluster[2].write(2).await, Ok(3));
     cluster.kill(1).await;
-    let _witness = Process::start(&mut program(&joining("3")));
+    witness = Process::start(&mut program(&joining("3")));
     assert_eq!(cluster[2].write(4).await, Ok(7));
+    assert_eq!(witness.status(), None);
+    #[cfg(unix)]
+    assert_ignores_sighup(&mut witness);
+}
+
+#[cfg(unix)]
+fn assert_ignores_sighup(witness: &mut Process) {
+    use raftbare_kit::process::Signal;
+    use std::os::unix::process::ExitStatusExt as _;
+    witness.signal(Signal::HUP);
+    witness.signal(Signal::TERM);
+    assert_eq!(witness.wait().signal(), Some(Signal::TERM.as_raw()));
 }
 
 /// Not a test of its own: while another thread starts a process, that process holds the locks of the stores for a moment.

@@ -24,7 +24,7 @@ pub struct Options {
 
 /// Runs a witness until a signal stops it or its store fails.
 pub async fn serve(options: Options) -> Result<(), Failure> {
-    let mut signals = StopSignals::new()?;
+    let mut signals = StopSignals::of_node()?;
     let mut builder = Witness::builder(options.address, options.dir);
     if let Some((id, server)) = options.join {
         builder = builder.join(id, server);

@@ -1,5 +1,6 @@
 //! Signals that ask the process to stop.
 
+use std::fmt::Display;
 use std::{io, thread};
 
 use raftbare_server::internal::signals;
@@ -16,9 +17,15 @@ pub struct StopSignals(signals::StopSignals);
 
 impl StopSignals {
     pub fn new() -> Result<Self, Failure> {
-        let cannot =
-            |error| Failure::failed(format!("cannot install the signal handlers: {error}"));
-        signals::StopSignals::new().map(Self).map_err(cannot)
+        signals::StopSignals::new()
+            .map(Self)
+            .map_err(cannot_install)
+    }
+
+    /// As [`new`](Self::new), and also ignores SIGHUP. The other commands end with their terminal.
+    pub(crate) fn of_node() -> Result<Self, Failure> {
+        signals::ignore_hangup().map_err(cannot_install)?;
+        Self::new()
     }
 
     /// Waits for the next signal.
@@ -33,6 +40,10 @@ impl StopSignals {
             () = end_of_stdin(), if also_by_stdin => {}
         }
     }
+}
+
+fn cannot_install(error: impl Display) -> Failure {
+    Failure::failed(format!("cannot install the signal handlers: {error}"))
 }
 
 async fn end_of_stdin() {

@@ -112,6 +112,7 @@ pub(crate) fn restore_into(
     }
     let bytes = fs::read(file).map_err(Stop::of_file)?;
     let (position, state, service) = read(&bytes)?;
+    data_dir::check_name(data_dir)?;
     data_dir::create(data_dir).map_err(Stop::of_file)?;
     let made = LogStore::make(path, owner, |store| {
         markers::write(&unfinished, service)?;
@@ -129,6 +130,7 @@ pub(crate) fn make_with_database(
     create: impl FnOnce() -> Result<database::Restored, StoreError>,
 ) -> Result<(), Stop> {
     let (id, unfinished) = (owner.id.get(), LogStore::unfinished(path));
+    data_dir::check_name(data_dir)?;
     data_dir::create(data_dir).map_err(Stop::of_file)?;
     let made = LogStore::make(path, owner, |store| {
         let restored = create()?;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use raftbare_service::StateMachine;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
-use tracing::{info, warn};
+use tracing::info;
 
 use super::Builder;
 use super::settings::Settings;
@@ -84,6 +84,9 @@ impl Settings {
         let address = self
             .with_admin_socket(&surveyor, "", self.own_address(&surveyor.peers))
             .await?;
+        if self.listen.is_none() {
+            listen::warn_if_loopback_only(&address, &surveyor.peers).await;
+        }
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
         let mut locked_since = None;
         loop {
@@ -226,10 +229,10 @@ impl Settings {
         };
         match initial_cluster.is_empty() {
             true => info!(id, "the cluster has given this node a node ID"),
-            false => warn!(
+            false => info!(
                 id,
-                "bootstrapping a new, empty cluster, because no listed peer has data. Losing every volume looks the same, so \
-                 forbid the bootstrap from now on: `allow_bootstrap(false)`, or `--allow-bootstrap false`"
+                "bootstrapping a new, empty cluster, because no listed peer has data. From now on, start all nodes with \
+                 `allow_bootstrap(false)`, or `--allow-bootstrap false`"
             ),
         }
         blocking(move || blank::create(&data_dir, (id, store), &initial_cluster)).await

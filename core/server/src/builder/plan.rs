@@ -12,7 +12,7 @@ use crate::Stop;
 use crate::admin::socket;
 use crate::admin_server::AdminConfig;
 use crate::cluster::witness_links::WitnessEndpoint;
-use crate::net::handshake::check_address;
+use crate::net::address::Address;
 use crate::node::launch::NodeConfig;
 use crate::node::network::NetworkConfig;
 use crate::protocol::MAX_FRAME;
@@ -30,22 +30,22 @@ impl Settings {
         let nodes = self.initial_cluster()?;
         let witnesses = self.witness_endpoints(&nodes)?;
         self.check_tls()?;
-        let own = self.address.or_else(|| nodes.get(&self.id).cloned());
+        // No peer may need this node's address, so it can be anything.
+        let own = self.address.map(|it| Address::clean(&it).unwrap_or(it));
+        let own = own.or_else(|| nodes.get(&self.id).cloned());
         if self.join.is_some() && (own.is_none() || !nodes.is_empty()) {
             let text = "`join` needs `address`, and replaces `first_nodes`";
             return Err(Stop::usage(text));
         }
-        let others = nodes.iter().filter(|it| *it.0 != self.id).map(|it| it.1);
-        for address in others.chain(&self.join) {
-            check_address(address).map_err(Stop::usage)?;
-        }
+        let join = self.join.as_deref().map(Address::clean).transpose();
+        let join = join.map_err(Stop::usage)?;
         let network = NetworkConfig {
             id: self.id,
             address: own.unwrap_or_default(),
             initial_cluster: nodes,
             routes: BTreeMap::new(),
             witnesses,
-            join: self.join,
+            join,
             peer_list: self.peers.unwrap_or_default(),
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
@@ -149,7 +149,12 @@ impl Settings {
         let id = self.id;
         let mut nodes = BTreeMap::new();
         for (id, address) in &self.first_nodes {
-            if nodes.insert(*id, address.clone()).is_some() {
+            let address = match Address::clean(address) {
+                Ok(address) => address,
+                Err(_) if *id == self.id => address.clone(),
+                Err(text) => return Err(Stop::usage(text)),
+            };
+            if nodes.insert(*id, address).is_some() {
                 let text =
                     format!("`first_nodes` contains node {id} twice: give each node its own ID");
                 return Err(Stop::usage(text));

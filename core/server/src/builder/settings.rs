@@ -20,8 +20,8 @@ use crate::rpc::web::Web;
 use crate::service::handle::NodeHandle;
 use crate::storage::blank::is_blank;
 use crate::storage::log::LogStore;
-use crate::storage::markers;
 use crate::storage::open::{Open, STORE, deferred, open, stored_id};
+use crate::storage::{data_dir, markers};
 #[cfg(feature = "http")]
 use crate::telemetry::http::HttpServer;
 use crate::util::tasks::{Task, task};
@@ -112,6 +112,7 @@ impl Settings {
     )]
     pub(super) fn start(mut self) -> Task<Result<NodeHandle, Stop>> {
         task(async move {
+            data_dir::check_name(&self.data_dir)?;
             #[cfg(feature = "http")]
             if let Some(address) = self.http.take() {
                 let server = HttpServer::start(address, self.monitor.clone()).await?;

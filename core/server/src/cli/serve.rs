@@ -5,13 +5,14 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::builder::BoolishValueParser;
-use clap::{ArgAction, Args};
+use clap::{ArgAction, Args, Subcommand as _};
 use raftbare_service::StateMachine;
 use tracing::level_filters::LevelFilter;
 
+use super::environment::{self, Trimmed};
 use super::log::Log;
 use super::supervisor::{self, ApplicationError, Shutdown};
-use crate::ctl::{TlsFlags, parse_witness};
+use crate::ctl::{self, TlsFlags, parse_witness};
 use crate::net::accept::raise_file_limit;
 use crate::{Builder, Service, Stop, StopKind};
 
@@ -93,7 +94,7 @@ pub struct Serve {
         value_name = "true|false",
         default_value_t = true,
         action = ArgAction::Set,
-        value_parser = BoolishValueParser::new(),
+        value_parser = Trimmed(BoolishValueParser::new()),
         hide_possible_values = true
     )]
     allow_bootstrap: bool,
@@ -101,13 +102,14 @@ pub struct Serve {
     #[arg(long, env = "RAFTBARE_WITNESS", value_name = "ID=ENDPOINT", value_parser = parse_witness)]
     witness: Option<(u64, String)>,
     /// Stop serving while this node's state differs from the state of a majority
-    #[arg(long, env = "RAFTBARE_QUARANTINE", value_parser = BoolishValueParser::new())]
+    #[arg(long, env = "RAFTBARE_QUARANTINE", value_parser = Trimmed(BoolishValueParser::new()))]
     quarantine: bool,
     /// The level of the log on standard error
     #[arg(
         long,
         env = "RAFTBARE_LOG_LEVEL",
         default_value = "info",
+        value_parser = Trimmed(str::parse::<LevelFilter>),
         value_name = "off|error|warn|info|debug"
     )]
     log_level: LevelFilter,
@@ -115,10 +117,10 @@ pub struct Serve {
     tls: TlsFlags,
     /// Let every certificate of the CA administer the cluster through this node's port. Needs TLS
     #[cfg(feature = "tls")]
-    #[arg(long, env = "RAFTBARE_REMOTE_ADMIN", value_parser = BoolishValueParser::new(), display_order = 904)]
+    #[arg(long, env = "RAFTBARE_REMOTE_ADMIN", value_parser = Trimmed(BoolishValueParser::new()), display_order = 904)]
     remote_admin: bool,
     /// Keep a rollback possible after all nodes are upgraded, until `finalize-upgrade`
-    #[arg(long, env = "RAFTBARE_HOLD_UPGRADES", value_parser = BoolishValueParser::new(), display_order = 904)]
+    #[arg(long, env = "RAFTBARE_HOLD_UPGRADES", value_parser = Trimmed(BoolishValueParser::new()), display_order = 904)]
     hold_upgrades: bool,
 }
 
@@ -142,12 +144,12 @@ impl Serve {
         F: Future<Output = Result<(), ApplicationError>> + Send + 'static,
     {
         let log = Log::install(self.log_level);
+        let flags = Self::augment_args(clap::Command::new("serve"));
+        environment::warn_of_unknown(&ctl::Command::augment_subcommands(flags));
         raise_file_limit();
         let result = supervisor::run(configure(self.builder()), application);
-        if let Some(remedy) = result.as_ref().err().and_then(Stop::remedy) {
-            let remedy = serde_json::json!(remedy);
-            let remedy = remedy["action"].as_str().unwrap_or_default();
-            tracing::error!(%remedy, "the process exits");
+        if let Err(stop) = &result {
+            log_remedy(stop);
         }
         match &result {
             Ok(()) => log.print_and_flush(""),
@@ -183,6 +185,19 @@ impl Serve {
             }
         }
         builder.allow_bootstrap(self.allow_bootstrap)
+    }
+}
+
+fn log_remedy(stop: &Stop) {
+    let Some(remedy) = stop.remedy() else {
+        return;
+    };
+    let remedy = serde_json::json!(remedy);
+    let remedy = remedy["action"].as_str().unwrap_or_default();
+    match stop.kind() {
+        // Most removals are planned.
+        StopKind::Removed => tracing::info!(%remedy, "the process exits"),
+        _ => tracing::error!(%remedy, "the process exits"),
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use crate::ctl::check_no_runtime;
-use crate::util::signals::StopSignals;
+use crate::util::signals::{StopSignals, ignore_hangup};
 use crate::{Builder, Service, Stop, StopKind};
 
 /// How long the application may finish its requests.
@@ -84,8 +84,8 @@ where
     M: StateMachine + Send,
     F: Future<Output = Result<(), ApplicationError>> + Send + 'static,
 {
-    let mut signals =
-        StopSignals::new().map_err(|it| Stop::cannot_start("the signal handlers", it))?;
+    let signals = ignore_hangup().and_then(|()| StopSignals::new());
+    let mut signals = signals.map_err(|it| Stop::cannot_start("the signal handlers", it))?;
     let service = tokio::select! {
         service = builder.start() => Arc::new(service?),
         () = signals.next() => {

@@ -10,6 +10,7 @@ use tracing::warn;
 
 use super::connection::{Connection, Responder};
 use crate::Error;
+use crate::net::address::{self, Address};
 use crate::net::tls::Tls;
 use crate::protocol::{Members, Request, Response, WATCH_TIMEOUT};
 use crate::util::lock::lock;
@@ -57,16 +58,14 @@ impl Routing {
 impl Nodes {
     /// Tries the seeds in turn until one accepts a connection.
     pub(super) async fn connect(
-        seeds: Vec<String>,
+        lists: &[String],
         service: (&'static str, u32),
         tls: Option<Tls>,
         limit: Duration,
     ) -> Result<Self, Error> {
-        let current = seeds.first().cloned();
-        let current =
-            current.ok_or_else(|| Error::Invalid("no address of a node is given".into()))?;
+        let seeds = parse_seeds(lists)?;
         let routing = Mutex::new(Routing {
-            current,
+            current: seeds[0].clone(),
             ..Routing::default()
         });
         let this = Self {
@@ -90,7 +89,7 @@ impl Nodes {
             }
             sleep(RETRY_DELAY).await;
         }
-        Err(failures.into_error(&this.seeds))
+        Err(Error::Unreachable(failures.describe()))
     }
 
     /// Sends a request, with retries and failover, for at most `limit`.
@@ -234,6 +233,26 @@ impl Nodes {
     }
 }
 
+/// Returns the valid addresses in these lists, of which there is at least one. One is enough to connect.
+fn parse_seeds(lists: &[String]) -> Result<Vec<String>, Error> {
+    let mut seeds = Vec::new();
+    let mut mistake = None;
+    for word in address::split(lists) {
+        match Address::clean(word) {
+            Ok(seed) => seeds.push(seed),
+            Err(text) => mistake = mistake.or(Some(text)),
+        }
+    }
+    if seeds.is_empty() {
+        let text = mistake.unwrap_or_else(|| "no address of a node is given".into());
+        return Err(Error::Invalid(text));
+    }
+    if let Some(reason) = mistake {
+        warn!(reason, "ignoring an invalid address");
+    }
+    Ok(seeds)
+}
+
 /// For each address that has failed during one call: the last error, and the number of timeouts.
 #[derive(Debug, Default)]
 struct Failures(BTreeMap<String, (io::Error, u32)>);
@@ -277,6 +296,12 @@ impl Failures {
             Some(format!("{address}: {error}"))
         };
         addresses.iter().map(of).collect::<Option<Vec<_>>>()?.pop()
+    }
+
+    /// Lists each address with its last error.
+    fn describe(&self) -> String {
+        let all = self.0.iter();
+        Vec::from_iter(all.map(|(address, (error, _))| format!("{address}: {error}"))).join("; ")
     }
 
     fn into_error(self, seeds: &[String]) -> Error {

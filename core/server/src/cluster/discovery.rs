@@ -13,10 +13,11 @@ use raftbare_service::bootstrap;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use tracing::{Level, info, warn};
 
 use crate::cluster::certificates;
 use crate::cluster::problem_table::TWO_CLUSTERS;
+use crate::cluster::routine::{ROUTINE_LIMIT, is_routine};
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::net::peers::Peers;
 use crate::net::surveyor::identify_all;
@@ -54,8 +55,17 @@ pub(crate) struct Discovery {
     foreign: Option<String>,
     /// The addresses that peers reported in the last round, by node ID.
     gossip: Vec<(u64, String)>,
-    /// For each unreachable peer: since when it is unreachable, and the reasons that were already logged.
-    unreachable: BTreeMap<u64, (Instant, BTreeSet<String>)>,
+    unreachable: BTreeMap<u64, Outage>,
+}
+
+/// The failed handshakes with one peer since its last successful handshake.
+#[derive(Debug)]
+struct Outage {
+    since: Instant,
+    /// Since when the peer refuses this node, instead of being silent.
+    refused_since: Option<Instant>,
+    /// The reasons that were already logged, each with its level.
+    logged: BTreeSet<(Level, String)>,
 }
 
 /// A peer's identity, and the member addresses that it knows.
@@ -241,18 +251,30 @@ impl Discovery {
             reason,
             ..
         } = failure;
-        let (since, logged) = self
-            .unreachable
-            .entry(id)
-            .or_insert_with(|| (Instant::now(), BTreeSet::new()));
-        let has_lasted = since.elapsed() >= GRACE;
-        if (is_bootstrapping || has_lasted) && logged.insert(reason.clone()) {
-            match is_bootstrapping {
-                true => {
-                    info!(id, address, %reason, "waiting for this node before bootstrapping the cluster");
-                }
-                false => warn!(id, address, %reason, "cannot connect to this node"),
+        let outage = self.unreachable.entry(id).or_insert_with(|| Outage {
+            since: Instant::now(),
+            refused_since: None,
+            logged: BTreeSet::new(),
+        });
+        // The successor of a replaced member refuses this node, until this node has applied the removal.
+        let refused_since = outage.refused_since.unwrap_or_else(Instant::now);
+        outage.refused_since = (!is_routine(problem)).then_some(refused_since);
+        let has_lasted = outage.since.elapsed() >= GRACE;
+        let is_fault = match outage.refused_since {
+            Some(since) => since.elapsed() >= GRACE,
+            None => outage.since.elapsed() >= ROUTINE_LIMIT,
+        };
+        let mut is_news = |level| outage.logged.insert((level, reason.clone()));
+        if is_bootstrapping {
+            if is_news(Level::INFO) {
+                info!(id, address, %reason, "waiting for this node before bootstrapping the cluster");
             }
+        } else if is_fault {
+            if is_news(Level::WARN) {
+                warn!(id, address, %reason, "cannot connect to this node");
+            }
+        } else if has_lasted && is_routine(problem) && is_news(Level::INFO) {
+            info!(id, address, %reason, "cannot connect to this node");
         }
         has_lasted.then_some(problem)
     }

@@ -76,7 +76,7 @@ table! {
         problem(NoLeader) => DOCTOR, "no leader is known";
         problem(BeingRemoved) => DOCTOR,
             "no leader is known, and this node is being removed. Its vote can be needed until a leader has committed the removal";
-        define(NO_LEADER) => DOCTOR, "cannot join, because the cluster has no leader";
+        define(NO_LEADER) => DOCTOR, "waits to join until the cluster has a leader";
     }
     MemberSilent = "member_silent" {
         problem(MemberSilent(_)) => DOCTOR, "node {node} does not answer: it is down, blocked or cut off";
@@ -140,8 +140,8 @@ table! {
     NotBootstrapped = "not_bootstrapped" {
         problem(NotFounded) => DOCTOR, "the cluster does not exist until all first nodes are up for the first time";
         define(PEERS_MISSING) => DOCTOR,
-            "has no data, and waits for all listed peers, because a peer that does not answer may have the data. Its log \
-             names the missing peers";
+            "has no data, and waits for all listed peers. A peer that does not answer may have the data, and the log of \
+             this node names it";
         define(LISTS_DIFFER) => at_node(CorrectSettings),
             "cannot bootstrap a cluster, because the peer lists differ. All nodes need the same list, and its log shows \
              both lists";
@@ -157,8 +157,8 @@ table! {
         problem(NotJoined) => DOCTOR,
             "this node is not a member of a cluster yet. Unless it is joining, it needs `join` with the address of a member";
         define(NO_ADDRESS) => at_node(CorrectSettings),
-            "does not know which of the listed peers it is, and waits until a name resolves to this machine, or `address` \
-             is set. Its log has the names";
+            "does not know which of the listed peers it is, and waits until one of them is an address of this machine, or \
+             `address` is set. Its log has the addresses";
         define(WRONG_PEER) => at_node(CorrectSettings),
             "waits, because a listed address does not lead to the expected peer. Its log has the address and the reason";
         define(JOINING) => here(Wait), "is joining the cluster. If this lasts, its log has the reason";
@@ -389,8 +389,7 @@ table! {
     // Only the doctor finds these, by comparing what the nodes say.
     PeerAbsent = "peer_absent" {
         named(PEER_ABSENT) => DOCTOR,
-            "{address} is in the peer list, but is no member and does not answer: {reason}. If it is retired, take it off \
-             the list. If it exits because it was removed, follow the step for lost data";
+            "{address} is in the peer list, but is no member and does not answer: {reason}";
     }
     ServerMissing = "server_missing" {
         named(SERVER_MISSING) => DOCTOR,

@@ -1,7 +1,7 @@
 //! Collects a node's problems, tells which of them exclude it from its cluster, and logs them.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica};
@@ -9,9 +9,10 @@ use raftbare_service::control_plane::Admission;
 use raftbare_service::engine::ConsistencyCheck;
 use tokio::sync::watch;
 use tokio::time::sleep;
-use tracing::{info, warn};
+use tracing::{Level, info, warn};
 
 use crate::cluster::problem_table::Kind;
+use crate::cluster::routine::{ROUTINE_LIMIT, is_routine, summary};
 use crate::cluster::status::problem_kind::{kind_of, shown};
 use crate::net::handshake::verify_peer::Identity;
 use crate::{Finding, Status};
@@ -113,28 +114,52 @@ pub(crate) fn is_quarantine(problem: &Problem) -> bool {
     kind_of(*problem) == Kind::Quarantined
 }
 
-/// Logs each problem that is present in two samples a second apart, and logs when it is resolved.
+/// Logs each problem that is present in two samples a second apart, and logs when it is resolved. A [routine](super::routine)
+/// problem becomes a warning only if it lasts.
 pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>) {
     let id = identity.id();
-    let text = |it: Problem| {
-        identity.dialect.as_ref().map_or_else(
-            || Finding::of(it).to_string(),
-            |dialect| dialect.explain(it),
-        )
-    };
-    let (mut before, mut logged) = (Vec::new(), Vec::new());
+    let explain = |problem| Some(identity.dialect.as_ref()?.explain(problem));
+    let brief = |problem| explain(problem).unwrap_or_else(|| summary(problem));
+    let mut present = Vec::<Sighting>::new();
     loop {
         sleep(Duration::from_secs(1)).await;
         let now = Vec::from_iter(shown(&status.borrow().problems));
-        for problem in logged.extract_if(.., |it| !now.contains(it)) {
-            info!(id, problem = %text(problem), "a problem is resolved");
-        }
-        for &problem in now.iter().filter(|it| before.contains(*it)) {
-            if !logged.contains(&problem) {
-                warn!(id, "{}", text(problem));
-                logged.push(problem);
+        for gone in present.extract_if(.., |it| !now.contains(&it.problem)) {
+            if gone.logged.is_some() {
+                info!(id, problem = %brief(gone.problem), "a problem is resolved");
             }
         }
-        before = now;
+        for sighting in &mut present {
+            let problem = sighting.problem;
+            let is_fault = !is_routine(problem) || sighting.since.elapsed() >= ROUTINE_LIMIT;
+            let level = if is_fault { Level::WARN } else { Level::INFO };
+            if sighting.logged.replace(level) == Some(level) {
+                continue;
+            }
+            let kind = kind_of(problem).label();
+            if is_fault {
+                let text = explain(problem).unwrap_or_else(|| Finding::of(problem).to_string());
+                warn!(id, kind, "{text}");
+            } else {
+                info!(id, kind, "{}", brief(problem));
+            }
+        }
+        for problem in now {
+            if present.iter().all(|it| it.problem != problem) {
+                present.push(Sighting {
+                    problem,
+                    since: Instant::now(),
+                    logged: None,
+                });
+            }
+        }
     }
+}
+
+/// A problem that was in each sample since `since`.
+struct Sighting {
+    problem: Problem,
+    since: Instant,
+    /// The level of its last line in the log.
+    logged: Option<Level>,
 }

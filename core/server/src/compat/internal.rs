@@ -74,7 +74,7 @@ pub mod record {
 }
 
 pub mod signals {
-    pub use crate::util::signals::StopSignals;
+    pub use crate::util::signals::{StopSignals, ignore_hangup};
 }
 
 pub mod store {

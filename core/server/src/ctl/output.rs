@@ -17,24 +17,40 @@ pub(crate) struct Failure {
     code: u8,
     /// Empty if the output has said everything.
     text: String,
+    /// Whether a node that is still starting causes this failure, too.
+    pub(super) may_be_starting: bool,
 }
 
 impl Failure {
+    fn new(code: u8, text: String) -> Self {
+        Self {
+            code,
+            text,
+            may_be_starting: false,
+        }
+    }
+
     pub(super) fn failed(text: String) -> Self {
-        Self { code: 1, text }
+        Self::new(1, text)
     }
 
     pub(super) fn usage(text: String) -> Self {
-        Self { code: 2, text }
+        Self::new(2, text)
     }
 
     pub(super) fn unusable(text: String) -> Self {
-        Self { code: 3, text }
+        Self::new(3, text)
     }
 
     pub(super) fn silent(code: u8) -> Self {
-        let text = String::new();
-        Self { code, text }
+        Self::new(code, String::new())
+    }
+
+    pub(super) fn starting_if(self, may_be_starting: bool) -> Self {
+        Self {
+            may_be_starting,
+            ..self
+        }
     }
 
     /// Returns the text of a failure that a retry can overcome, and any other failure as the error.
@@ -55,10 +71,7 @@ impl Failure {
 
 impl From<Stop> for Failure {
     fn from(stop: Stop) -> Self {
-        Self {
-            code: stop.exit_code(),
-            text: stop.to_string(),
-        }
+        Self::new(stop.exit_code(), stop.to_string())
     }
 }
 
@@ -70,7 +83,7 @@ impl From<String> for Failure {
 }
 
 pub(super) fn finish(outcome: Outcome) -> ExitCode {
-    let Err(Failure { code, text }) = outcome else {
+    let Err(Failure { code, text, .. }) = outcome else {
         return ExitCode::SUCCESS;
     };
     if !text.is_empty() {

@@ -9,7 +9,7 @@ use super::service_flag::ServiceFlag;
 use super::tls_flags::TlsFlags;
 use crate::admin::protocol::{self, Session};
 use crate::admin::socket;
-use crate::net::handshake::check_address;
+use crate::net::address::Address;
 use crate::net::stream::Stream;
 use crate::net::tls_report::{HANDSHAKE_FAILS, TlsFailure};
 
@@ -38,7 +38,7 @@ impl Target {
     /// `service` is the name of the service that this binary was built for, if any.
     pub(super) async fn connect(&self, service: &str) -> Outcome<Session> {
         let stream = match (&self.node, &self.data_dir) {
-            (Some(address), _) => self.connect_to_port(address.trim()).await?,
+            (Some(address), _) => self.connect_to_port(address).await?,
             (None, dir) => connect_to_socket(dir.as_deref().unwrap_or(Path::new("."))).await?,
         };
         let session = Session::begin(stream).await?;
@@ -73,7 +73,7 @@ impl Target {
     }
 
     async fn connect_to_port(&self, address: &str) -> Outcome<Stream> {
-        check_address(address).map_err(Failure::usage)?;
+        let address = Address::parse(address).map_err(Failure::usage)?.text;
         let Some(tls) = self.tls.tls() else {
             return Err(Failure::usage(
                 "--node needs TLS: give --tls-ca, --tls-certificate and --tls-key, or use --data-dir on the node's machine"
@@ -123,6 +123,7 @@ async fn connect_to_socket(path: &Path) -> Outcome<Stream> {
             "{} has no admin socket: check the path, and that the node is running, with raftbare 0.1.5 or newer",
             path.display()
         ))
+        .starting_if(true)
     }))
 }
 
@@ -151,6 +152,10 @@ fn sockets_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
 
 fn explain(path: &Path, error: &io::Error) -> Failure {
     let shown = path.display();
+    let is_absent = matches!(
+        error.kind(),
+        ErrorKind::NotFound | ErrorKind::ConnectionRefused
+    );
     Failure::failed(match error.kind() {
         ErrorKind::NotFound => {
             format!(
@@ -173,4 +178,5 @@ fn explain(path: &Path, error: &io::Error) -> Failure {
         }
         _ => format!("cannot connect to {shown}: {error}"),
     })
+    .starting_if(is_absent && !path.is_file())
 }

@@ -9,6 +9,7 @@ use super::status::{fault_tolerance, findings};
 use super::target::Target;
 use crate::admin::protocol::{NodeReport, Request, State};
 use crate::cluster::problem_table::Kind;
+use crate::cluster::routine::ROUTINE_LIMIT;
 use crate::{FaultTolerance, Finding};
 
 /// How long the result must hold. A failure just before the command takes less to show.
@@ -31,25 +32,38 @@ pub struct Wait {
 impl Wait {
     pub(super) async fn run(self, service: &str) -> Outcome {
         let seconds = self.timeout;
-        let result = timeout(Duration::from_secs(seconds.into()), self.poll(service)).await;
+        let mut last_failure = None;
+        let poll = self.poll(service, &mut last_failure);
+        let result = timeout(Duration::from_secs(seconds.into()), poll).await;
         result.map_err(|_| {
+            let hint = last_failure
+                .unwrap_or_else(|| "a server with raftbare before 0.1.5 never reports".into());
             Failure::failed(format!(
-                "after {seconds} s, the cluster is not known to survive a failure: stop no member, and see `status`"
+                "after {seconds} s, the cluster is not known to survive a failure: stop no member, and see `status`\n\
+                 Note: {hint}"
             ))
         })?
     }
 
-    /// Prints each new result, until a good result has held.
-    async fn poll(&self, service: &str) -> Outcome {
-        let (mut last, mut since) = (None, Instant::now());
+    /// Prints each new result, until a good result has held. `last_failure` is set while the node gives no result.
+    async fn poll(&self, service: &str, last_failure: &mut Option<String>) -> Outcome {
+        let begun = Instant::now();
+        let (mut last, mut since) = (None, begun);
         loop {
             let (tolerance, problems) = match self.ask(service).await {
-                Ok(answer) => answer,
-                // The node may still be starting.
-                Err(failure) => (
-                    FaultTolerance::unknown(failure.into_transient()?),
-                    Vec::new(),
-                ),
+                Ok(answer) => {
+                    *last_failure = None;
+                    answer
+                }
+                Err(failure) => {
+                    let is_routine = failure.may_be_starting && begun.elapsed() < ROUTINE_LIMIT;
+                    let text = last_failure.insert(failure.into_transient()?);
+                    let reason = match is_routine {
+                        true => "this node has not started yet",
+                        false => text.as_str(),
+                    };
+                    (FaultTolerance::unknown(reason), Vec::new())
+                }
             };
             if last.as_ref() != Some(&tolerance) {
                 print(format_args!("Fault tolerance: {tolerance}."));
@@ -70,7 +84,10 @@ impl Wait {
 
     async fn ask(&self, service: &str) -> Outcome<(FaultTolerance, Vec<Finding>)> {
         let mut session = self.target.connect(service).await?;
-        let report: NodeReport = session.request(Request::Node, REQUEST_TIMEOUT).await?;
+        let has_no_store = session.node.id == 0;
+        let report = session.request(Request::Node, REQUEST_TIMEOUT).await;
+        let report: NodeReport =
+            report.map_err(|it| Failure::from(it).starting_if(has_no_store))?;
         let (mut tolerance, problems) = (fault_tolerance(Some(&report)), findings(&report));
         let tls_facts = tls_facts(&problems);
         if tolerance.survives_any_loss() && report.state != State::Ok {

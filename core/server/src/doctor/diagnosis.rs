@@ -75,6 +75,12 @@ pub enum Condition {
     VolumeMissing,
     /// The cluster to which a witness belongs is gone.
     Retired,
+    /// A listed peer was removed on purpose.
+    Decommissioned,
+    /// A listed peer is meant to be a member.
+    Needed,
+    /// A listed peer is meant to be a member, but the cluster refuses its data directory.
+    Refused,
     /// Of states that differ, this node's is wrong.
     WrongState,
     /// Of states that differ, this node's is right.
@@ -104,6 +110,9 @@ impl fmt::Display for Condition {
             Self::NoCorrectBinary => "no binary can complete the command",
             Self::VolumeMissing => "the node has started without its volume",
             Self::Retired => "the cluster of that witness is gone for good, as after a restore",
+            Self::Decommissioned => "you have removed it for good",
+            Self::Needed => "it is meant to be a member",
+            Self::Refused => "it is meant to be a member, but exits because it was removed",
             Self::WrongState => "its backup shows the wrong state",
             Self::RightState => "its backup shows the right state",
             Self::Unwanted { cluster } => return write!(f, "you give up cluster {}", cluster + 1),
@@ -186,7 +195,7 @@ impl Diagnosis {
         self.steps.sort_by_key(|it| match it.remedy.action {
             Action::Backup => 0,
             Action::Stop | Action::CheckDisk | Action::CheckNetwork | Action::ReduceLoad => 1,
-            Action::Start | Action::MountVolume | Action::RenewCertificate => 2,
+            Action::Start | Action::MountVolume | Action::RenewCertificate | Action::Unlist => 2,
             Action::Transfer => 4,
             Action::Remove
             | Action::Replace

@@ -57,7 +57,8 @@ pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     }
 }
 
-/// Finds listed peers that neither answer nor are members, as after a restore or a recovery.
+/// Finds listed peers that neither answer nor are members, as after a removal, a restore or a recovery. Only the operator
+/// knows whether such a peer is still wanted.
 pub(super) fn peers(census: &Census<'_>, diagnosis: &mut Diagnosis) {
     for address in &census.reference.peers {
         if let Some(Answer::Silent(reason)) = census.answer_at(address)
@@ -65,11 +66,14 @@ pub(super) fn peers(census: &Census<'_>, diagnosis: &mut Diagnosis) {
         {
             let fact = PEER_ABSENT.fact_with(&[("address", address), ("reason", reason)]);
             diagnosis.cause(Kind::PeerAbsent, None, fact);
+            let unlist = Step::new(Action::Unlist.here(), address);
+            diagnosis.step(unlist.only_if(Condition::Decommissioned));
             // Its data directory can be that of the wanted cluster, so it must show itself first.
             let rejoin = census
                 .serves()
                 .then(|| Step::new(Action::Rejoin.here(), address));
-            diagnosis.step(Step::start(None, address).or(Condition::Lost, rejoin));
+            let start = Step::start(None, address).only_if(Condition::Needed);
+            diagnosis.step(start.or(Condition::Refused, rejoin));
         }
     }
 }

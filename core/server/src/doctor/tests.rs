@@ -302,7 +302,7 @@ fn the_action_of_a_newer_node_does_not_hide_its_problem() {
 fn each_listed_peer_is_meant_to_be_a_member() {
     let alone = || cluster("ss").with(1, recovered);
     let listing = || alone().with(1, |it| it.peers = vec!["1".into(), "2".into()]);
-    listing().down(2).gives("peer_absent: Start2 | Lost Rejoin2");
+    listing().down(2).gives("peer_absent: Decommissioned Unlist2; Needed Start2 | Refused Rejoin2");
     listing().empty(2).with(2, |it| it.id = 3).gives("not_joined: Wait");
     alone().empty(2).with(2, |it| it.id = 3).gives("not_joined: Rejoin2");
 }

@@ -111,7 +111,6 @@ pub(crate) async fn dial(
     details: &Details,
     tls: Option<&Tls>,
 ) -> io::Result<Dialed> {
-    check_address(address).map_err(|text| io::Error::new(io::ErrorKind::InvalidInput, text))?;
     let (stream, response) = connect(address, &encode(&(hello, details)), tls).await?;
     let (welcome, details) = decode(&response)?;
     Ok((stream, welcome, details))
@@ -130,16 +129,6 @@ pub(crate) async fn read_hello(
     let mut stream = buffered(stream);
     let hello = timeout(CONNECT_TIMEOUT, read_frame(&mut stream, MAX_HANDSHAKE)).await??;
     Ok((stream, hello))
-}
-
-/// Rejects an address without a port.
-pub(crate) fn check_address(address: &str) -> Result<(), String> {
-    match address.rsplit_once(':') {
-        Some((_, port)) if port.parse::<u16>().is_ok() => Ok(()),
-        _ => Err(format!(
-            "the address `{address}` has no port: write it as HOST:PORT"
-        )),
-    }
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {

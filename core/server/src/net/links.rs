@@ -102,7 +102,7 @@ impl Links {
             outbox.wait_for_frame().await;
             let address = self.address(to).unwrap_or_default();
             let error = match self.connect(to, &address).await {
-                Ok(stream) => {
+                Ok(Ok(stream)) => {
                     match logged_errors.is_empty() {
                         true => debug!(to, address, "the link is up"),
                         false => info!(to, address, "the link is up again"),
@@ -110,17 +110,26 @@ impl Links {
                     logged_errors.clear();
                     outbox.drain_into(stream).await
                 }
+                Ok(Err(refusal)) => {
+                    debug!(to, address, refusal, "the link is refused");
+                    io::Error::other("the handshake was refused")
+                }
                 Err(error) => error,
             };
+            // Restarts and membership changes break links, too. Peer discovery warns of a failure that lasts, with its reason.
             if logged_errors.insert(error.to_string()) {
-                warn!(to, address, %error, "the link is down");
+                match error.kind() {
+                    io::ErrorKind::InvalidData => warn!(to, address, %error, "the link is down"),
+                    _ => info!(to, address, %error, "the link is down"),
+                }
             }
             outbox.clear();
             sleep(Duration::from_millis(50)).await;
         }
     }
 
-    async fn connect(&self, to: u64, address: &str) -> io::Result<Stream> {
+    /// The inner error is the reason why one end refuses the other.
+    async fn connect(&self, to: u64, address: &str) -> io::Result<Result<Stream, String>> {
         let Inner {
             handshaker,
             options,
@@ -131,7 +140,6 @@ impl Links {
         }
         let (stream, response) =
             connect(address, &handshaker.hello(to), options.tls.as_ref()).await?;
-        handshaker.check(to, &response).map_err(io::Error::other)?;
-        Ok(stream)
+        Ok(handshaker.check(to, &response).map(|()| stream))
     }
 }

@@ -12,7 +12,8 @@ use if_addrs::{Interface, get_if_addrs};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tracing::{info, warn};
 
-use super::resolve::{LOOPBACK, resolve_literal};
+use super::address::Address;
+use super::resolve::{LOOPBACK, resolve, resolve_literal};
 use crate::{Stop, StopKind};
 
 const UNSPECIFIED: [IpAddr; 2] = [
@@ -55,10 +56,46 @@ pub async fn listen(
             settings,
         );
     };
+    let explicit = match Address::parse(explicit) {
+        Ok(address) if !explicit.contains("://") => address.text,
+        _ => {
+            return Err(Stop::usage(format!(
+                "{} needs HOST:PORT, not `{}`: use the host 127.0.0.1, for example, or 0.0.0.0 for all interfaces",
+                settings.listen,
+                explicit.escape_debug()
+            )));
+        }
+    };
     match look_up(explicit).await {
         Ok(resolved) => open(explicit, &resolved, settings),
         Err(error) => Err(cannot_listen(explicit, error, settings)),
     }
+}
+
+/// Warns if a node that advertises `address` would listen only on loopback, although one of its peers is elsewhere. Many
+/// hosts files map the machine's own name to 127.0.0.1.
+pub(crate) async fn warn_if_loopback_only(address: &str, peers: &[String]) {
+    if let Some(peer) = shut_out_peer(address, peers).await {
+        warn!(
+            address,
+            peer,
+            "this node listens only on loopback, because its address resolves to that, so this peer cannot reach it: \
+             correct the hosts file, or set `listen` (--listen) to 0.0.0.0 and the port"
+        );
+    }
+}
+
+async fn shut_out_peer<'a>(address: &str, peers: &'a [String]) -> Option<&'a str> {
+    let is_loopback = |all: Vec<SocketAddr>| all.iter().all(|it| it.ip().is_loopback());
+    let resolved = resolve(address).await.unwrap_or_default();
+    if bind_addresses(address, &resolved, is_local).is_ok_and(is_loopback) {
+        for peer in peers {
+            if !resolve(peer).await.is_ok_and(is_loopback) {
+                return Some(peer);
+            }
+        }
+    }
+    None
 }
 
 async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
@@ -80,10 +117,7 @@ fn bind_addresses(
     resolved: &[SocketAddr],
     is_local: impl Fn(&SocketAddr) -> bool,
 ) -> Result<Vec<SocketAddr>, Stop> {
-    let port = address
-        .rsplit_once(':')
-        .and_then(|(_, port)| port.parse().ok());
-    let port = port.ok_or_else(|| Stop::usage(format!("`{address}` is not HOST:PORT")))?;
+    let port = Address::parse(address).map_err(Stop::usage)?.port;
     let at = |ips: [IpAddr; 2]| ips.map(|ip| SocketAddr::new(ip, port)).to_vec();
     if address.parse::<SocketAddr>().is_ok() {
         return Ok(match resolved.iter().all(is_local) {
@@ -255,6 +289,14 @@ mod tests {
                 assert!(stream.is_ok(), "{ip}: {stream:?}");
             }
         });
+    }
+
+    #[tokio::test]
+    async fn a_node_on_loopback_notices_a_peer_elsewhere() {
+        let peers = ["localhost:1", "127.0.0.1:2", "192.0.2.1:1"].map(String::from);
+        assert_eq!(shut_out_peer(&peers[0], &peers).await, Some("192.0.2.1:1"));
+        assert_eq!(shut_out_peer(&peers[0], &peers[..2]).await, None);
+        assert_eq!(shut_out_peer(&peers[2], &peers).await, None);
     }
 
     #[test]

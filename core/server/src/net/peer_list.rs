@@ -5,15 +5,9 @@ use std::net::SocketAddr;
 
 use tokio::task::JoinSet;
 
+use super::address::{Address, INVALID_HOST, INVALID_PORT, mistake, split};
 use super::listen::is_local;
 use super::resolve::{resolve, resolve_literal};
-
-/// Returns the addresses in these texts, which commas and white space separate.
-pub(crate) fn split(texts: &[String]) -> impl Iterator<Item = &str> {
-    let is_separator = |it: char| it == ',' || it == '\u{feff}' || it.is_whitespace();
-    let words = texts.iter().flat_map(move |it| it.split(is_separator));
-    words.filter(|it| !it.is_empty())
-}
 
 /// Returns the addresses in these texts, normalized and sorted.
 pub(crate) fn parse(texts: &[String]) -> Result<Vec<String>, String> {
@@ -32,42 +26,24 @@ pub(crate) fn parse(texts: &[String]) -> Result<Vec<String>, String> {
     }
 }
 
-/// Returns the spelling of an address that all nodes agree on.
-pub(crate) fn normalize(text: &str) -> Result<String, String> {
-    let invalid = |reason: &str| Err(format!("the address `{text}` {reason}"));
-    let lowercase = text.trim().to_ascii_lowercase();
-    let address = match lowercase.split_once("://") {
-        None => &lowercase,
-        Some(("http" | "tcp", rest)) => rest.strip_suffix('/').unwrap_or(rest),
-        // Ignoring `https://` would suggest encryption where there is none.
-        Some(_) => return invalid("is a URL: write it as HOST:PORT. TLS has its own settings"),
-    };
-    if address.contains('=') {
-        return invalid("has a node ID or a name: write only HOST:PORT");
+/// Returns the spelling of an address that all nodes agree on. A listed address also identifies its node, so it must name
+/// one machine, in the usual way.
+pub(crate) fn normalize(input: &str) -> Result<String, String> {
+    let invalid = |reason: &str| Err(mistake(input, reason));
+    let Address { text, host, port } = Address::parse(input)?;
+    if port == 0 {
+        return invalid(INVALID_PORT);
     }
     let is_in_name = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
-    let is_in_address = |it: char| is_in_name(it) || ":[]%".contains(it);
-    if let Some(other) = address.chars().find(|it| !is_in_address(*it)) {
-        return invalid(&format!(
-            "contains {other:?}: write HOST:PORT, with commas between addresses"
-        ));
-    }
-    let split = address.rsplit_once(':').filter(|_| !address.ends_with(']'));
-    let Some((host, port)) = split.filter(|it| !it.1.is_empty()) else {
-        return invalid("has no port: write it as HOST:PORT");
-    };
-    let Some(port) = port.parse::<u16>().ok().filter(|it| *it != 0) else {
-        return invalid("has an invalid port: write it as HOST:PORT, with a port from 1 to 65535");
-    };
-    match address.parse::<SocketAddr>() {
+    match text.parse::<SocketAddr>() {
         Ok(at) if at.ip().is_unspecified() => {
             invalid("stands for all interfaces: write the address at which peers reach the node")
         }
         Ok(at) => Ok(at.to_string()),
-        Err(_) if host.chars().all(|it| it.is_ascii_digit() || it == '.') => {
-            invalid("has no valid host: write a name or an IP address before the port")
+        Err(_) if host.chars().all(|it| it.is_ascii_digit() || it == '.') => invalid(INVALID_HOST),
+        Err(_) if host.chars().all(is_in_name) => {
+            Ok(format!("{}:{port}", host.to_ascii_lowercase()))
         }
-        Err(_) if host.chars().all(is_in_name) => Ok(format!("{host}:{port}")),
         Err(_) => invalid(
             "is not HOST:PORT: put commas between addresses, and write IPv6 as in `[::1]:7100`",
         ),
@@ -139,15 +115,16 @@ fn choose(peers: &[(String, Location)], remembered: Option<&str>) -> Result<Stri
         [] => {
             let all = at(Location::Remote).join(", ");
             let text = format!("none of the peers ({all}) is an address of this machine");
-            // A name can still have the IP address of this node's predecessor.
-            Err(
-                match peers.iter().all(|it| resolve_literal(&it.0).is_some()) {
-                    true => Unknown::Ambiguous(format!(
-                        "{text}: add this node to the list, or set `address` if it is behind NAT"
-                    )),
-                    false => Unknown::NotYet(text),
-                },
-            )
+            // A name can still have the IP address of this node's predecessor. After a boot, the IP address that this node
+            // had can arrive late, as from DHCP or a VPN.
+            let can_appear =
+                |address: &str| resolve_literal(address).is_none() || Some(address) == remembered;
+            Err(match peers.iter().any(|it| can_appear(&it.0)) {
+                true => Unknown::NotYet(text),
+                false => Unknown::Ambiguous(format!(
+                    "{text}: add this node to the list, or set `address` if it is behind NAT"
+                )),
+            })
         }
     }
 }
@@ -227,5 +204,8 @@ mod tests {
         assert_eq!(own(&[("a:1", Unresolved), ("b:1", Remote)], None), "wait");
         assert_eq!(own(&[("a:1", Remote)], None), "wait");
         assert_eq!(own(&[("192.0.2.1:1", Remote)], None), "fail");
+        let numeric = [("192.0.2.1:1", Remote)];
+        assert_eq!(own(&numeric, Some("192.0.2.1:1")), "wait");
+        assert_eq!(own(&numeric, Some("192.0.2.2:1")), "fail");
     }
 }

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
-use std::{mem, thread};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -21,6 +21,8 @@ pub(super) const LOOPBACK: [IpAddr; 2] = [
 ];
 /// How long to wait for a lookup before falling back to the cached addresses.
 const REFRESH_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long the end of a lookup prevents the next one, even if it has failed. Links retry much more often.
+const MAX_AGE: Duration = Duration::from_secs(1);
 /// The cache size at which all finished lookups are evicted.
 const MAX_NAMES: usize = 1_024;
 
@@ -51,6 +53,8 @@ struct Cache(Mutex<BTreeMap<String, watch::Sender<Entry>>>);
 struct Entry {
     /// Whether a lookup is running. There is at most one for each name.
     is_pending: bool,
+    /// When the last lookup has ended.
+    ended: Option<Instant>,
     /// The result of the last successful lookup, or else the last error.
     found: Option<Resolved>,
 }
@@ -60,8 +64,16 @@ impl Entry {
         matches!(self.found, Some(Ok(_)))
     }
 
+    /// Returns whether the caller must start a lookup.
+    fn begin(&mut self) -> bool {
+        let is_due = !self.is_pending && self.ended.is_none_or(|it| it.elapsed() >= MAX_AGE);
+        self.is_pending |= is_due;
+        is_due
+    }
+
     fn finish(&mut self, found: Resolved) {
         self.is_pending = false;
+        self.ended = Some(Instant::now());
         if found.is_ok() || !self.has_addresses() {
             self.found = Some(found);
         }
@@ -82,7 +94,7 @@ impl Cache {
             return Ok(found);
         }
         let name = self.entry(address);
-        if name.send_if_modified(|it| !mem::replace(&mut it.is_pending, true)) {
+        if name.send_if_modified(Entry::begin) {
             let (result, address) = (name.clone(), address.to_owned());
             let run = move || {
                 let found = look_up(&address);
@@ -123,6 +135,8 @@ impl Cache {
 mod tests {
     use std::sync::mpsc::channel;
 
+    use raftbare_kit::wait::until_some;
+
     use super::*;
 
     /// A name that only the fake lookups of these tests see.
@@ -134,6 +148,7 @@ mod tests {
 
     /// Resolves the name with a lookup that returns `late` only after the call has ended.
     async fn slowly(cache: &Cache, late: Resolved) -> Resolved {
+        cache.entry(NAME).send_modify(|it| it.ended = None);
         let (answer, answered) = channel();
         let found = cache.resolve(NAME, move |_| answered.recv().unwrap()).await;
         answer.send(late).unwrap();
@@ -151,6 +166,23 @@ mod tests {
         assert_eq!(slowly(&cache, down).await.unwrap(), at(1));
         assert_eq!(slowly(&cache, Ok(at(2))).await.unwrap(), at(1));
         assert_eq!(slowly(&cache, Ok(at(2))).await.unwrap(), at(2));
+    }
+
+    #[tokio::test]
+    async fn a_missing_name_is_looked_up_once_a_second_until_it_appears() {
+        let (cache, begun) = (Cache::new(), Instant::now());
+        let (count, lookups) = channel();
+        for _ in 0..50 {
+            let count = count.clone();
+            let missing = move |_: &str| {
+                count.send(()).unwrap();
+                Err(ErrorKind::NotFound.into())
+            };
+            cache.resolve(NAME, missing).await.unwrap_err();
+        }
+        assert!(lookups.try_iter().count() as u64 <= 1 + begun.elapsed().as_secs());
+        let appears = async || cache.resolve(NAME, |_| Ok(at(1))).await.ok();
+        assert_eq!(until_some("the name resolves", appears).await, at(1));
     }
 
     #[tokio::test]

@@ -193,7 +193,7 @@ impl Connections {
             }
             (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
             (Err(refusal), _) => {
-                self.refusals.log(from, &refusal);
+                self.refusals.log_handshake(from, &refusal);
                 Ok(())
             }
         }
@@ -278,9 +278,12 @@ impl Connections {
             let current = self.identity.version();
             if version != current {
                 version = current;
-                if let Err(refusal) = self.identity.check(&peer) {
+                if self.identity.check(&peer).is_err() {
                     // The peer learns the reason from its next handshake.
-                    info!(%refusal, "closing the connection of a refused peer");
+                    info!(
+                        id = peer.id,
+                        "closing the connection of a node that is no member"
+                    );
                     return Ok(());
                 }
             }

@@ -6,11 +6,25 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use crate::Stop;
+
 /// Closes an unlinked file. Freeing the blocks of a large file is slow, so another thread closes it.
 pub(crate) fn close_later(file: File) {
     if file.metadata().is_ok_and(|it| it.len() > 16 << 20) {
         // If the thread cannot be spawned, the closure and the file are dropped here.
         let _ = std::thread::Builder::new().spawn(move || drop(file));
+    }
+}
+
+/// Refuses a new data directory whose name ends in a line end or a space. An environment file can add them unseen, and the
+/// node would start empty beside its data.
+pub(crate) fn check_name(path: &Path) -> Result<(), Stop> {
+    match path.to_string_lossy().ends_with(char::is_whitespace) && !path.exists() {
+        true => Err(Stop::usage(format!(
+            "the name of the data directory {path:?} ends in a line end or a space: remove that from the setting, and save \
+             its file with Unix line ends"
+        ))),
+        false => Ok(()),
     }
 }
 

@@ -47,14 +47,6 @@ pub(crate) struct HttpServer {
 impl HttpServer {
     /// Starts the thread, and waits until it listens.
     pub(crate) async fn start(address: String, monitor: Monitor) -> Result<Self, Stop> {
-        let is_valid = |(host, port): (&str, &str)| {
-            !host.is_empty() && !host.contains(['/', ' ']) && port.parse::<u16>().is_ok()
-        };
-        if !address.rsplit_once(':').is_some_and(is_valid) {
-            return Err(Stop::usage(format!(
-                "`http` needs HOST:PORT, not `{address}`: use 127.0.0.1:7180, for example, or 0.0.0.0:7180 for all interfaces"
-            )));
-        }
         let cannot = |error| Stop::cannot_start("the HTTP server", error);
         let ((end, ended), (opened, result)) = (oneshot::channel(), oneshot::channel());
         let run = move || {

@@ -1,4 +1,4 @@
-//! [`StopSignals`]: the signals that ask a process to stop.
+//! [`StopSignals`]: the signals that ask a process to stop. SIGHUP is none of them.
 
 use std::io;
 
@@ -41,4 +41,15 @@ impl StopSignals {
         #[cfg(windows)]
         let _ = self.interrupt.recv().await;
     }
+}
+
+/// Keeps SIGHUP from ending this process. Call this within a runtime.
+///
+/// Hooks send that signal after they have renewed a certificate or rotated a log, and systemd does not restart a process
+/// that it has ended.
+pub fn ignore_hangup() -> io::Result<()> {
+    // tokio never uninstalls a handler.
+    #[cfg(unix)]
+    drop(signal(SignalKind::hangup())?);
+    Ok(())
 }

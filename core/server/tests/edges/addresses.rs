@@ -1,5 +1,6 @@
 //! Nodes find each other after they have moved.
 
+use raftbare_kit::ports;
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{Client, Error, Service};
 
@@ -62,4 +63,29 @@ async fn an_address_without_a_port_is_refused() {
         matches!(&error, Error::Invalid(text) if text.contains("HOST:PORT")),
         "{error}"
     );
+}
+
+#[tokio::test]
+async fn clients_and_joining_nodes_take_the_addresses_of_a_peer_list() {
+    let cluster = running(1).await;
+    let url = format!("HTTP://{}/\r", cluster.address(1));
+    // Releases have accepted an invalid address beside a valid one.
+    let client = Client::<Numbers>::connect([format!("127.0.0.1, {url}")]).await;
+    client.unwrap().write(push(1)).await.unwrap();
+    let own = format!("tcp://{}", cluster.host(2).listen);
+    let builder = Service::<Numbers>::builder(2, cluster.path(2)).timeout(TIMEOUT);
+    let node = builder.address(own).join(url).start().await.unwrap();
+    assert_eq!(node.status().members[1].address, cluster.host(2).listen);
+}
+
+#[tokio::test]
+async fn a_client_names_each_address_that_it_cannot_reach() {
+    let closed = [ports::address(), ports::address()];
+    let error = Client::<Numbers>::connect(&closed).await.unwrap_err();
+    assert!(matches!(error, Error::Unreachable(_)), "{error}");
+    for address in closed {
+        let cause = std::net::TcpStream::connect(&address).unwrap_err();
+        let text = format!("{address}: {cause}");
+        assert!(error.to_string().contains(&text), "{error}");
+    }
 }

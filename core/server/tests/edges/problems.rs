@@ -16,7 +16,7 @@ const SHORT: Duration = Duration::from_millis(300);
 async fn reports(node: &Service<Numbers>, problem: Problem) {
     let text = Finding::of(problem).to_string();
     until(&text, || node.status().problems.contains(&problem)).await;
-    logged(&text).await;
+    logged(text.split(". ").next().unwrap()).await;
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ async fn an_old_volume_is_refused_even_by_members_that_it_has_never_seen() {
     assert_eq!((stop.kind(), stop.exit_code()), (StopKind::Removed, 3));
     let text = stop.to_string();
     assert!(
-        text.contains("same settings") && !text.contains("`join`"),
+        text.contains("peer lists") && !text.contains("`join`"),
         "{text}"
     );
     assert!(hosts.has_store(0));

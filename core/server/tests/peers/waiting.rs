@@ -18,7 +18,7 @@ async fn after_the_loss_of_two_volumes_nodes_wait_until_the_survivor_is_recovere
     hosts.begin(0);
     hosts.begin(1);
     let detail = format!("detail=\"{}: node 3 has data", hosts.addresses[2]);
-    logged(&format!("`raftbare-ctl doctor` {detail}")).await;
+    logged(&format!("has a leader {detail}")).await;
     hosts.kill(2).await;
     assert!(!hosts.has_store(0) && !hosts.has_store(1));
     recover(3, hosts.path(2), &[1, 2]).unwrap();

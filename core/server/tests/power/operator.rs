@@ -38,7 +38,8 @@ use site::{HOSTS, Site};
 use story::Fault::{self, *};
 use story::{Setup, Story};
 
-/// The remedies that the fixed stories must need. The operator in `tests/sim` exercises all others.
+/// The remedies that the fixed stories must need. The operator in `tests/sim` exercises the others, except `unlist`,
+/// which follows no fault.
 const EXERCISED: [&str; 15] = [
     "backup",
     "correct_all_binaries",

@@ -56,7 +56,7 @@ fn serve(node: cli::Serve) -> ExitCode {
 }
 
 /// Returns the command that runs the binary on this host.
-fn binary(hosts: &Processes, host: u64, arguments: &str) -> Command {
+pub(crate) fn binary(hosts: &Processes, host: u64, arguments: &str) -> Command {
     let mut command = this_test("cli::a_leader_hands_over_at_sigterm", &arguments);
     let peers = hosts.addresses.values().map(|it| format!("{it}, "));
     command.env("RAFTBARE_PEERS", String::from_iter(peers));
@@ -73,14 +73,14 @@ fn start(hosts: &Processes, host: u64) -> Process {
 }
 
 /// Returns the exit code of a command, and all that it has printed.
-fn run(hosts: &Processes, host: u64, arguments: &str) -> (i32, String) {
+pub(crate) fn run(hosts: &Processes, host: u64, arguments: &str) -> (i32, String) {
     let mut process = Process::start(&mut binary(hosts, host, arguments));
     let code = process.wait().code().unwrap();
     let output = String::from_iter(iter::from_fn(|| process.next_line()));
     (code, output + &process.log())
 }
 
-fn ask(node: &mut Process, order: &str) -> String {
+pub(crate) fn ask(node: &mut Process, order: &str) -> String {
     node.send_line(order);
     node.read_line()
 }
@@ -200,6 +200,11 @@ fn the_exit_code_says_whether_a_restart_can_help() {
     fails("serve --peers 127.0.0.1:1, 127.0.0.1", 2, "has no port");
     fails("serve --remote-admin --log-level=off", 2, "needs --tls-ca");
     assert!(!hosts.data_dir(1).exists());
+    fails(
+        "serve --listen http://127.0.0.1:1",
+        2,
+        "--listen needs HOST",
+    );
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let listen = format!("serve --listen {}", taken.local_addr().unwrap());
     fails(&listen, 1, "in use");
@@ -211,4 +216,62 @@ fn the_exit_code_says_whether_a_restart_can_help() {
     fs::write(hosts.data_dir(1).join("store/service"), "other").unwrap();
     fails("serve", 3, "\"other\"");
     fails("recover", 3, "\"other\"");
+}
+
+#[test]
+fn sighup_does_not_end_a_node() {
+    let hosts = Processes::new(1);
+    let mut node = start(&hosts, 1);
+    assert_eq!(ask(&mut node, "write"), "Ok(0)");
+    node.signal(Signal::HUP);
+    assert_eq!(ask(&mut node, "write"), "Ok(1)");
+    node.signal(Signal::TERM);
+    assert_exits(node, 0, "shut down");
+}
+
+#[test]
+fn an_unknown_variable_is_named_with_the_nearest_known_one() {
+    let hosts = Processes::new(1);
+    let mut command = binary(&hosts, 1, "serve");
+    let harmless = [
+        ("RAFTBARE_SERVICE", "numbers"),
+        ("RAFTBARE_SERVICE_HOST", "127.0.0.1"),
+        ("RAFTBARE_API_SERVICE_PORT_HTTP", "80"),
+        ("RAFTBARE_API_PORT", "tcp://127.0.0.1:80"),
+        ("RAFTBARE_PORT_80_TCP_PROTO", "tcp"),
+        ("RAFTBARE_SEED", "1"),
+    ];
+    command.envs(harmless).env("RAFTBARE_HOLD_UPGRADE", "true");
+    let mut node = Process::start(command.env("raftbare_allow_boostrap", "false"));
+    node.wait_for_log("listens");
+    let log = node.log();
+    let warning = |name: &str| log.lines().find(|it| it.contains(&format!("{name:?}")));
+    for (name, nearest) in [
+        ("RAFTBARE_HOLD_UPGRADE", "RAFTBARE_HOLD_UPGRADES"),
+        ("raftbare_allow_boostrap", "RAFTBARE_ALLOW_BOOTSTRAP"),
+    ] {
+        let names_nearest = |it: &str| it.contains("WARN") && it.ends_with(nearest);
+        assert!(warning(name).is_some_and(names_nearest), "{log}");
+    }
+    for name in harmless.iter().map(|it| it.0).chain(["RAFTBARE_PEERS"]) {
+        assert_eq!(warning(name), None);
+    }
+}
+
+#[test]
+fn a_windows_line_end_starts_no_empty_node() {
+    let hosts = Processes::new(1);
+    let data_dir = hosts.dir().join("data\r");
+    let mut command = binary(&hosts, 1, "serve");
+    command.env("RAFTBARE_DATA_DIR", &data_dir);
+    command.env("RAFTBARE_ALLOW_BOOTSTRAP", "true\r");
+    command.env("RAFTBARE_LOG_LEVEL", "info\r");
+    assert_exits(Process::start(&mut command), 2, "data\\r\" ends in a line");
+    assert!(!data_dir.exists());
+    let mut spaced = binary(&hosts, 1, "serve");
+    spaced.env("RAFTBARE_DATA_DIR", hosts.dir().join("data "));
+    assert_exits(Process::start(&mut spaced), 2, "or a space");
+    // A release may have put the data there.
+    fs::create_dir(&data_dir).unwrap();
+    assert_eq!(ask(&mut Process::start(&mut command), "write"), "Ok(0)");
 }

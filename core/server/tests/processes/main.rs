@@ -13,6 +13,8 @@ mod cli;
 #[cfg(unix)]
 mod file_limit;
 mod peers;
+#[cfg(unix)]
+mod routine;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;

@@ -8,6 +8,7 @@ use raftbare::replica::{Problem, Trouble};
 use tokio::sync::watch;
 use tracing::{info, warn};
 
+use crate::cluster::routine::{ROUTINE_LIMIT, is_routine, summary};
 use crate::net::handshake::Refusal;
 use crate::{Finding, Status, Stop};
 
@@ -48,7 +49,7 @@ pub(crate) struct WaitLog {
 }
 
 impl WaitLog {
-    const REPEAT: Duration = Duration::from_secs(30);
+    const REPEAT: Duration = ROUTINE_LIMIT;
     /// The most reasons that are logged within two repeat intervals.
     const MAX_REASONS: usize = 30;
 
@@ -61,11 +62,15 @@ impl WaitLog {
 
     pub(crate) fn log(&mut self, id: u64, wait: &Wait) {
         self.logged.retain(|_, at| at.elapsed() < 2 * Self::REPEAT);
-        let (problem, detail) = (Finding::of(wait.problem(id)), &wait.detail);
+        let (problem, detail) = (wait.problem(id), &wait.detail);
+        let finding = Finding::of(problem);
         match self.logged.get(wait) {
-            Some(at) if at.elapsed() >= Self::REPEAT => warn!(detail, "{problem}"),
+            Some(at) if at.elapsed() >= Self::REPEAT => warn!(detail, "{finding}"),
             None if self.logged.len() < Self::MAX_REASONS => {
-                info!(detail, "{problem}");
+                match is_routine(problem) {
+                    true => info!(detail, "{}", summary(problem)),
+                    false => info!(detail, "{finding}"),
+                }
                 self.last_news = Instant::now();
             }
             _ => return,
@@ -84,18 +89,17 @@ impl WaitLog {
 
 /// Replaces the advice to use `join` and a new node ID, neither of which a node with a peer list has.
 pub(crate) fn advise(id: u64, stop: Stop) -> Stop {
-    const REJOIN: &str = "move its data directory aside, and start it again with the same settings: it then joins under a \
-         new node ID. Keep the old directory, because it can have writes that the cluster lacks";
     let text = if stop == Refusal::Removed(id).to_stop() {
         format!(
-            "node {id} was removed from the cluster: by an operator, by `recover`, or because an empty node replaced it while \
-             its volume was missing. To add this machine again, first run `raftbare-ctl doctor` at a member. If the \
-             cluster serves, go back to this node, {REJOIN}"
+            "node {id} was removed from the cluster. If you have retired it, take its address off the peer lists. Otherwise, \
+             `recover` has removed it or an empty node has replaced it: keep its data directory, and run `raftbare-ctl \
+             doctor` at a member"
         )
     } else if stop == Refusal::IdUsed(id).to_stop() {
         format!(
             "the cluster knows node {id} with another data directory. If the wrong volume is mounted, mount the right one. \
-             Otherwise, {REJOIN}"
+             Otherwise, move its data directory aside, and start it again with the same settings: it then joins under a new \
+             node ID. Keep the old directory, because it can have writes that the cluster lacks"
         )
     } else {
         return stop;

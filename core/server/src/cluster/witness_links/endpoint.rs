@@ -10,7 +10,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
 
 use super::serial::{self, CloseGuard};
-use crate::net::handshake::{Details, Hello, Refusal, check_address, dial};
+use crate::net::address::Address;
+use crate::net::handshake::{Details, Hello, Refusal, dial};
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 
@@ -31,13 +32,12 @@ impl WitnessEndpoint {
         let is_com = text
             .strip_prefix("COM")
             .is_some_and(|it| it.parse::<u16>().is_ok());
-        if is_com || text.contains(['/', '\\']) {
+        if is_com || (text.contains(['/', '\\']) && !text.contains("://")) {
             return Ok(Self::Device(text.to_owned()));
         }
-        check_address(text).map_err(|_| {
+        Address::clean(text).map(Self::Address).map_err(|_| {
             format!("cannot find a witness at `{text}`: give a device, such as /dev/ttyACM0 or COM3, or HOST:PORT")
-        })?;
-        Ok(Self::Address(text.to_owned()))
+        })
     }
 
     /// Converts a [`Member::witness_address`].

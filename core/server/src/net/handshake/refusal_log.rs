@@ -6,7 +6,9 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tracing::warn;
+use tracing::{debug, warn};
+
+use super::Refusal;
 
 /// The refusals that were logged in the last minute. Clones share the history.
 ///
@@ -20,6 +22,17 @@ impl RefusalLog {
     const MAX_LINES: usize = 30;
     /// The length at which a reason is truncated, because it can quote the other end.
     const MAX_CHARS: usize = 400;
+
+    /// Logs the refusal of a handshake. Peers that have yet to learn of a membership change are no fault, and the peer itself
+    /// reports it if its address is wrong or it was removed.
+    pub(crate) fn log_handshake(&self, from: IpAddr, refusal: &Refusal) {
+        match refusal {
+            Refusal::OtherNode { .. } | Refusal::Removed(_) => {
+                debug!(%from, reason = %refusal, "a connection is refused");
+            }
+            _ => self.log(from, refusal),
+        }
+    }
 
     pub(crate) fn log(&self, from: IpAddr, reason: &impl Display) {
         // A panic cannot leave the map inconsistent.

@@ -133,7 +133,7 @@ impl<'a> Operator<'a> {
                 > PATIENCE;
             let outcome = self.take(advice, step)?;
             let alternative = step.alternatives.iter().find(|it| match it.only_if {
-                Some(Condition::Lost) => outcome == Outcome::Impossible,
+                Some(Condition::Lost | Condition::Refused) => outcome == Outcome::Impossible,
                 Some(Condition::Persists) => persists,
                 _ => outcome != Outcome::Done && knowledge::holds(self.site, advice, it),
             });

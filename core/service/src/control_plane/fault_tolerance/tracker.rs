@@ -306,9 +306,7 @@ fn witness_in_use<P: Payload>(replica: &Replica<P>) -> Option<u64> {
 }
 
 fn no_report(id: u64) -> FaultTolerance {
-    FaultTolerance::unknown(format!(
-        "node {id} has not reported yet, or runs a release or a format before raftbare 0.1.5"
-    ))
+    FaultTolerance::unknown(format!("node {id} has not reported yet"))
 }
 
 #[cfg(test)]

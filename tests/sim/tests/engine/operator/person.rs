@@ -134,6 +134,8 @@ impl World {
                 }),
             // The operator on real nodes covers this.
             Condition::OnlyRemoved => false,
+            // Simulated nodes have no peer list.
+            Condition::Decommissioned | Condition::Needed | Condition::Refused => false,
             Condition::HasPanicked => machine
                 .and_then(|it| self.cluster.running(self.id(it)))
                 .is_some_and(|it| it.panic.is_some()),
