@@ -43,7 +43,7 @@ metadata:
 spec:
   serviceName: jobs
   replicas: 3
-  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  # The first pod cannot become ready alone. A rollout then ignores pods with lower ordinals: see the policy below.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
@@ -75,7 +75,7 @@ spec:
       containers:
         - name: jobs
           image: jobs:1.0.0 # Replace this with your image.
-          command: [/usr/local/bin/jobs, serve]
+          command: [/usr/local/bin/job-queue, serve]
           envFrom:
             - configMapRef: { name: jobs }
             # This map exists only during the first start, and overrides the map above.
@@ -120,3 +120,42 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 10Gi }
+---
+# A rollout ignores the disruption budget. This policy keeps it from deleting a ready pod while another pod is not ready.
+# Scaling down, evictions and your own `kubectl delete` are not affected. Both objects are cluster-wide.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: jobs-rollout
+spec:
+  paramKind: { apiVersion: apps/v1, kind: StatefulSet }
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/name: jobs
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods] }
+  matchConditions:
+    - name: by-the-controller
+      expression: >-
+        request.userInfo.username in
+        ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager']
+  variables:
+    - name: isReady
+      expression: oldObject.status.?conditions.orValue([]).exists(it, it.type == 'Ready' && it.status == 'True')
+    - name: isSurplus
+      expression: int(oldObject.metadata.labels['apps.kubernetes.io/pod-index']) >= params.spec.replicas
+  validations:
+    - expression: >-
+        !variables.isReady || variables.isSurplus || params.status.?readyReplicas.orValue(0) >= params.spec.replicas
+      message: the rollout waits until all pods are ready, because stopping this pod could lose the quorum
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: jobs-rollout
+spec:
+  policyName: jobs-rollout
+  # The StatefulSet in the namespace of the pod.
+  paramRef: { name: jobs, parameterNotFoundAction: Allow }
+  validationActions: [Deny]

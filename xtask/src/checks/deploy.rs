@@ -4,11 +4,11 @@ use crate::{
     setup::{deploy, tools::Tool},
     util::{
         console,
-        process::{program, root, run, shown},
+        process::{ask, program, root, run, shown},
     },
 };
-use anyhow::{Result, ensure};
-use std::fs;
+use anyhow::{Context as _, Result, ensure};
+use std::{fs, path::Path};
 
 const RULES: &str = "docs/deploy/alerts.yaml";
 const RULE_TESTS: &str = "xtask/src/checks/deploy/alerts.test.yaml";
@@ -24,8 +24,16 @@ fn systemd() -> Result<()> {
     let directory = tempfile::tempdir()?;
     let copy = directory.path().join("jobs.service");
     let unit = fs::read_to_string(root().join("docs/deploy/jobs.service"))?;
+    let binary = setting(&unit, "ExecStart=")?.trim_end_matches(" serve");
+    let name = binary.rsplit('/').next().unwrap_or(binary);
+    ensure!(
+        ask(program("sh").args(["-c", r#"PATH= command -v "$0""#, name])).is_none(),
+        "a shell runs its builtin `{name}` instead of {binary}: rename the binary"
+    );
+    // Without this setting, a host name that maps to 127.0.0.1 hides the node.
+    setting(&unit, "Environment=RAFTBARE_LISTEN=")?;
     // The unit's executable must exist.
-    fs::write(&copy, unit.replace("/usr/local/bin/jobs", "/bin/true"))?;
+    fs::write(&copy, unit.replace(binary, "/bin/true"))?;
     let mut verify = program("systemd-analyze");
     verify.args(["verify", "--recursive-errors=no"]).arg(copy);
     console::command(&shown(&verify));
@@ -35,6 +43,42 @@ fn systemd() -> Result<()> {
     ensure!(
         output.status.success() && warnings.is_empty(),
         "systemd rejects the unit:\n{warnings}"
+    );
+    data_move(&unit)
+}
+
+/// Returns the rest of the unit's line that begins with `key`.
+fn setting<'a>(unit: &'a str, key: &str) -> Result<&'a str> {
+    let value = unit.lines().find_map(|line| line.strip_prefix(key));
+    value.with_context(|| format!("the unit has no line {key}"))
+}
+
+/// Checks that the unit does not start beside data at the top of its volume, and that the guide's commands move that data.
+fn data_move(unit: &str) -> Result<()> {
+    const FILES: [&str; 2] = ["store", "state.sqlite"];
+    let volume = tempfile::tempdir()?;
+    let mount_point = setting(unit, "RequiresMountsFor=")?;
+    let relocate = |text: &str| text.replace(mount_point, &volume.path().to_string_lossy());
+    let assertion = format!("AssertPathExists={}", setting(unit, "AssertPathExists=")?);
+    let starts =
+        || ask(program("systemd-analyze").args(["condition", &relocate(&assertion)])).is_some();
+    for name in FILES {
+        fs::write(volume.path().join(name), "")?;
+    }
+    ensure!(!starts(), "the unit starts an empty node beside old data");
+
+    let guide = fs::read_to_string(root().join("docs/guides/deployment.md"))?;
+    let mut blocks = guide.split("```").filter_map(|it| it.strip_prefix("sh\n"));
+    let commands = blocks.find(|it| it.contains("mv store"));
+    let commands = commands.context("the guide has no commands that move the store")?;
+    // This machine has no such user.
+    let commands = relocate(commands).replace("-o jobs -g jobs ", "");
+    run(program("sh").args(["-c", &commands]))?;
+    let data_dir = relocate(setting(unit, "Environment=RAFTBARE_DATA_DIR=")?);
+    let is_moved = |name: &&str| Path::new(&data_dir).join(name).exists();
+    ensure!(
+        FILES.iter().all(is_moved) && starts(),
+        "the unit does not start with its data after the guide's commands"
     );
     Ok(())
 }

@@ -34,7 +34,7 @@ kube-apiserver --etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 --a
     --service-account-issuer=https://127.0.0.1:6443 --service-account-key-file=key.pem \
     --service-account-signing-key-file=key.pem >apiserver.log 2>&1 &
 await ok kubectl get --raw /readyz
-kube-controller-manager --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 \
+kube-controller-manager --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 --use-service-account-credentials \
     --controllers=statefulset,disruption,serviceaccount >controllers.log 2>&1 &
 await serviceaccount/default kubectl get serviceaccount default -o name
 
@@ -52,10 +52,41 @@ await "sleep data-jobs-0" kubectl get pod repair \
     -o jsonpath='{.spec.containers[0].command[0]} {..claimName}{.spec.containers[0].livenessProbe}{.metadata.labels}'
 kubectl delete pod repair
 
-# Report the pods as ready, as a kubelet would. A drain may then take only one of them.
-for pod in $(kubectl get pods -o name); do
-    kubectl patch "$pod" --subresource=status -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}'
-done
+# Usage: report_ready POD...
+# Reports pods as ready, as a kubelet would.
+report_ready() {
+    ready='{"type":"Ready","status":"True","lastTransitionTime":"2020-01-01T00:00:00Z"}'
+    for pod in "$@"; do
+        kubectl patch pod "$pod" --subresource=status -p '{"status":{"phase":"Running","conditions":['"$ready"']}}'
+    done
+}
+pods() {
+    kubectl get pods -o jsonpath='{range .items[*]}{.metadata.name}={.spec.containers[0].image} {end}'
+}
+
+# A rollout stops no ready pod while another is down, and continues when that pod is back.
+report_ready jobs-1 jobs-2
+kubectl set image statefulset/jobs jobs=jobs:2
+is_denied() {
+    kubectl get events --field-selector reason=FailedDelete -o jsonpath='{..message}' | grep -o "the rollout waits"
+}
+await "the rollout waits" is_denied
+await "jobs-0=jobs:1.0.0 jobs-1=jobs:1.0.0 jobs-2=jobs:1.0.0 " pods
+kubectl delete pod jobs-0
+await "jobs-0=jobs:2 jobs-1=jobs:1.0.0 jobs-2=jobs:1.0.0 " pods
+report_ready jobs-0
+await "jobs-0=jobs:2 jobs-1=jobs:1.0.0 jobs-2=jobs:2 " pods
+report_ready jobs-2
+await "jobs-0=jobs:2 jobs-1=jobs:2 jobs-2=jobs:2 " pods
+
+# The guide's repairs scale down while a pod is not ready, as jobs-1 is now.
+kubectl scale statefulset jobs --replicas=0
+await "No resources found in default namespace." kubectl get pods
+kubectl scale statefulset jobs --replicas=3
+await "jobs-0=jobs:2 jobs-1=jobs:2 jobs-2=jobs:2 " pods
+
+# A drain may take only one of three ready pods.
+report_ready jobs-0 jobs-1 jobs-2
 await "3 healthy, 1 to spare" kubectl get pdb jobs \
     -o jsonpath='{.status.currentHealthy} healthy, {.status.disruptionsAllowed} to spare'
 evict() {
