@@ -73,7 +73,7 @@ async fn main() -> Outcome {
     let mut nodes = (1..=3)
         .map(|id| start(id, &directory, &addresses))
         .collect::<Outcome<Vec<_>>>()?;
-    let client = Arc::new(Client::<Jobs>::connect(&addresses[..3]).await?);
+    let client = Arc::new(Client::<Jobs>::open(&addresses[..3]).await?);
 
     let writes = Arc::new(AtomicU64::new(0));
     let mut filling: JoinSet<_> = (0..8 * writers)
@@ -233,7 +233,7 @@ async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &At
 }
 
 async fn read(reader: Reader, addresses: Vec<String>, reads: Arc<AtomicU64>) -> Outcome {
-    let client = Client::<Jobs>::connect(addresses).await?;
+    let client = Client::<Jobs>::open(addresses).await?;
     let (mut states, mut pages) = (client.watch(), client.watch_query((0, 20)));
     loop {
         match reader {

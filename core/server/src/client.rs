@@ -47,7 +47,7 @@ use session::Sessions;
 /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
 /// # }
 /// # async fn run() -> Result<(), Error> {
-/// let counter = Client::<Counter>::connect(["alpha:7100", "beta:7100"]).await?;
+/// let counter = Client::<Counter>::open(["alpha:7100", "beta:7100"]).await?;
 /// println!("{} after my write", counter.write(5).await?);
 /// println!("{} in a linearizable read", counter.read(|counter| counter.0).await?);
 /// let mut watch = counter.watch();
@@ -74,27 +74,59 @@ struct State<M> {
     machine: M,
 }
 
+/// Returns the error on which released programs retry a connection. It cannot hold the reasons, so they are logged.
+fn as_released(error: Error) -> Error {
+    let Error::Unreachable(reasons) = error else {
+        return error;
+    };
+    warn!(reasons, "cannot connect to a node");
+    Error::TimedOut
+}
+
 impl<M: StateMachine> Client<M> {
     /// Connects to a cluster through the addresses of some of its nodes. One reachable node is enough.
     ///
     /// An element can be a [peer list](crate::Service::with_peers). If no node accepts a connection within 10 seconds, this
     /// fails with [`Error::Unreachable`].
-    pub async fn connect<A: Into<String>>(
-        nodes: impl IntoIterator<Item = A>,
-    ) -> Result<Self, Error> {
+    #[doc(alias("dial"))]
+    pub async fn open<A: Into<String>>(nodes: impl IntoIterator<Item = A>) -> Result<Self, Error> {
         Self::connect_with(nodes.into_iter().map(Into::into).collect(), None).await
     }
 
-    /// Connects like [`connect`](Self::connect) to a cluster whose nodes use [`Builder::tls`](crate::Builder::tls).
+    /// Connects like [`open`](Self::open) to a cluster whose nodes use [`Builder::tls`](crate::Builder::tls).
     ///
     /// The certificates of the nodes must contain the hosts of these addresses. Requires the feature `tls`.
     #[cfg(feature = "tls")]
-    pub async fn connect_tls<A: Into<String>>(
+    pub async fn open_tls<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
         tls: Tls,
     ) -> Result<Self, Error> {
         tls.check().map_err(Error::Invalid)?;
         Self::connect_with(nodes.into_iter().map(Into::into).collect(), Some(tls)).await
+    }
+
+    /// As [`open`](Self::open), but fails with [`Error::TimedOut`] if no node can be reached.
+    #[deprecated(
+        since = "0.1.6",
+        note = "use `open`, whose error has each address and its cause"
+    )]
+    pub async fn connect<A: Into<String>>(
+        nodes: impl IntoIterator<Item = A>,
+    ) -> Result<Self, Error> {
+        Self::open(nodes).await.map_err(as_released)
+    }
+
+    /// As [`open_tls`](Self::open_tls), but fails with [`Error::TimedOut`] if no node can be reached.
+    #[cfg(feature = "tls")]
+    #[deprecated(
+        since = "0.1.6",
+        note = "use `open_tls`, whose error has each address and its cause"
+    )]
+    pub async fn connect_tls<A: Into<String>>(
+        nodes: impl IntoIterator<Item = A>,
+        tls: Tls,
+    ) -> Result<Self, Error> {
+        Self::open_tls(nodes, tls).await.map_err(as_released)
     }
 
     async fn connect_with(addresses: Vec<String>, tls: Option<Tls>) -> Result<Self, Error> {

@@ -40,7 +40,7 @@ pub enum Error {
     Excluded(String),
     /// The command was applied, but its answer is unavailable for this reason.
     Applied(String),
-    /// [`Client::connect`](crate::Client::connect) has reached no node. The text has each address with its error.
+    /// [`Client::open`](crate::Client::open) has reached no node. The text has each address with its error.
     Unreachable(String),
 }
 

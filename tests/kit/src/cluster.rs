@@ -224,7 +224,7 @@ impl<M: StateMachine + Send> Cluster<M> {
 
     /// Returns a client that knows the addresses of these nodes, and tries them in this order.
     pub async fn client(&self, ids: impl IntoIterator<Item = u64>) -> Client<M> {
-        let client = Client::connect(ids.into_iter().map(|id| self.address(id))).await;
+        let client = Client::open(ids.into_iter().map(|id| self.address(id))).await;
         client.unwrap().with_timeout(TIMEOUT)
     }
 }

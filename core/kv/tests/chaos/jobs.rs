@@ -144,7 +144,7 @@ impl<'a> Caller<'a> {
         let addresses = addresses.clone();
         let connect = async move || {
             let addresses = Vec::from_iter(addresses.borrow().values().cloned());
-            Client::connect(addresses).await.ok()
+            Client::open(addresses).await.ok()
         };
         let client = wait::until_some("a node accepts a client", connect).await;
         let client = client.with_timeout(timeout);

@@ -64,7 +64,7 @@ async fn more_than_a_thousand_clients_are_remembered() {
         write(!session, 1).await,
         Answer::Written(Outcome::NoSession)
     );
-    let client = raftbare_server::Client::<Pairs>::connect([&nodes.addresses[&2]])
+    let client = raftbare_server::Client::<Pairs>::open([&nodes.addresses[&2]])
         .await
         .unwrap();
     assert_eq!(client.read(|it| it.0.len()).await, Ok(1_100));

@@ -72,7 +72,7 @@ fn serve<Q: Queries + Send>(node: cli::Serve) -> ExitCode {
 
 #[tokio::main]
 async fn add(cluster: Cluster, texts: Vec<String>) -> Result<(), Error> {
-    let jobs = Client::<Jobs>::connect(cluster.peers).await?;
+    let jobs = Client::<Jobs>::open(cluster.peers).await?;
     for text in texts {
         jobs.write(Command::Add(text)).await?;
     }
@@ -82,7 +82,7 @@ async fn add(cluster: Cluster, texts: Vec<String>) -> Result<(), Error> {
 /// If this worker dies, its lease expires after five seconds, and another worker gets the job.
 #[tokio::main]
 async fn work(cluster: Cluster) -> Result<(), Error> {
-    let jobs = Client::<Jobs>::connect(cluster.peers).await?;
+    let jobs = Client::<Jobs>::open(cluster.peers).await?;
     while let Some(id) = jobs.write(Command::Take { lease_ms: 5_000 }).await? {
         let (_, page) = jobs.query((id, 1)).await?;
         if let Some((_, text)) = page.first().filter(|it| it.0 == id) {

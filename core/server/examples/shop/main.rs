@@ -26,7 +26,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let id = match &env::args().skip(1).collect::<Vec<_>>()[..] {
         [id] if ["1", "2", "3"].contains(&&**id) => id.parse::<u16>()?,
         [what, product] if what == "buy" => {
-            let shop = Client::<Sqlite<Shop>>::connect([1, 2, 3].map(address)).await?;
+            let shop = Client::<Sqlite<Shop>>::open([1, 2, 3].map(address)).await?;
             let (customer, product) = ("terminal".into(), product.clone());
             println!(
                 "{:?}",

@@ -41,7 +41,7 @@ async fn a_query_moves_on_from_a_node_that_predates_queries() {
         }
     });
     let query = async |seeds: &[&str]| {
-        let client = Client::<Numbers>::connect(seeds.to_vec()).await?;
+        let client = Client::<Numbers>::open(seeds.to_vec()).await?;
         client.with_timeout(TIMEOUT).query(()).await
     };
     assert_eq!(query(&[&old, &new]).await, Ok(1));

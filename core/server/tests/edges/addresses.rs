@@ -58,7 +58,7 @@ async fn an_address_without_a_port_is_refused() {
         let stop = builder.start().await.unwrap_err();
         assert!(stop.to_string().contains("HOST:PORT"), "{stop}");
     }
-    let error = Client::<Numbers>::connect(["127.0.0.1"]).await.unwrap_err();
+    let error = Client::<Numbers>::open(["127.0.0.1"]).await.unwrap_err();
     assert!(
         matches!(&error, Error::Invalid(text) if text.contains("HOST:PORT")),
         "{error}"
@@ -70,7 +70,7 @@ async fn clients_and_joining_nodes_take_the_addresses_of_a_peer_list() {
     let cluster = running(1).await;
     let url = format!("HTTP://{}/\r", cluster.address(1));
     // Releases have accepted an invalid address beside a valid one.
-    let client = Client::<Numbers>::connect([format!("127.0.0.1, {url}")]).await;
+    let client = Client::<Numbers>::open([format!("127.0.0.1, {url}")]).await;
     client.unwrap().write(push(1)).await.unwrap();
     let own = format!("tcp://{}", cluster.host(2).listen);
     let builder = Service::<Numbers>::builder(2, cluster.path(2)).timeout(TIMEOUT);
@@ -81,7 +81,11 @@ async fn clients_and_joining_nodes_take_the_addresses_of_a_peer_list() {
 #[tokio::test]
 async fn a_client_names_each_address_that_it_cannot_reach() {
     let closed = [ports::address(), ports::address()];
-    let error = Client::<Numbers>::connect(&closed).await.unwrap_err();
+    #[expect(deprecated, reason = "released programs match its error")]
+    let released = Client::<Numbers>::connect(&closed);
+    let (released, opened) = tokio::join!(released, Client::<Numbers>::open(&closed));
+    assert_eq!(released.unwrap_err(), Error::TimedOut);
+    let error = opened.unwrap_err();
     assert!(matches!(error, Error::Unreachable(_)), "{error}");
     for address in closed {
         let cause = std::net::TcpStream::connect(&address).unwrap_err();

@@ -85,7 +85,7 @@ async fn dead_connections_cost_no_attempts() {
     let mut cluster = running(1).await;
     // There is time for 20 attempts per second. Under Wine, hundreds of sockets are too slow.
     let (connections, seconds) = if cfg!(windows) { (50, 2) } else { (300, 10) };
-    let client = Client::<Numbers>::connect([&cluster.host(1).listen]);
+    let client = Client::<Numbers>::open([&cluster.host(1).listen]);
     let client = Arc::new(client.await.unwrap().with_timeout(TIMEOUT));
     let read = |client: Arc<Client<_>>| async move { client.read(|_| ()).await.unwrap() };
     JoinSet::from_iter((0..connections).map(|_| read(client.clone())))

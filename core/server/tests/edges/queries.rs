@@ -141,9 +141,7 @@ async fn a_question_without_an_answer_gets_a_sentence() {
         Ok(2 << 20)
     );
 
-    let other = Client::<Other>::connect([cluster.address(1)])
-        .await
-        .unwrap();
+    let other = Client::<Other>::open([cluster.address(1)]).await.unwrap();
     assert_invalid(other.query(9).await, "cannot read the query");
     assert_invalid(other.query(0).await, "cannot read the answer");
     let error = other.write(push(1)).await.unwrap_err();
@@ -172,7 +170,7 @@ impl StateMachine for Spaces {
 async fn long_answers_are_refused_or_leave_with_their_client() {
     let cluster = prepared(0);
     let node: Service<Spaces> = cluster.base(1).start().await.unwrap();
-    let client = Client::<Spaces>::connect([cluster.address(1)])
+    let client = Client::<Spaces>::open([cluster.address(1)])
         .await
         .unwrap()
         .with_timeout(TIMEOUT);

@@ -41,7 +41,7 @@ fn assert_refused(result: Result<impl Debug, impl Display>, expected: &str) {
 async fn a_command_of_another_type_does_not_enter_the_log() {
     let cluster = running(3).await;
     for id in 1..=3 {
-        let client = Client::<Other<i64, false>>::connect([cluster.address(id)])
+        let client = Client::<Other<i64, false>>::open([cluster.address(id)])
             .await
             .unwrap();
         assert_refused(client.write(5).await, "cannot read the command");
@@ -66,7 +66,7 @@ async fn a_command_that_is_nested_too_deeply_does_not_enter_the_log() {
     };
     assert_refused(node.write(chain(128)).await, "MAX_COMMAND_DEPTH");
     // These bytes are a number and a chain of 100,000 links.
-    let client = Client::<Other<String, false>>::connect([cluster.address(1)])
+    let client = Client::<Other<String, false>>::open([cluster.address(1)])
         .await
         .unwrap();
     assert_refused(
@@ -81,7 +81,7 @@ async fn a_command_that_is_nested_too_deeply_does_not_enter_the_log() {
 async fn a_service_with_another_name_is_refused_everywhere() {
     let mut cluster = running(1).await;
     let (address, text) = (cluster.address(1), r#"service "numbers""#);
-    assert_refused(Client::<Twin>::connect([address]).await, text);
+    assert_refused(Client::<Twin>::open([address]).await, text);
     assert_refused(cluster.builder_for::<Twin>(2).start().await, text);
     cluster[1].backup(cluster.path("backup")).await.unwrap();
     restore(cluster.path("backup"), 3, cluster.path(3)).unwrap();
@@ -126,7 +126,7 @@ async fn a_client_notices_the_port_of_the_key_value_server() {
         read_frame(&mut stream, 100).await?;
         write_value(&mut stream, &Ok::<(), String>(()), 100).await
     });
-    let refused = Client::<Numbers>::connect([address]).await;
+    let refused = Client::<Numbers>::open([address]).await;
     assert!(matches!(refused, Err(Error::Invalid(_))), "{refused:?}");
     assert_refused(refused, "another kind of program");
 }

@@ -210,7 +210,7 @@ async fn a_fix_a_new_field_and_a_new_command_leave_equal_states() {
     for id in 1..=3 {
         nodes.start::<Jobs>(id).await;
     }
-    let client = Client::<Jobs>::connect((1..=3).map(|id| nodes.0.address(id))).await;
+    let client = Client::<Jobs>::open((1..=3).map(|id| nodes.0.address(id))).await;
     let (client, is_done) = (client.unwrap().with_timeout(TIMEOUT), Cell::new(false));
     // Every second job stays, with its lease.
     let work = async {
@@ -289,12 +289,12 @@ async fn clients_read_the_state_of_other_versions() {
     let node = nodes.start::<Counting>(2).await;
     node.write(Command::Add("job".into())).await.unwrap();
     // The old client begins at the new node.
-    let old = Client::<Jobs>::connect([2, 1].map(|id| nodes.0.address(id))).await;
+    let old = Client::<Jobs>::open([2, 1].map(|id| nodes.0.address(id))).await;
     let old = old.unwrap().with_timeout(TIMEOUT);
     assert_eq!(old.read(|it| it.jobs.len()).await, Ok(1));
 
     nodes.start::<Jobs>(2).await;
-    let new = Client::<Counting>::connect([nodes.0.address(1)]).await;
+    let new = Client::<Counting>::open([nodes.0.address(1)]).await;
     let new = new.unwrap().with_timeout(TIMEOUT);
     assert_eq!(new.read(|it| it.0.jobs.len()).await, Ok(1));
     assert_eq!(new.watch().next().await.unwrap().1, [0]);

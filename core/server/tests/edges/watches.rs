@@ -22,7 +22,7 @@ async fn watches_notice_that_their_node_has_lost_the_quorum() {
         let id = if is_leader { leader } else { leader % 3 + 1 };
         let other = id % 3 + 1;
         // The client bypasses the node's proxy.
-        let client = Client::<Numbers>::connect([&cluster.host(id).listen, cluster.address(other)]);
+        let client = Client::<Numbers>::open([&cluster.host(id).listen, cluster.address(other)]);
         let client = client.await.unwrap().with_timeout(TIMEOUT);
         let (mut state, mut query) = (client.watch(), client.watch_query(Query::Highest));
         let mut local = cluster[id].watch(|it| it.0[0]);
@@ -49,7 +49,7 @@ async fn watches_notice_that_their_node_has_lost_the_quorum() {
 async fn a_client_tells_a_quiet_state_from_a_lost_link() {
     let cluster = running(1).await;
     let link = Proxy::new(cluster.address(1));
-    let client = Client::<Numbers>::connect([link.address(), cluster.address(1)]);
+    let client = Client::<Numbers>::open([link.address(), cluster.address(1)]);
     let client = client.await.unwrap().with_timeout(TIMEOUT);
     let mut remote = client.watch_query(Query::Highest);
     let mut local = cluster[1].watch_query(Query::Highest);
@@ -102,7 +102,7 @@ async fn a_watch_that_is_cancelled_sooner_than_its_response_still_gets_each_chan
     }
     let cluster = running(1).await;
     let link = Proxy::new(cluster.address(1));
-    let slow = Client::<Numbers>::connect([link.address()]).await.unwrap();
+    let slow = Client::<Numbers>::open([link.address()]).await.unwrap();
     let (slow, client) = (slow.with_timeout(TIMEOUT), cluster.client([1]).await);
     link.set(Link::Throttled(100_000));
     let mut local = cluster[1].watch_query(Query::Slow);

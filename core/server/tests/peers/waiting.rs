@@ -98,7 +98,7 @@ async fn a_node_joins_neither_of_two_clusters() {
     until("the restored node reports it", is_reported).await;
     assert!(restored.ready().await.is_err());
     let both = format!("{}, {}", hosts.addresses[1], hosts.addresses[0]);
-    let client = Client::<Numbers>::connect([both]).await.unwrap();
+    let client = Client::<Numbers>::open([both]).await.unwrap();
     client.with_timeout(TIMEOUT).write(8).await.unwrap();
     hosts.assert_numbers(&[7, 8]).await;
 

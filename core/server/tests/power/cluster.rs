@@ -25,7 +25,7 @@ pub(crate) const FOR_WAL: Size = Size(2_000_000, 0);
 pub(crate) type Writer = Client<Sqlite<Notes<true>>>;
 
 pub(crate) async fn connect(nodes: &BTreeMap<u64, String>) -> Writer {
-    let connect = async || Writer::connect(nodes.values()).await.ok();
+    let connect = async || Writer::open(nodes.values()).await.ok();
     until_some("a node listens", connect)
         .await
         .with_timeout(TIMEOUT)

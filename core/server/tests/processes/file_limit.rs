@@ -47,7 +47,7 @@ fn a_low_soft_limit_is_raised() {
         // Each client keeps its connection.
         let mut clients = Vec::new();
         for _ in 0..100 {
-            let client = Client::<Numbers>::connect([&address]).await.unwrap();
+            let client = Client::<Numbers>::open([&address]).await.unwrap();
             let client = client.with_timeout(wait::TIMEOUT);
             assert_eq!(client.read(|it| it.0.len()).await.unwrap(), 0);
             clients.push(client);

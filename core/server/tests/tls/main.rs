@@ -64,7 +64,7 @@ async fn start(cluster: &mut Cluster, authority: &Authority, id: u64) -> Tls {
 
 async fn connect(cluster: &Cluster, tls: Tls) -> Result<Client<Bytes>, Error> {
     let addresses = cluster.initial.iter().map(|&id| cluster.address(id));
-    Ok(Client::connect_tls(addresses, tls)
+    Ok(Client::open_tls(addresses, tls)
         .await?
         .with_timeout(TIMEOUT))
 }
@@ -135,7 +135,7 @@ async fn clients_without_a_good_certificate_are_refused() {
     start(&mut cluster, &authority, 1).await;
     let ca = cluster.path("ca.pem");
 
-    let text = reason(Client::connect([cluster.address(1)]).await);
+    let text = reason(Client::open([cluster.address(1)]).await);
     assert!(text.contains("the other end uses TLS"), "{text}");
     logged("the other end does not use TLS").await;
 
@@ -204,7 +204,7 @@ async fn a_node_with_the_name_of_another_host_is_refused() {
         .await;
     logged("the certificate of the other end does not contain 127.0.0.1").await;
     assert!(cluster[1].status().members.is_empty());
-    let text = reason(Client::connect_tls([cluster.address(3)], wrong).await);
+    let text = reason(Client::open_tls([cluster.address(3)], wrong).await);
     assert!(text.contains("does not contain 127.0.0.1"), "{text}");
 
     // It need not start again to get a better one.
@@ -243,7 +243,7 @@ async fn even_the_authority_is_renewed_while_the_nodes_run() {
     // While a file is missing, the node goes on and says so.
     fs::remove_file(&files.certificate).unwrap();
     let tls = authority.certify("client", "client.test", 2999);
-    reason(Client::connect_tls([cluster.address(1)], tls).await);
+    reason(Client::open_tls([cluster.address(1)], tls).await);
     let text = format!(
         "cannot read the certificate {}:",
         files.certificate.display()

@@ -118,7 +118,7 @@ impl Servers {
                 let leader = [(id, leader.to_owned())].into();
                 Connection::Raftbare(Client::new(leader, Duration::from_secs(30)))
             }
-            Kind::Locks => Connection::Locks(raftbare_server::Client::connect([leader]).await?),
+            Kind::Locks => Connection::Locks(raftbare_server::Client::open([leader]).await?),
             Kind::Etcd => Connection::Etcd(Box::new(etcd::Client::connect(leader).await?)),
         })
     }

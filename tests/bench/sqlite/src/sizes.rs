@@ -123,7 +123,7 @@ impl Run {
     async fn fill(&mut self, wanted: u64, address: &str) -> Result<u64> {
         self.cluster.start(1)?;
         self.cluster.leader(1).await?;
-        let before = Client::<Jobs>::connect([address])
+        let before = Client::<Jobs>::open([address])
             .await?
             .query((0, 0))
             .await?

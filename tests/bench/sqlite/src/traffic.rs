@@ -45,7 +45,7 @@ impl Traffic {
     pub(crate) async fn start(address: &str) -> Result<Self> {
         let (shared, mut clients) = (Arc::<Shared>::default(), JoinSet::new());
         for _ in 0..CLIENTS {
-            let client = Client::<Jobs>::connect([address]).await?;
+            let client = Client::<Jobs>::open([address]).await?;
             let client = client.with_timeout(Duration::from_secs(120));
             clients.spawn(work(client, shared.clone()));
         }

@@ -61,7 +61,7 @@ impl Client {
             self.connected = Some(match self.is_kv {
                 true => Connected::Kv(raftbare_kv::client::Client::new(addresses, self.timeout)),
                 false => {
-                    let client = raftbare_server::Client::connect(addresses.into_values()).await;
+                    let client = raftbare_server::Client::open(addresses.into_values()).await;
                     Connected::Service(client.ok()?.with_timeout(self.timeout))
                 }
             });
