@@ -168,6 +168,18 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
+    /// Sets the shortest election timeout, from 400 ms, the default, to 4 s. A follower starts an election after one to two
+    /// times this long without its leader.
+    ///
+    /// For a cluster across regions, choose five times the longest round trip between two nodes. Failovers then take longer,
+    /// and so do watches, readiness probes and a witness to give up on a node: their limits grow in proportion. Leases do not
+    /// change. Nodes can have different values, so a rolling restart can change the setting.
+    #[doc(alias("heartbeat", "latency", "wan"))]
+    pub fn election_timeout(mut self, timeout: Duration) -> Self {
+        self.settings.election_timeout = timeout;
+        self
+    }
+
     /// Sets the maximum size of a command, in bytes. Default: 1 MiB.
     ///
     /// The leader's limit applies. To change the limit, do a rolling restart. (Above 64 MiB, do not send larger commands

@@ -270,8 +270,9 @@ impl<M: StateMachine + Send + Sync> Watch<'_, M> {
     /// The first call returns the current state. Later calls wait for a newer state, and may skip intermediate states. A
     /// newer state can equal the previous one, as after an election.
     ///
-    /// If the node loses contact with a quorum or with this client, the watch moves to another node within two seconds. It
-    /// fails if no node can serve it for the client's [timeout](Client::with_timeout). After an error you can call this again.
+    /// If the node loses contact with a quorum or with this client, the watch moves to another node: within two seconds,
+    /// with the default [election timeout](crate::Builder::election_timeout). It fails if no node can serve it for the
+    /// client's [timeout](Client::with_timeout). After an error you can call this again.
     ///
     /// This is cancel safe: the next call continues the request of a cancelled call.
     pub async fn next(&mut self) -> Result<&M, Error> {

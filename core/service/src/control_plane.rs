@@ -25,6 +25,7 @@ mod quorum_probe;
 mod refused_leader;
 mod term;
 
+pub use crate::maintenance::timing::Timing;
 pub use fault_tolerance::{Admission, FaultTolerance, LocalHealth};
 pub use handover::Departure;
 pub use quorum_probe::{Leadership, QuorumContact, Subscribers};
@@ -55,7 +56,8 @@ pub struct ControlPlane {
     tolerance: ToleranceTracker,
     quorum_probe: QuorumProbe,
     refused_leader: RefusedLeader,
-    /// Set from the start of a graceful shutdown on. A shutdown cannot be cancelled.
+    /// Set from the start of a graceful shutdown on. A shutdown cannot be cancelled. It waits for elections, so
+    /// its times are on the [slow clock](Timing::slow_clock).
     handover: Option<Handover>,
 }
 
@@ -253,8 +255,10 @@ impl ControlPlane {
         };
         let successors = self.tolerance.accepted_servers(own, now_ms);
         let successors = successors.filter(is_sound);
+        // The pause between attempts must outlast a transfer.
+        let slow_ms = Timing::of(engine).slow_clock(now_ms);
         self.refused_leader
-            .step(engine.replica_mut(), is_refused, successors, now_ms)
+            .step(engine.replica_mut(), is_refused, successors, slow_ms)
     }
 
     /// Returns when the next turn is due, if no input arrives earlier. That is at most 100 ms after the last turn.
@@ -300,7 +304,8 @@ impl ControlPlane {
         self.diagnostics.on_shutdown();
         if self.handover.is_none() {
             let has_successor = self.fault_tolerance().survives_any_loss();
-            self.handover = Some(Handover::begin(engine.replica(), has_successor, now_ms));
+            let slow_ms = Timing::of(engine).slow_clock(now_ms);
+            self.handover = Some(Handover::begin(engine.replica(), has_successor, slow_ms));
         }
     }
 
@@ -316,7 +321,9 @@ impl ControlPlane {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) -> Option<Departure> {
-        self.handover.as_mut()?.poll(engine.replica_mut(), now_ms)
+        let handover = self.handover.as_mut()?;
+        let slow_ms = Timing::of(engine).slow_clock(now_ms);
+        handover.poll(engine.replica_mut(), slow_ms)
     }
 
     /// Returns whether the cluster would survive the next failure.

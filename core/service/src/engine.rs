@@ -185,6 +185,8 @@ pub struct Engine<M, P> {
     clock: Clock,
     calendar: Option<fn(u64) -> u64>,
     quorum_time: QuorumTime,
+    /// The quorum time runs for twice this long after a read, and the next read starts after half of it.
+    pub(crate) quorum_step_ms: u64,
     random: Random,
     /// The frames to send at the end of the turn.
     pub(crate) frames: Vec<(NodeId, Vec<u8>)>,
@@ -222,6 +224,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         options.driver.keeps_vote = M::predecessor_raw().is_none();
         let requests = Requests::new(random.next(), &options);
         let max_entry = options.driver.replica.max_call_bytes;
+        let quorum_step_ms = options.driver.election_ms;
         let state = state.with_max_sessions(options.max_sessions);
         Ok(Self {
             driver: Driver::restart(id, state, options.driver, stored, now_ms)?,
@@ -242,6 +245,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             clock: Clock::default(),
             calendar: None,
             quorum_time: QuorumTime::new(Term::ZERO),
+            quorum_step_ms,
             random,
             frames: Vec::new(),
             responses: Vec::new(),
@@ -426,6 +430,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let wake_ms =
             (self.is_leader() && self.takes_commands()).then(|| self.machine().wakes_at_raw())?;
         wake_ms.map(|it| self.checkpoint_before(it))
+    }
+
+    /// Returns how long a forwarded request waits for its response before it is sent again.
+    pub(crate) fn retry_ms_mut(&mut self) -> &mut u64 {
+        &mut self.requests.retry_ms
     }
 
     pub(crate) fn entry_at(&self, index: u64) -> Option<Entry<'_>> {

@@ -103,9 +103,9 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// Set this if leases must survive an outage, during which nobody can renew them. A new service uses `Some(0)`. For an
     /// existing service, raise `VERSION`, and name the new version here. Keep the value in later versions.
     ///
-    /// [`Context::time_ms`] then counts at most two election timeouts of an outage. A new leader continues from the time of
-    /// the last log entry, so a leader change can prolong a lease. While [`wakes_at`](Self::wakes_at) returns a time, an idle
-    /// leader appends one entry per minute to limit that.
+    /// [`Context::time_ms`] then counts at most 0.8 s of an outage on servers, and two election timeouts elsewhere. A new
+    /// leader continues from the time of the last log entry, so a leader change can prolong a lease. While
+    /// [`wakes_at`](Self::wakes_at) returns a time, an idle leader appends one entry per minute to limit that.
     #[doc(alias("lease", "pause_time"))]
     const QUORUM_TIME_SINCE: Option<u32> = None;
 

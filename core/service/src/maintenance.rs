@@ -3,6 +3,7 @@
 //!
 //! | Module | Job |
 //! |---|---|
+//! | `timing` | the thresholds that follow a server's election timeout |
 //! | `poison_recovery` | takes the cluster past a command that panics |
 //! | `session_expiry` | bounds the memory of idle sessions |
 //! | `consistency_check` | detects, contains and repairs divergence between members |
@@ -23,6 +24,7 @@ pub(crate) mod consistency_check;
 pub(crate) mod diagnostics;
 pub(crate) mod poison_recovery;
 pub(crate) mod session_expiry;
+pub(crate) mod timing;
 pub(crate) mod witness_policy;
 
 use consistency_check::ConsistencyCheck;

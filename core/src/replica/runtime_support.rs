@@ -83,6 +83,11 @@ impl<P: Payload> Replica<P> {
         self.output.witnesses.set_limit(limit);
     }
 
+    /// See [`Witnesses::with_patience`](crate::witness::Witnesses::with_patience).
+    pub fn set_witness_patience(&mut self, heartbeats: u8) {
+        self.output.witnesses.set_patience(heartbeats);
+    }
+
     /// With `true`, a leader steps down, and this node starts no election until you call this with `false`. It still votes.
     ///
     /// This is for a leader that has lost its network. It cannot transfer its leadership, and would keep it for as long as

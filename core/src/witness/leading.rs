@@ -81,6 +81,11 @@ impl Witnesses {
         self.limit = limit.unwrap_or(Self::NO_LIMIT);
     }
 
+    /// See [`with_patience`](Self::with_patience).
+    pub(crate) fn set_patience(&mut self, heartbeats: u8) {
+        self.patience = heartbeats;
+    }
+
     /// Returns whether this node is a witness.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {

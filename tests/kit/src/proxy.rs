@@ -1,6 +1,6 @@
-//! [`Proxy`]: the network in front of a node, which a test can throttle, stall or cut.
+//! [`Proxy`]: the network in front of a node, which a test can delay, throttle, stall or cut.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, LazyLock};
@@ -30,6 +30,8 @@ pub enum Link {
     Open,
     /// Each direction of each connection carries this many bytes per second.
     Throttled(u64),
+    /// Bytes arrive this much later, in each direction. A connection keeps this state until it ends or is cut.
+    Delayed(Duration),
     /// Nothing arrives until the state changes, not even the end of a connection. A power failure looks like this.
     Stalled,
     /// Open connections are closed, and so is each new connection.
@@ -169,6 +171,10 @@ impl Shared {
             if unsent.is_empty() || link == Link::Cut {
                 return Ok(());
             }
+            if let Link::Delayed(delay) = link {
+                let first = buffer[unsent].to_vec();
+                return copy_delayed(first, from, to, delay).await;
+            }
             let (mut len, mut busy_until) = (unsent.len() as u64, None);
             if let Link::Throttled(rate) = link {
                 // Pieces of 20 ms keep the flow even.
@@ -190,6 +196,35 @@ impl Shared {
         let link = |links: &BTreeMap<_, Link>| *links.get(&sender).unwrap_or(&links[&None]);
         let mut links = self.links.subscribe();
         link(&links.wait_for(|links| holds(link(links))).await.unwrap())
+    }
+}
+
+/// Forwards `first` and the rest of a connection. It keeps reading while earlier bytes wait, so the delays do not add up.
+async fn copy_delayed(
+    first: Vec<u8>,
+    mut from: ReadHalf<'_>,
+    mut to: WriteHalf<'_>,
+    delay: Duration,
+) -> io::Result<()> {
+    // An empty piece is the end of the connection.
+    let mut in_flight = VecDeque::from([(Instant::now() + delay, first)]);
+    let mut buffer = vec![0; 16 * 1024];
+    let mut is_open = true;
+    loop {
+        let due = in_flight.front().map(|(due, _)| *due);
+        tokio::select! {
+            len = from.read(&mut buffer), if is_open => {
+                let piece = buffer[..len.unwrap_or(0)].to_vec();
+                is_open = !piece.is_empty();
+                in_flight.push_back((Instant::now() + delay, piece));
+            }
+            () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
+                match in_flight.pop_front() {
+                    Some((_, piece)) if !piece.is_empty() => to.write_all(&piece).await?,
+                    _ => return Ok(()),
+                }
+            }
+        }
     }
 }
 

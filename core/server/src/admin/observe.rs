@@ -4,11 +4,10 @@
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
-use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use super::protocol::{Reply, Request, Session};
+use super::protocol::{REPORT_TIMEOUT, Reply, Request, Session};
 use crate::Finding;
 use crate::cluster::certificates::OwnFiles;
 use crate::doctor::{Answer, FailedHandshake, Observation, View};
@@ -17,9 +16,6 @@ use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::net::tls_report::TlsFailure;
 use crate::util::tasks::task;
-
-/// Longer than a node tries its linearizable read.
-const VIEW_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The node that asks.
 #[derive(Clone)]
@@ -137,5 +133,5 @@ impl Observer {
 
 async fn request_view(stream: Stream) -> Reply<View> {
     let mut session = Session::begin(stream).await?;
-    session.request(Request::View, VIEW_TIMEOUT).await
+    session.request(Request::View, REPORT_TIMEOUT).await
 }

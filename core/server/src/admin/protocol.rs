@@ -19,6 +19,10 @@ use crate::net::tls::Tls;
 const MAX_MESSAGE: usize = 4 << 20;
 /// How long each end waits for the first message of the other.
 pub(crate) const FIRST_MESSAGE: Duration = Duration::from_secs(5);
+/// The longest that a node tries a linearizable read before it reports its state, whatever its election timeout.
+pub(crate) const MAX_READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to wait for that report. The asking side does not know the node's election timeout.
+pub(crate) const REPORT_TIMEOUT: Duration = MAX_READ_TIMEOUT.saturating_add(Duration::from_secs(2));
 /// A resync copies the whole state twice.
 pub(crate) const RESYNC_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 

@@ -1,14 +1,15 @@
 //! Collects the status of this node and of the other members.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::AdminConfig;
 use crate::admin::observe::Observer;
-use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, State};
+use crate::admin::protocol::{
+    self, MemberReport, NodeReport, REPORT_TIMEOUT, Request, Session, State,
+};
 use crate::cluster::problem_table::Kind;
 use crate::cluster::status::problem_kind::kind_of;
 use crate::cluster::{problems, reachability};
@@ -19,15 +20,12 @@ use crate::util::lock::lock;
 use crate::util::tasks::task;
 use crate::{Finding, Member};
 
-/// A node that needs longer for a linearizable read counts as not serving. An election takes less.
-const READ_TIMEOUT: Duration = Duration::from_secs(2);
-const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
 /// How a node refuses the requests of members until it has the cluster's state.
 pub(super) const KNOWS_NO_MEMBERS: &str =
     "it does not have the cluster's state yet. Its own log and status show the progress";
 
 pub(super) async fn of_node(handle: &NodeHandle) -> NodeReport {
-    let state = match timeout(READ_TIMEOUT, handle.read_barrier()).await {
+    let state = match timeout(handle.monitor.read_timeout(), handle.read_barrier()).await {
         // An excluded node refuses its clients.
         Ok(Ok(())) if problems::exclusion(&handle.status()).is_none() => State::Ok,
         _ => State::NotServing,

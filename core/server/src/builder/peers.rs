@@ -218,7 +218,13 @@ impl Settings {
         let witnesses = Vec::from_iter(self.witnesses.iter().map(|it| it.0));
         let node = EmptyNode::new(address.to_owned(), surveyor.clone(), self.allows_bootstrap);
         let store_dir = data_dir.join(STORE);
-        let assignment = node.run(listeners, &store_dir, &witnesses, &self.status);
+        let assignment = node.run(
+            listeners,
+            &store_dir,
+            &witnesses,
+            &self.status,
+            self.timing()?,
+        );
         let Some(Assignment {
             id,
             store,

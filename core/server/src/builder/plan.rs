@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use raftbare::StableLeadership;
+use raftbare_service::control_plane::Timing;
 use raftbare_service::engine::{Options, WitnessPolicy};
 
 use super::settings::Settings;
@@ -24,7 +24,8 @@ use crate::util::queue_limit::QueueLimit;
 impl Settings {
     /// Validates the settings. The node gets its store from `open`.
     pub(super) fn into_config(self, open: Open) -> Result<NodeConfig, Stop> {
-        let options = self.engine_options();
+        let timing = self.timing()?;
+        let options = self.engine_options(timing);
         let witness_policy = self.witness_policy();
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
         let nodes = self.initial_cluster()?;
@@ -50,6 +51,7 @@ impl Settings {
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
             read_share: self.read_share,
+            timing,
             tls: self.tls,
             #[cfg(feature = "web")]
             web: self.web,
@@ -97,7 +99,19 @@ impl Settings {
         Ok(())
     }
 
-    fn engine_options(&self) -> Options {
+    pub(super) fn timing(&self) -> Result<Timing, Stop> {
+        let election_ms = u64::try_from(self.election_timeout.as_millis()).unwrap_or(u64::MAX);
+        Timing::new(election_ms).ok_or_else(|| {
+            Stop::usage(format!(
+                "`election_timeout` is {election_ms} ms, but must be {} to {} ms: choose five times the longest round trip \
+                 between two nodes, or leave it out",
+                Timing::DEFAULT.election_ms(),
+                Timing::MAX.election_ms()
+            ))
+        })
+    }
+
+    fn engine_options(&self, timing: Timing) -> Options {
         let mut options = Options::new(RandomState::new().hash_one(()));
         options.set_max_command(self.max_command);
         // The caller times out before the engine does. So a call that got no permit by then was certainly never submitted.
@@ -105,13 +119,10 @@ impl Settings {
         options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         // There are four queues: local calls, local queries, client requests and client queries.
         options.max_requests = 4 * QueueLimit::PERMITS + MAX_PROBES;
-        options.driver.election_ms = 400;
         // The size of the log usually triggers a snapshot before this count does.
         options.driver.replica.snapshot_after = 1_000_000;
         (self.machine.backend.configure)(&mut options);
-        // An fsync that takes up to a second does not cost the leader its leadership.
-        let silent_timeouts = 60;
-        options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
+        timing.configure(&mut options);
         options
     }
 

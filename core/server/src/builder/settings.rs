@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use raftbare_service::control_plane::Timing;
 use tokio::sync::watch;
 
 use crate::admin::recover::Recovery;
@@ -49,6 +50,7 @@ pub(super) struct Settings {
     pub(super) join: Option<String>,
     pub(super) listen: Option<String>,
     pub(super) timeout: Duration,
+    pub(super) election_timeout: Duration,
     pub(super) max_command: usize,
     pub(super) tls: Option<Tls>,
     pub(super) is_admin_remote: bool,
@@ -89,6 +91,7 @@ impl Settings {
             join: None,
             listen: None,
             timeout: Duration::from_secs(10),
+            election_timeout: Duration::from_millis(Timing::DEFAULT.election_ms()),
             max_command: 1 << 20,
             tls: None,
             is_admin_remote: false,
@@ -113,6 +116,8 @@ impl Settings {
     pub(super) fn start(mut self) -> Task<Result<NodeHandle, Stop>> {
         task(async move {
             data_dir::check_name(&self.data_dir)?;
+            // A node with a peer list can wait for long before it needs this setting.
+            self.timing()?;
             #[cfg(feature = "http")]
             if let Some(address) = self.http.take() {
                 let server = HttpServer::start(address, self.monitor.clone()).await?;

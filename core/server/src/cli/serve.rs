@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
 use clap::{ArgAction, Args, Subcommand as _};
 use raftbare_service::StateMachine;
+use raftbare_service::control_plane::Timing;
 use tracing::level_filters::LevelFilter;
 
 use super::environment::{self, Trimmed};
@@ -101,6 +103,15 @@ pub struct Serve {
     /// The third voter of two servers: an unused node ID, and a HOST:PORT or a serial device
     #[arg(long, env = "RAFTBARE_WITNESS", value_name = "ID=ENDPOINT", value_parser = parse_witness)]
     witness: Option<(u64, String)>,
+    /// The shortest election timeout, up to 4000. Across regions, choose five times the longest round trip
+    #[arg(
+        long,
+        env = "RAFTBARE_ELECTION_TIMEOUT",
+        value_name = "MILLISECONDS",
+        default_value_t = Timing::DEFAULT.election_ms(),
+        value_parser = parse_election_timeout
+    )]
+    election_timeout: u64,
     /// Stop serving while this node's state differs from the state of a majority
     #[arg(long, env = "RAFTBARE_QUARANTINE", value_parser = Trimmed(BoolishValueParser::new()))]
     quarantine: bool,
@@ -174,6 +185,7 @@ impl Serve {
             builder = builder.http(address);
         }
         builder = builder.hold_upgrades(self.hold_upgrades);
+        builder = builder.election_timeout(Duration::from_millis(self.election_timeout));
         if let Some((id, endpoint)) = self.witness {
             builder = builder.witness(id, endpoint);
         }
@@ -201,6 +213,18 @@ fn log_remedy(stop: &Stop) {
     }
 }
 
+/// Parses milliseconds, with or without their unit. An empty variable leaves the default.
+fn parse_election_timeout(text: &str) -> Result<u64, &'static str> {
+    let text = text.trim();
+    if text.is_empty() {
+        return Ok(Timing::DEFAULT.election_ms());
+    }
+    let number = text.strip_suffix("ms").unwrap_or(text).trim_end();
+    number
+        .parse()
+        .map_err(|_| "write a whole number of milliseconds, such as 1500")
+}
+
 /// Returns 1 if a restart can help. [`Stop::exit_code`] must keep its released codes, which do not always say that.
 fn exit_code(stop: &Stop) -> u8 {
     match stop.kind() {
@@ -214,6 +238,7 @@ fn exit_code(stop: &Stop) -> u8 {
 fn with_flags(stop: &Stop) -> String {
     let flags = [
         ("`address`", "--address"),
+        ("`election_timeout`", "--election-timeout"),
         ("`listen`", "--listen"),
         ("`http`", "--http"),
         ("`remote_admin`", "--remote-admin"),

@@ -91,8 +91,9 @@ pub struct WatchQuery<'a, M> {
 impl<M: Queries> WatchQuery<'_, M> {
     /// The first call is a linearizable query. Later calls wait for a different result, and may skip intermediate results.
     ///
-    /// If the node loses contact with a quorum or with this client, the watch moves to another node within two seconds. It
-    /// fails if no node can serve it for the client's [timeout](Client::with_timeout). After an error you can call this again.
+    /// If the node loses contact with a quorum or with this client, the watch moves to another node: within two seconds,
+    /// with the default [election timeout](crate::Builder::election_timeout). It fails if no node can serve it for the
+    /// client's [timeout](Client::with_timeout). After an error you can call this again.
     ///
     /// This is cancel safe: the next call continues the request of a cancelled call.
     pub async fn next(&mut self) -> Result<M::Found, Error> {

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
 use raftbare_service::bootstrap;
+use raftbare_service::control_plane::Timing;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -24,8 +25,6 @@ use crate::net::surveyor::identify_all;
 use crate::net::tls_report::TlsFailure;
 use crate::{Problem, Status};
 
-/// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.
-pub(crate) const CLAIM_WINDOW: Duration = Duration::from_secs(1);
 /// The interval between rounds until the cluster is bootstrapped, and the shortest interval afterwards.
 const BOOTSTRAP_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval while this node has a problem.
@@ -34,6 +33,11 @@ const PROBLEM_INTERVAL: Duration = Duration::from_millis(500);
 const HEALTHY_INTERVAL: Duration = Duration::from_secs(10);
 /// A peer is reported only after it has been unreachable for this long, because it may just be restarting.
 const GRACE: Duration = Duration::from_secs(3);
+
+/// Returns how long a node waits for the handshakes of an existing cluster before it bootstraps alone.
+pub(crate) fn claim_window(timing: Timing) -> Duration {
+    Duration::from_millis(timing.stretch(1_000))
+}
 
 /// The result of one round of discovery.
 #[derive(Debug)]
@@ -99,9 +103,9 @@ impl Discovery {
         }
     }
 
-    pub(crate) async fn run(mut self, report: impl Fn(Report)) {
+    pub(crate) async fn run(mut self, timing: Timing, report: impl Fn(Report)) {
         if self.peers.identity.waits_to_bootstrap_alone() {
-            sleep(CLAIM_WINDOW).await;
+            sleep(claim_window(timing)).await;
         }
         loop {
             let begun = Instant::now();

@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 use super::output::{Failure, Outcome, print};
 use super::status::{fault_tolerance, findings};
 use super::target::Target;
-use crate::admin::protocol::{NodeReport, Request, State};
+use crate::admin::protocol::{NodeReport, REPORT_TIMEOUT, Request, State};
 use crate::cluster::problem_table::Kind;
 use crate::cluster::routine::ROUTINE_LIMIT;
 use crate::{FaultTolerance, Finding};
@@ -15,7 +15,6 @@ use crate::{FaultTolerance, Finding};
 /// How long the result must hold. A failure just before the command takes less to show.
 const HOLD: Duration = Duration::from_secs(3);
 const POLL_PAUSE: Duration = Duration::from_millis(200);
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The problems after which an operator will not want to install the same binary on further nodes.
 const FAULTY_BINARY: [Kind; 3] = [Kind::ReplayFailed, Kind::DowngradeFailed, Kind::Diverged];
 
@@ -85,7 +84,7 @@ impl Wait {
     async fn ask(&self, service: &str) -> Outcome<(FaultTolerance, Vec<Finding>)> {
         let mut session = self.target.connect(service).await?;
         let has_no_store = session.node.id == 0;
-        let report = session.request(Request::Node, REQUEST_TIMEOUT).await;
+        let report = session.request(Request::Node, REPORT_TIMEOUT).await;
         let report: NodeReport =
             report.map_err(|it| Failure::from(it).starting_if(has_no_store))?;
         let (mut tolerance, problems) = (fault_tolerance(Some(&report)), findings(&report));

@@ -24,7 +24,8 @@ const TCP_USER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connects, sends the frame `hello`, and returns the stream with the response frame.
 ///
-/// Name resolution, the TCP connection and the handshake each have their own timeout.
+/// Name resolution, the TCP connection and the handshake each have their own timeout, of a second for each round trip.
+/// So clients and tools, which know no election timeout, reach a node in any region.
 pub async fn connect(
     address: &str,
     hello: &[u8],
@@ -41,7 +42,9 @@ pub async fn connect(
         // In TLS 1.3, the server rejects a client certificate only after the client has finished the TLS handshake.
         result.map_err(|error| tls.explain(error))
     };
-    timeout(CONNECT_TIMEOUT, attempt).await.map_err(timed_out)?
+    let round_trips = if tls.is_some() { 2 } else { 1 };
+    let result = timeout(round_trips * CONNECT_TIMEOUT, attempt).await;
+    result.map_err(timed_out)?
 }
 
 fn timed_out(_: Elapsed) -> io::Error {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::thread::{self, JoinHandle};
 
+use raftbare_service::control_plane::Timing;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tracing::info;
@@ -53,6 +54,7 @@ pub(crate) struct NetworkConfig {
     pub(crate) max_frame: usize,
     /// See [`Builder::read_share`](crate::Builder::read_share).
     pub(crate) read_share: u32,
+    pub(crate) timing: Timing,
     pub(crate) tls: Option<Tls>,
     #[cfg(feature = "web")]
     pub(crate) web: Option<crate::rpc::web::Web>,
@@ -180,7 +182,7 @@ async fn spawn_tasks(
         config.peer_list.clone(),
     );
     let report = move |report| drop(inbox.send(Input::Discovered(report)));
-    tasks.spawn(task(discovery.run(report)));
+    tasks.spawn(task(discovery.run(config.timing, report)));
     tasks.spawn(task(problems::log(connections.identity.clone(), status)));
     Ok(tasks)
 }

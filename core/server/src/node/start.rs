@@ -11,7 +11,7 @@ use std::time::Instant;
 use raftbare::NodeId;
 use raftbare::replica::Snapshot;
 use raftbare_service::StateMachine;
-use raftbare_service::control_plane::ControlPlane;
+use raftbare_service::control_plane::{ControlPlane, Timing};
 use raftbare_service::engine::{
     Engine, Maintenance, Membership, NodeInfo, Options, PoisonRecovery, membership_in_log,
 };
@@ -134,6 +134,8 @@ fn create_node<M: StateMachine + Send>(
         membership,
         last_index,
     } = restarted;
+    Timing::adapt(&mut engine);
+    channels.monitor.set_timing(network.timing);
     if config.holds_upgrades {
         engine.hold_upgrades();
     }

@@ -34,7 +34,7 @@ pub(crate) struct NodeHandle {
     /// Backpressure for queries, which must not use up the permits for writes when they pile up behind a slow query.
     pub(super) query_limit: QueueLimit,
     timeout: Duration,
-    pub(super) monitor: Monitor,
+    pub(crate) monitor: Monitor,
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
     pub(crate) peers: Arc<Peers>,

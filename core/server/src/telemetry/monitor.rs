@@ -4,18 +4,20 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftbare_service::control_plane::Timing;
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::time::timeout;
 
 use super::metrics::{RequestTimes, render_status, render_stopped};
+use crate::admin::protocol::MAX_READ_TIMEOUT;
 use crate::cluster::problem_table::HUNG;
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Inquiry, ReadProbe};
 use crate::util::lock::lock;
 use crate::{Finding, Problem, Status};
 
-/// How long a readiness probe waits for its read. An ordinary election is shorter.
-const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// A node that needs longer for a linearizable read does not serve. An ordinary election is shorter.
+const READ_TIMEOUT_MS: u64 = 2_000;
 /// The most reads that readiness probes have in flight.
 pub(crate) const MAX_PROBES: usize = 64;
 
@@ -39,6 +41,7 @@ struct Shared {
     inbox: Mutex<Option<Inbox>>,
     /// Why `start` still waits, although the node has a store.
     wait: Mutex<Option<Problem>>,
+    timing: Mutex<Timing>,
     probe_limit: Arc<Semaphore>,
     request_times: RequestTimes,
 }
@@ -48,6 +51,7 @@ impl Monitor {
         let shared = Arc::new(Shared {
             inbox: Mutex::new(None),
             wait: Mutex::new(None),
+            timing: Mutex::new(Timing::DEFAULT),
             probe_limit: Arc::new(Semaphore::new(MAX_PROBES)),
             request_times: RequestTimes::new(),
         });
@@ -76,7 +80,8 @@ impl Monitor {
     /// has applied every write that was acknowledged before this call.
     ///
     /// A node that stays over a second behind the commits is not ready. The loss of another member does not matter while a
-    /// quorum remains: see [`Status::fault_tolerance`] for that.
+    /// quorum remains: see [`Status::fault_tolerance`] for that. Both times grow with the
+    /// [election timeout](crate::Builder::election_timeout).
     #[doc(alias("readyz", "readiness"))]
     pub async fn ready(&self) -> Result<(), Unhealthy> {
         self.check_status()?;
@@ -89,7 +94,7 @@ impl Monitor {
                 .ok()?;
             self.read().await
         };
-        let reason = match timeout(READ_TIMEOUT, probe).await {
+        let reason = match timeout(self.read_timeout(), probe).await {
             Ok(Some(true)) => return Ok(()),
             Ok(None) => "the node is shutting down",
             Err(_) if self.status.borrow().is_lagging => {
@@ -143,6 +148,16 @@ impl Monitor {
     /// Connects this monitor to a node whose event loop is about to run.
     pub(crate) fn attach(&self, inbox: Inbox) {
         *lock(&self.shared.inbox) = Some(inbox);
+    }
+
+    pub(crate) fn set_timing(&self, timing: Timing) {
+        *lock(&self.shared.timing) = timing;
+    }
+
+    /// Returns how long a probe or a report waits for its linearizable read.
+    pub(crate) fn read_timeout(&self) -> Duration {
+        let timeout_ms = lock(&self.shared.timing).stretch(READ_TIMEOUT_MS);
+        Duration::from_millis(timeout_ms).min(MAX_READ_TIMEOUT)
     }
 
     pub(crate) fn set_wait(&self, reason: Option<Problem>) {

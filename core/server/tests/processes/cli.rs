@@ -64,6 +64,10 @@ pub(crate) fn binary(hosts: &Processes, host: u64, arguments: &str) -> Command {
     command.env("RAFTBARE_DATA_DIR", hosts.data_dir(host));
     command
         .env("RAFTBARE_LISTEN", "")
+        .env(
+            "RAFTBARE_ELECTION_TIMEOUT",
+            ["", " 500\r"][host as usize / 3],
+        )
         .env("RUST_BACKTRACE", "0");
     command
 }
@@ -199,6 +203,21 @@ fn the_exit_code_says_whether_a_restart_can_help() {
     };
     fails("serve --peers 127.0.0.1:1, 127.0.0.1", 2, "has no port");
     fails("serve --remote-admin --log-level=off", 2, "needs --tls-ca");
+    fails(
+        "serve --election-timeout 399",
+        2,
+        "--election-timeout is 399 ms",
+    );
+    fails(
+        "serve --election-timeout=4001ms",
+        2,
+        "must be 400 to 4000 ms",
+    );
+    fails(
+        "serve --election-timeout 1.5s",
+        2,
+        "milliseconds, such as 1500",
+    );
     assert!(!hosts.data_dir(1).exists());
     fails(
         "serve --listen http://127.0.0.1:1",

@@ -4,6 +4,7 @@ mod authority;
 #[cfg(unix)]
 mod doctor;
 mod own_files;
+mod regions;
 
 use std::fs;
 use std::io;

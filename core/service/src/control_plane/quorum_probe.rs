@@ -5,6 +5,7 @@
 use raftbare::replica::Payload;
 
 use crate::engine::{Engine, RequestId};
+use crate::maintenance::timing::Timing;
 use crate::raw::RawMachine;
 
 /// The quorum counts as lost after this long without evidence. An ordinary election is shorter.
@@ -25,7 +26,7 @@ pub struct Subscribers {
 /// The results of the probe.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct QuorumContact {
-    /// Whether the node has neither completed a read nor applied an entry for 1.5 s.
+    /// Whether the node has neither completed a read nor applied an entry for 1.5 s, [stretched](Timing::stretch).
     pub is_lost: bool,
     /// `None` unless this node is the leader, and a quorum has confirmed that.
     pub leadership: Option<Leadership>,
@@ -53,6 +54,7 @@ pub(super) struct QuorumProbe {
     started_ms: u64,
     /// How long reads have been in flight since the last evidence.
     silence_ms: u64,
+    is_lost: bool,
     leadership: Option<Leadership>,
     last_step_ms: u64,
     /// The applied index at the last step.
@@ -71,7 +73,7 @@ struct Read {
 impl QuorumProbe {
     pub(super) fn contact(&self) -> QuorumContact {
         QuorumContact {
-            is_lost: self.silence_ms >= QUORUM_TIMEOUT_MS,
+            is_lost: self.is_lost,
             leadership: self.leadership,
         }
     }
@@ -112,6 +114,7 @@ impl QuorumProbe {
         if engine.applied() > self.applied {
             self.silence_ms = 0;
         }
+        self.is_lost = self.silence_ms >= Timing::of(engine).stretch(QUORUM_TIMEOUT_MS);
         self.applied = engine.applied();
         self.last_step_ms = now_ms;
         debug_assert!(self.leadership.is_none_or(|it| Some(it.term) == own_term));

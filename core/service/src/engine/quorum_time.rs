@@ -53,7 +53,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if !self.has_quorum_time() {
             return now_ms;
         }
-        let grace_ms = self.driver.election_ms().saturating_mul(2);
+        let grace_ms = self.quorum_step_ms.saturating_mul(2);
         let confirmed_ms = self.quorum_time.confirmed_ms;
         confirmed_ms.map_or(0, |it| it.saturating_add(grace_ms).min(now_ms))
     }
@@ -77,7 +77,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             self.clock.set(self.replicated().time_ms(), now_ms);
             self.change_executor.on_clock_reset();
         }
-        let is_due = |last_ms| now_ms.saturating_sub(last_ms) >= self.driver.election_ms() / 2;
+        let is_due = |last_ms| now_ms.saturating_sub(last_ms) >= self.quorum_step_ms / 2;
         if self.is_leader()
             && self.quorum_time.read.is_none()
             && self.quorum_time.confirmed_ms.is_none_or(is_due)

@@ -7,7 +7,7 @@ use raftbare::{NodeId, Term};
 
 use super::Options;
 use super::error::{Error, RequestId, Response};
-use super::retry::{Probe, Retry, SMALL_COMMAND_BYTES, retry_at};
+use super::retry::{Probe, RETRY_MS, Retry, SMALL_COMMAND_BYTES, retry_at};
 use crate::random::Random;
 use crate::state::sessions::{FIRST_SEQ, SESSION_TTL_MS};
 
@@ -26,6 +26,7 @@ pub(super) struct Requests {
     /// The local time of the session's last write.
     used_ms: u64,
     timeout_ms: u64,
+    pub(super) retry_ms: u64,
     max_requests: usize,
     /// The term of the leader to which the requests were sent.
     term: Term,
@@ -109,6 +110,7 @@ impl Requests {
             next_id: session >> 1,
             used_ms: 0,
             timeout_ms: options.timeout_ms,
+            retry_ms: RETRY_MS,
             max_requests: options.max_requests,
             term: Term::ZERO,
             writes: VecDeque::new(),
@@ -234,7 +236,7 @@ impl Requests {
             let is_sent = send(LeaderRequest::Read {
                 read_id: batch.read_id,
             });
-            batch.send_at_ms = retry_at(now_ms, is_sent);
+            batch.send_at_ms = retry_at(now_ms, self.retry_ms, is_sent);
         }
     }
 
@@ -258,11 +260,11 @@ impl Requests {
         for write in self.writes.iter_mut().filter(|it| it.retry.at_ms <= now_ms) {
             if may_be_slow && write.retry.is_in_doubt(self.probe, applied) {
                 needs_probe = !is_behind;
-                write.retry.at_ms = retry_at(now_ms, false);
+                write.retry.at_ms = retry_at(now_ms, self.retry_ms, false);
                 continue;
             }
             if write.version > version {
-                write.retry.at_ms = retry_at(now_ms, false);
+                write.retry.at_ms = retry_at(now_ms, self.retry_ms, false);
                 continue;
             }
             // The write can be in the log from now on, so it must no longer be rejected.
@@ -276,7 +278,7 @@ impl Requests {
             write.retry = match is_leader && is_sent {
                 true => Retry::NEVER,
                 false => Retry {
-                    at_ms: retry_at(now_ms, is_sent),
+                    at_ms: retry_at(now_ms, self.retry_ms, is_sent),
                     first_probe: self.last_read_id.wrapping_add(1) | Probe::MARK,
                 },
             };

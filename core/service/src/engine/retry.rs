@@ -7,8 +7,8 @@
 /// Commands of up to this total size are cheap enough to send twice.
 pub(super) const SMALL_COMMAND_BYTES: usize = 4_096;
 
-/// How long to wait for a response before a retry.
-const RETRY_MS: u64 = 300;
+/// How long to wait for a response before a retry, by default.
+pub(super) const RETRY_MS: u64 = 300;
 
 /// The next attempt to send a command.
 #[derive(Debug, Clone, Copy)]
@@ -53,9 +53,9 @@ impl Probe {
 
 /// Returns the time of the next attempt. A request that could not be sent is retried sooner, because the obstacle is
 /// usually brief.
-pub(super) fn retry_at(now_ms: u64, is_sent: bool) -> u64 {
+pub(super) fn retry_at(now_ms: u64, retry_ms: u64, is_sent: bool) -> u64 {
     let wait = match is_sent {
-        true => RETRY_MS,
+        true => retry_ms,
         false => RETRY_MS / 16,
     };
     now_ms.saturating_add(wait)

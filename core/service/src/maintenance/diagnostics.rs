@@ -5,7 +5,7 @@
 //! it is reachable again, and every node combines the two reports.
 //!
 //! Raft does not depend on any of this. The thresholds suit election timeouts from 400 ms, and leaders that step down
-//! after 3 s.
+//! after 3 s or more. They measure gaps between packets, which a long round trip does not widen.
 
 use raftbare::replica::{Payload, Problem};
 use raftbare::{LogPosition, Node, NodeId};

@@ -10,6 +10,7 @@
 use raftbare::replica::Payload;
 use raftbare::{NodeId, Term};
 
+use super::timing::Timing;
 use crate::engine::Engine;
 use crate::raw::RawMachine;
 
@@ -93,6 +94,7 @@ impl WitnessPolicy {
     ) -> bool {
         // Twice the longest election timeout.
         let give_way_ms = engine.driver.election_ms().saturating_mul(4);
+        let silent_ms = Timing::of(engine).stretch(Servers::SILENT_MS);
         let replica = engine.replica_mut();
         if self
             .gives_way_until_ms
@@ -110,13 +112,12 @@ impl WitnessPolicy {
         }
         let it = self.leadership.get_or_insert_with(|| Leadership {
             term,
-            servers: Servers::default(),
+            servers: Servers::new(silent_ms),
             throttle: Throttle::default(),
             connectivity: Connectivity::default(),
         });
         // A server is stuck before a write is overdue, so that the check of the network comes first.
-        let stuck_ms =
-            (self.max_delay_ms.unwrap_or(0).saturating_mul(2) / 3).max(Servers::SILENT_MS);
+        let stuck_ms = (self.max_delay_ms.unwrap_or(0).saturating_mul(2) / 3).max(silent_ms);
         let stored = it.servers.step(replica, stuck_ms, now_ms);
         let limit = self
             .max_delay_ms

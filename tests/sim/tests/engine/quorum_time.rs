@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use raftbare_service::control_plane::Timing;
 use raftbare_service::{Context, FormatError, RawMachine};
 use raftbare_sim::service::cluster::{self, Binary, Config, Thread};
 
@@ -133,6 +134,18 @@ fn a_lease_survives_an_outage_and_expires_afterwards() {
             );
         }
     }
+}
+
+#[test]
+fn a_long_election_timeout_lets_an_outage_use_up_no_more_of_a_lease() {
+    let mut cluster = Cluster::new(1, Config::default());
+    cluster.config.is_server = true;
+    cluster.config.binary = version(1);
+    Timing::MAX.configure(&mut cluster.config.options);
+    cluster.bootstrap(&[1, 2, 3]);
+    cluster.pass(3_000);
+    let left = left_after(&mut cluster, partition, 7_000);
+    assert!(left >= 5_000, "{left} ms");
 }
 
 #[test]

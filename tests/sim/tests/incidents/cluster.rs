@@ -1,5 +1,6 @@
 //! A cluster with the control plane and the timeouts of `raftbare-server`, under a light load.
 
+use raftbare_service::control_plane::{ControlPlane, Timing};
 use raftbare_service::{Context, StateMachine};
 use raftbare_sim::service::cluster::{self, Config, Thread};
 use serde::{Deserialize, Serialize};
@@ -18,11 +19,25 @@ impl StateMachine for Count {
 
 pub(crate) type Cluster = cluster::Cluster<Count>;
 
+/// Returns the settings of a server with this election timeout.
+pub(crate) fn config(election_ms: u64) -> Config {
+    let mut config = Config {
+        is_server: true,
+        ..Config::default()
+    };
+    let timing = Timing::new(election_ms).expect("it is in range");
+    timing.configure(&mut config.options);
+    config
+}
+
+pub(crate) fn control(cluster: &Cluster, id: u64) -> &ControlPlane {
+    let process = cluster.running(id).expect("it runs");
+    process.control.as_ref().expect("it is a server")
+}
+
 /// Returns a cluster that node 1 leads.
 pub(crate) fn servers(seed: u64, nodes: u64) -> Cluster {
-    let mut cluster = Cluster::new(seed, Config::with_stable_leadership());
-    cluster.config.is_server = true;
-    cluster.config.options.driver.election_ms = 400;
+    let mut cluster = Cluster::new(seed, config(400));
     cluster.network.delay_ms = (1, 3);
     for id in 1..=nodes {
         cluster.host(id).config.disk_ms = cluster.random.between(1, 20);

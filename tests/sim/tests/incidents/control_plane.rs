@@ -2,15 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use raftbare_service::control_plane::{ControlPlane, Subscribers};
+use raftbare_service::control_plane::Subscribers;
 use raftbare_sim::service::cluster::Thread;
 
-use crate::cluster::{Cluster, servers, work};
-
-fn control(cluster: &Cluster, id: u64) -> &ControlPlane {
-    let process = cluster.running(id).expect("it runs");
-    process.control.as_ref().expect("it is a server")
-}
+use crate::cluster::{Cluster, config, control, servers, work};
 
 fn subscribe(cluster: &mut Cluster, subscribers: Subscribers) {
     for host in cluster.hosts.values_mut() {
@@ -99,6 +94,11 @@ fn leases_never_overlap() {
                 leases,
             },
         );
+        // As during a rolling change, the nodes need not have the same election timeout.
+        if seed % 4 >= 2 {
+            cluster.host(3).config.options = config(1_500).options;
+            cluster.restart(3);
+        }
         // Long delays leave the replies to an old leader's reads in flight during an election.
         cluster.network.late_per_mille = [0, 100][seed as usize % 2];
         let lease_ms = cluster.random.between(500, 2_000);

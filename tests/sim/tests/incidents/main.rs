@@ -6,4 +6,5 @@
 mod causes;
 mod cluster;
 mod control_plane;
+mod regions;
 mod troubles;

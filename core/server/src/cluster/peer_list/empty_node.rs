@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use raftbare_service::control_plane::Timing;
 use raftbare_service::engine::Member;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -14,7 +15,7 @@ use tokio::time::sleep;
 use super::rule::{self, EmptyStep};
 use super::waiting::{Wait, WaitLog};
 use crate::Status;
-use crate::cluster::discovery::CLAIM_WINDOW;
+use crate::cluster::discovery::claim_window;
 use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
 use crate::cluster::problem_table::{BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, CLAIMED, JOINING};
 use crate::net::accept::{ConnectionPermit, accept};
@@ -76,6 +77,7 @@ impl EmptyNode {
         store_dir: &Path,
         witnesses: &[u64],
         status: &watch::Sender<Status>,
+        timing: Timing,
     ) -> Option<Assignment> {
         let mut tasks = JoinSet::new();
         for listener in listeners {
@@ -83,7 +85,7 @@ impl EmptyNode {
             let respond = move |stream, permit| this.clone().respond(stream, permit);
             tasks.spawn(accept(listener, respond));
         }
-        let assignment = self.wait(store_dir, witnesses, status).await;
+        let assignment = self.wait(store_dir, witnesses, status, timing).await;
         tasks.shutdown().await;
         assignment
     }
@@ -93,6 +95,7 @@ impl EmptyNode {
         store_dir: &Path,
         witnesses: &[u64],
         status: &watch::Sender<Status>,
+        timing: Timing,
     ) -> Option<Assignment> {
         let (begun, mut log, mut request) = (Instant::now(), WaitLog::new(), JoinSet::new());
         let assignment = |id, initial_cluster| Assignment {
@@ -108,7 +111,9 @@ impl EmptyNode {
             let step = rule::without_store((&self.info, &self.state()), witnesses, findings);
             let wait = match (step, self.claimant()) {
                 (Ok(EmptyStep::Adopt(id)), _) => return Some(assignment(id, Vec::new())),
-                (Ok(EmptyStep::Bootstrap(members)), None) if begun.elapsed() >= CLAIM_WINDOW => {
+                (Ok(EmptyStep::Bootstrap(members)), None)
+                    if begun.elapsed() >= claim_window(timing) =>
+                {
                     return Some(assignment(members[0].id, members));
                 }
                 (Ok(EmptyStep::Bootstrap(_)), _) => Wait::new(BOOTSTRAPPING, "all peers are empty"),

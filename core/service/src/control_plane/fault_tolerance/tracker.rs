@@ -13,6 +13,7 @@ use super::report::{Admission, Assessment, Report};
 use crate::control_plane::term::has_committed_in_term;
 use crate::engine::Engine;
 use crate::maintenance::diagnostics::Diagnostics;
+use crate::maintenance::timing::Timing;
 use crate::raw::RawMachine;
 
 const INTERVAL_MS: u64 = 200;
@@ -20,7 +21,7 @@ const INTERVAL_MS: u64 = 200;
 const FRESH_MS: u64 = 1_500;
 /// Longer than [`Diagnostics::hears`] remembers a peer, so that a crashed server is not taken for an older release.
 const FORGET_MS: u64 = 5_000;
-/// A server lags if it lacks an entry that was committed this long ago.
+/// A server lags if it lacks an entry that was committed this long ago, [stretched](Timing::stretch).
 const LAG_MS: u64 = 1_000;
 
 /// What only the runtime knows about its own node.
@@ -149,7 +150,8 @@ impl ToleranceTracker {
             admission: local.admission,
         };
         if engine.is_leader() {
-            let assessment = self.assess(replica, &own, diagnostics, now_ms);
+            let lag_ms = Timing::of(engine).stretch(LAG_MS);
+            let assessment = self.assess(replica, &own, diagnostics, lag_ms, now_ms);
             self.result = Outcome {
                 tolerance: assessment.tolerance.clone(),
                 is_lagging: false,
@@ -219,6 +221,7 @@ impl ToleranceTracker {
         replica: &Replica<P>,
         own: &Report,
         diagnostics: &Diagnostics,
+        lag_ms: u64,
         now_ms: u64,
     ) -> Assessment {
         let node = replica.node();
@@ -233,7 +236,7 @@ impl ToleranceTracker {
                 tolerance: FaultTolerance::unknown("the new leader has not committed yet"),
             };
         }
-        let due = self.sample_commit(node.commit_index().get(), now_ms);
+        let due = self.sample_commit(node.commit_index().get(), lag_ms, now_ms);
         let lags = |&id: &NodeId| {
             node.has_lost_tail(id) || node.match_index(id).is_none_or(|it| it.get() < due)
         };
@@ -268,11 +271,11 @@ impl ToleranceTracker {
         }
     }
 
-    /// Records the commit index. Returns that of [`LAG_MS`] ago, or the first sample of a younger term.
-    fn sample_commit(&mut self, index: u64, now_ms: u64) -> u64 {
+    /// Records the commit index. Returns that of `lag_ms` ago, or the first sample of a younger term.
+    fn sample_commit(&mut self, index: u64, lag_ms: u64, now_ms: u64) -> u64 {
         let at_ms = now_ms;
         self.commits.push_back(CommitSample { at_ms, index });
-        let is_old = |sample: &CommitSample| sample.at_ms + LAG_MS <= now_ms;
+        let is_old = |sample: &CommitSample| sample.at_ms + lag_ms <= now_ms;
         while self.commits.get(1).is_some_and(is_old) {
             self.commits.pop_front();
         }
@@ -356,7 +359,7 @@ mod tests {
     fn an_entry_is_due_a_second_after_its_commit() {
         let mut tracker = ToleranceTracker::new(0);
         let samples = [(5, 0), (6, 200), (7, 1_199), (8, 1_200), (9, 9_000)];
-        let due = samples.map(|(index, now_ms)| tracker.sample_commit(index, now_ms));
+        let due = samples.map(|(index, now_ms)| tracker.sample_commit(index, LAG_MS, now_ms));
         assert_eq!(due, [5, 5, 5, 6, 8]);
     }
 }

@@ -7,6 +7,7 @@ use raftbare::{NodeId, Term};
 
 use super::ConsistencyCheck;
 use crate::engine::Engine;
+use crate::maintenance::timing::Timing;
 use crate::raw::RawMachine;
 
 /// How often a node polls for reports while it hands over or resyncs.
@@ -92,7 +93,7 @@ impl ConsistencyCheck {
         };
         let result = engine.replica_mut().transfer_leadership(target);
         if result.is_ok() {
-            let retry_ms = now_ms.saturating_add(RETRY_MS);
+            let retry_ms = now_ms.saturating_add(Timing::of(engine).stretch(RETRY_MS));
             self.containment.last_transfer = Some(Transfer { term, retry_ms });
             self.containment.last_target = Some(target);
         }

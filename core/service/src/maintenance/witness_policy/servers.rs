@@ -6,8 +6,12 @@ use raftbare::replica::{Payload, Replica};
 use raftbare::{LogIndex, NodeId};
 
 /// The other servers, as the leader of one term sees them.
-#[derive(Debug, Default)]
-pub(super) struct Servers(BTreeMap<NodeId, Server>);
+#[derive(Debug)]
+pub(super) struct Servers {
+    servers: BTreeMap<NodeId, Server>,
+    /// [`SILENT_MS`](Self::SILENT_MS), stretched for the election timeout.
+    silent_ms: u64,
+}
 
 #[derive(Debug, Default)]
 struct Server {
@@ -22,9 +26,14 @@ impl Servers {
     /// Longer than the interval of health reports, and no longer than the patience of `Witnesses`.
     pub(super) const SILENT_MS: u64 = 300;
 
+    pub(super) fn new(silent_ms: u64) -> Self {
+        let servers = BTreeMap::new();
+        Self { servers, silent_ms }
+    }
+
     pub(super) fn on_packet(&mut self, from: NodeId, now_ms: u64) {
-        if let Some(server) = self.0.get_mut(&from) {
-            server.silent_at_ms = now_ms.saturating_add(Self::SILENT_MS);
+        if let Some(server) = self.servers.get_mut(&from) {
+            server.silent_at_ms = now_ms.saturating_add(self.silent_ms);
         }
     }
 
@@ -38,9 +47,9 @@ impl Servers {
     ) -> Option<u64> {
         let node = replica.node();
         let last_index = node.log().last_position().index.get();
-        self.0.retain(|id, _| node.config().contains(*id));
+        self.servers.retain(|id, _| node.config().contains(*id));
         for id in replica.servers() {
-            let server = self.0.entry(id).or_default();
+            let server = self.servers.entry(id).or_default();
             let index = node.match_index(id).map_or(0, LogIndex::get);
             // One batch of entries can occupy a narrow link for many seconds.
             if index > server.match_index || index == last_index || replica.is_link_busy(id) {
@@ -49,7 +58,7 @@ impl Servers {
             server.match_index = index;
         }
         let index_of = |id: &NodeId| {
-            let Some(server) = self.0.get(id) else {
+            let Some(server) = self.servers.get(id) else {
                 return (*id == node.id()).then_some(last_index);
             };
             let works = now_ms < server.silent_at_ms.min(server.stuck_at_ms);

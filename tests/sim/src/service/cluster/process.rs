@@ -9,7 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use raftbare::NodeId;
 use raftbare::replica::Problem;
 use raftbare_service::RawMachine;
-use raftbare_service::control_plane::{Admission, ControlPlane, LocalHealth, TurnInputs};
+use raftbare_service::control_plane::{Admission, ControlPlane, LocalHealth, Timing, TurnInputs};
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::{
     Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery, Replicated,
@@ -397,6 +397,7 @@ fn control_plane<M: RawMachine>(
     disk: &Disk,
     seed: u64,
 ) -> ControlPlane {
+    Timing::adapt(engine);
     let maintenance = Maintenance::new(PoisonRecovery::new(engine, &[]));
     let policy = WitnessPolicy::new(config.max_throttle_ms);
     let mut control = ControlPlane::new(engine.replica().node(), maintenance, policy, seed);
