@@ -36,7 +36,7 @@ pub enum Error {
     TimedOut,
     /// This node has stopped. The [`Stop`] is also the error's [`source`](std::error::Error::source).
     Stopped(Stop),
-    /// No response arrived in time, because the cluster excludes this node or client for this reason.
+    /// The cluster excludes this node or client, or refuses all commands, for this reason.
     Excluded(String),
     /// The command was applied, but its answer is unavailable for this reason.
     Applied(String),

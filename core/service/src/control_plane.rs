@@ -23,6 +23,7 @@ mod fault_tolerance;
 mod handover;
 mod quorum_probe;
 mod refused_leader;
+mod stores;
 mod term;
 
 pub use crate::maintenance::timing::Timing;
@@ -35,6 +36,7 @@ use fault_tolerance::ToleranceTracker;
 use handover::Handover;
 use quorum_probe::QuorumProbe;
 use refused_leader::RefusedLeader;
+use stores::{Durability, Stores};
 
 /// The steps of a server around its engine.
 ///
@@ -56,6 +58,7 @@ pub struct ControlPlane {
     tolerance: ToleranceTracker,
     quorum_probe: QuorumProbe,
     refused_leader: RefusedLeader,
+    stores: Stores,
     /// Set from the start of a graceful shutdown on. A shutdown cannot be cancelled. It waits for elections, so
     /// its times are on the [slow clock](Timing::slow_clock).
     handover: Option<Handover>,
@@ -111,6 +114,9 @@ impl ControlPlane {
         "leads although its connectivity check fails, and will not give way if it loses its network. Its cable or its \
          `connectivity_check` is at fault",
     );
+    /// The voters that still have a store are no majority, so the leader admits no command.
+    pub const NOT_DURABLE: Trouble =
+        Trouble::new("refuses commands, because too many voters have lost their stores");
 
     /// How often a node checks during a graceful shutdown whether it can stop.
     const SHUTDOWN_POLL_MS: u64 = 20;
@@ -133,6 +139,7 @@ impl ControlPlane {
             tolerance: ToleranceTracker::new(seed),
             quorum_probe: QuorumProbe::default(),
             refused_leader: RefusedLeader::default(),
+            stores: Stores::default(),
             handover: None,
         }
     }
@@ -152,14 +159,19 @@ impl ControlPlane {
         let check = self.maintenance.consistency_check_mut();
         match PeerFrame::decode(bytes) {
             PeerFrame::Health(body) => self.diagnostics.on_report(from, body),
-            PeerFrame::FaultTolerance(body) => self.tolerance.on_report(from, body, now_ms),
+            PeerFrame::FaultTolerance(body) => {
+                if let Some(lacks_store) = self.tolerance.on_report(from, body, now_ms) {
+                    self.stores.record(from, lacks_store);
+                }
+            }
             PeerFrame::TableChecksums(body) => database.on_table_checksums(body),
             PeerFrame::Announcement(_) => check.on_packet(engine, from, bytes),
             PeerFrame::Engine(packet) => {
                 // The check must learn that a snapshot is arriving, even if the database holds that snapshot back.
                 check.on_packet(engine, from, packet);
                 if database.accepts_packet(engine, packet) {
-                    engine.receive(from, packet, now_ms);
+                    let mut durability = self.stores.durability(engine.replica());
+                    engine.receive_with(&mut durability, from, packet, now_ms);
                     return true;
                 }
             }
@@ -206,7 +218,8 @@ impl ControlPlane {
         // 5. The engine fires its timers, applies commands and emits. The runtime never sees the reads of the probe.
         let is_timeout = engine.is_timer_due(now_ms);
         let probe = &mut self.quorum_probe;
-        engine.outputs(now_ms, |output| match output {
+        let mut durability = self.stores.durability(engine.replica());
+        engine.outputs_with(&mut durability, now_ms, |output| match output {
             Output::Answer(id, answer) if probe.awaits(id) => probe.on_answer(answer.is_ok()),
             output => emit(output),
         })?;
@@ -216,6 +229,8 @@ impl ControlPlane {
         let mut refused_leader_target = None;
         if self.tolerance.is_due(engine.replica(), now_ms) {
             let local = local_health();
+            let own = engine.replica().node().id();
+            self.stores.record(own, local.lacks_store);
             let may_send = local.may_send_reports;
             let is_refused = local.admission != Admission::Accepted;
             let report = self
@@ -285,6 +300,7 @@ impl ControlPlane {
         let troubled = |node, trouble| Problem::Troubled { node, trouble };
         let skip_blocker = self.maintenance.poison_recovery().skip_blocker(engine);
         let check_fails = self.witness_policy.ignores_check();
+        let is_not_durable = self.stores.durability(engine.replica()) == Durability::Lost;
         engine
             .problems()
             .chain(check.problems())
@@ -293,6 +309,7 @@ impl ControlPlane {
             .chain(self.diagnostics.problems())
             .chain(engine.rollback_problems())
             .chain(check_fails.then(|| troubled(own, Self::CHECK_FAILS)))
+            .chain(is_not_durable.then(|| troubled(own, Self::NOT_DURABLE)))
     }
 
     /// Begins a graceful shutdown, unless one is in progress.

@@ -1,8 +1,11 @@
 //! `doctor`.
 
 use std::fs;
+use std::time::Duration;
 
 use raftbare_kit::Cluster;
+use raftbare_kit::wait::{until, until_some};
+use raftbare_server::{Error, Service};
 use serde_json::Value;
 
 use crate::{Sum, ctl, eventually, expect, has_passed_in_own_process, paste};
@@ -52,4 +55,41 @@ async fn the_doctor_finds_a_restore_on_every_node() {
         let (_, output) = ctl(&cluster.path(id), "doctor");
         assert!(output.contains("2 separate clusters"), "{output}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_stores_commands_are_refused_and_a_backup_has_all_writes() {
+    if has_passed_in_own_process() {
+        return;
+    }
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    assert_eq!(cluster[1].write(5).await, Ok(5));
+    for id in 1..=3 {
+        fs::remove_dir_all(cluster.path(id).join("store")).unwrap();
+    }
+    let is_refusal = |result| matches!(result, Err(Error::Excluded(_)));
+    for node in cluster.nodes.values() {
+        until("the node refuses commands", || has(node, "not_durable")).await;
+        assert!(is_refusal(node.write(1).await));
+        assert_eq!(node.read(|it| it.0).await, Ok(5));
+    }
+    let client = cluster.client([1]).await;
+    assert_eq!(client.read(|it| it.0).await, Ok(5));
+    let client = client.with_timeout(Duration::from_millis(500));
+    until_some("the client has the reason", async || {
+        let result = client.write(1).await;
+        assert!(result.is_err());
+        is_refusal(result).then_some(())
+    })
+    .await;
+
+    eventually(&cluster.path(1), "doctor", 4, "restore BACKUP_FILE");
+    eventually(&cluster.path(1), "backup b", 0, "Wrote");
+    raftbare_server::restore(cluster.path("b"), 4, cluster.path(4)).unwrap();
+    cluster.resume(4).await;
+    assert_eq!(cluster[4].write(1).await, Ok(6));
+}
+
+fn has(node: &Service<Sum>, kind: &str) -> bool {
+    node.status().findings().iter().any(|it| it.kind == kind)
 }

@@ -70,6 +70,11 @@ table! {
             "has lost its store while running, so its writes are not durable unless the store is moved back, and its memory \
              can be the last copy";
     }
+    NotDurable = "not_durable" {
+        trouble(ControlPlane::NOT_DURABLE) => DOCTOR,
+            "refuses commands, because too many voters have lost their stores, or the leader of a cluster with a witness has. \
+             Reads, backups and membership changes still work. Do not stop a node, because its memory can be the last copy";
+    }
 
     // Elections, replication and links.
     NoLeader = "no_leader" {

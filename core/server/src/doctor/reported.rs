@@ -93,7 +93,7 @@ fn is_symptom(census: &Census<'_>, reported: Reported<'_>) -> bool {
         }
         Kind::Hung => by.reports(&[Kind::LongCommand]),
         Kind::StoreStalled => census.has(id, &[&[Kind::StalledDisk]]),
-        Kind::Quarantined => true,
+        Kind::Quarantined | Kind::NotDurable => true,
         // The node gives no status. Whatever the other nodes report about it is more specific.
         Kind::Unknown => true,
         // Once a majority has named the diverged node, the bare differences add nothing.

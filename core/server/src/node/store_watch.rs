@@ -38,7 +38,8 @@ impl StoreWatch {
         Self { is_missing }
     }
 
-    /// The node only reports the loss. Stopping would destroy its state in memory, which can be the last copy.
+    /// The node keeps running, because its state in memory can be the last copy. If too many voters report this, the control
+    /// plane admits no more commands.
     pub(super) fn problem(&self, node: NodeId) -> Option<Problem> {
         let trouble = STORE_MISSING;
         self.is_missing

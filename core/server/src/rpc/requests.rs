@@ -4,7 +4,7 @@ use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
 use crate::Finding;
-use crate::cluster::problems::{exclusion, is_poison};
+use crate::cluster::problems::{exclusion, is_poison, write_refusal};
 use crate::inbox::{Call, Completion, LastStep, visit};
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response, When};
@@ -32,6 +32,10 @@ impl Connections {
                 first_unacked,
                 command,
             } => {
+                // This is not `Invalid`, because an earlier attempt of this write can be in the log.
+                if let Some(problem) = write_refusal(&self.status.borrow()) {
+                    return Response::Excluded(Finding::of(problem).to_string());
+                }
                 let write = ClientWrite {
                     session,
                     number: seq,

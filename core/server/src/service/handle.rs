@@ -8,7 +8,7 @@ use raftbare_service::engine;
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
-use crate::cluster::problems::exclusion;
+use crate::cluster::problems::{exclusion, write_refusal};
 use crate::cluster::quorum::Quorum;
 use crate::inbox::{Call, Completion, InboxSender, Input, VisitContext, visit};
 use crate::machine_type::MachineType;
@@ -91,6 +91,9 @@ impl NodeHandle {
 
     /// Replicates an encoded command, and returns its encoded answer.
     pub(super) async fn write(&self, command: Vec<u8>) -> Result<Vec<u8>, Error> {
+        if let Some(problem) = write_refusal(&self.status.borrow()) {
+            return Err(Error::Excluded(Finding::of(problem).to_string()));
+        }
         let len = command.len();
         let answer = self.call(Call::Write(command), len, |end| end.answer);
         (self.machine.backend.command_result)(answer.await?).map_err(Error::Invalid)

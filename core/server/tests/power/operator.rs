@@ -185,6 +185,23 @@ fn remedies_heal_the_fixed_stories() {
 }
 
 #[test]
+fn remedies_heal_a_majority_of_deleted_stores() {
+    let two: &[Fault] = &[Deleted(1), Deleted(2), Pause(2_000)];
+    let three: &[Fault] = &[Deleted(1), Deleted(2), Deleted(3), Pause(2_000)];
+    let pair = Setup {
+        has_witness: true,
+        ..MEMORY
+    };
+    // One of the two servers leads.
+    let each: &[&[Fault]] = &[&[Deleted(1), Pause(2_000)], &[Deleted(2), Pause(2_000)]];
+    thread::scope(|scope| {
+        for story in [story(MEMORY, &[two, three]), story(pair, each)] {
+            scope.spawn(move || expect_healing(&story, "deleted stores"));
+        }
+    });
+}
+
+#[test]
 fn advice_to_wipe_the_side_with_the_data_is_found() {
     let swap_sides = |advice: &mut Advice| {
         for step in &mut advice.steps {

@@ -31,6 +31,12 @@ pub enum Rejection {
 pub trait Admission<M, P> {
     /// Admits or rejects a command.
     fn judge(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Rejection>;
+
+    /// Returns `false` while no command may enter the log. Writes then wait, and do not fail: an earlier attempt of a write
+    /// can be in the log, so a rejection could be untrue.
+    fn is_open(&self) -> bool {
+        true
+    }
 }
 
 /// Admits all commands.

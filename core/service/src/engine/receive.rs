@@ -36,7 +36,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let time_ms = self.time_ms(now_ms);
         let request = match frame {
             // The sender retries.
-            Frame::Write { .. } if !(self.is_leader() && self.takes_commands()) => return,
+            Frame::Write { .. }
+                if !(self.is_leader() && self.takes_commands() && admission.is_open()) =>
+            {
+                return;
+            }
             Frame::Write {
                 session,
                 seq: ACK_ONLY,

@@ -154,7 +154,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let date = self.date(time_ms);
         let applied = self.applied();
         let version = self.finalized_version();
-        let takes_commands = self.takes_commands();
+        let takes_commands = self.takes_commands() && admission.is_open();
         let (replica, state) = self.driver.parts();
         let leader_state = &mut self.leader_state;
         let frames = &mut self.frames;

@@ -7,4 +7,5 @@ mod causes;
 mod cluster;
 mod control_plane;
 mod regions;
+mod stores;
 mod troubles;

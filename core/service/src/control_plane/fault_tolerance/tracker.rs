@@ -103,11 +103,12 @@ impl ToleranceTracker {
         self.result.is_lagging
     }
 
-    /// Records the body of a peer's frame. A damaged report is dropped.
-    pub(crate) fn on_report(&mut self, from: NodeId, body: &[u8], at_ms: u64) {
-        if let Some(report) = Report::decode(body) {
-            self.reports.insert(from.get(), Received { at_ms, report });
-        }
+    /// Records the body of a peer's frame. A damaged report is dropped. Returns whether the peer lacks its store.
+    pub(crate) fn on_report(&mut self, from: NodeId, body: &[u8], at_ms: u64) -> Option<bool> {
+        let report = Report::decode(body)?;
+        let lacks_store = report.lacks_store;
+        self.reports.insert(from.get(), Received { at_ms, report });
+        Some(lacks_store)
     }
 
     pub(crate) fn is_due<P: Payload>(&self, replica: &Replica<P>, now_ms: u64) -> bool {

@@ -6,8 +6,8 @@ use raftbare::StableLeadership;
 use raftbare_service::control_plane::Subscribers;
 use raftbare_service::engine::{Options, WitnessPolicy};
 
-/// The settings of a host. Changes to `disk_ms`, `is_disk_full`, `is_connected`, `subscribers` and `binary` apply at once,
-/// the others from the next start on.
+/// The settings of a host. Changes to `disk_ms`, `is_disk_full`, `lacks_store`, `is_connected`, `subscribers` and `binary`
+/// apply at once, the others from the next start on.
 #[derive(Debug, Clone)]
 pub struct Config {
     /// The seed is replaced at each start.
@@ -21,6 +21,8 @@ pub struct Config {
     pub has_disk_jitter: bool,
     /// Storing a batch fails.
     pub is_disk_full: bool,
+    /// The server reports that its store was deleted.
+    pub lacks_store: bool,
     /// The node runs the `ControlPlane` of a server, and catches panics. Otherwise it runs only the engine, as firmware does.
     pub is_server: bool,
     /// The node computes checksums for the consistency check. This needs a server with a second copy of the state.
@@ -48,6 +50,7 @@ impl Default for Config {
             disk_ms: 0,
             has_disk_jitter: false,
             is_disk_full: false,
+            lacks_store: false,
             is_server: false,
             has_checksums: false,
             has_quarantine: false,

@@ -265,7 +265,7 @@ impl<M: RawMachine + Default> Process<M> {
         let local_health = || LocalHealth {
             can_serve,
             admission: Admission::Accepted,
-            lacks_store: false,
+            lacks_store: config.lacks_store,
             witnesses: witness_ms
                 .map(|ms| (WITNESS, Some(ms)))
                 .into_iter()
