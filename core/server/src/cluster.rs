@@ -6,6 +6,7 @@ pub(crate) mod address_book;
 pub(crate) mod bootstrap;
 pub(crate) mod certificates;
 pub(crate) mod discovery;
+pub(crate) mod duplicates;
 pub(crate) mod join;
 pub(crate) mod peer_list;
 pub(crate) mod problem_table;

@@ -6,6 +6,7 @@
 
 mod census;
 mod diagnosis;
+mod duplicate;
 mod health;
 mod missing;
 mod observation;
@@ -63,6 +64,9 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
 
 /// Applies the rules for a single cluster whose membership is known.
 fn diagnose_members(observations: &[Observation], census: &Census<'_>, diagnosis: &mut Diagnosis) {
+    if duplicate::nodes(census, diagnosis) {
+        return;
+    }
     // Missing members come first, because the reported symptoms are listed only if nothing else explains them.
     missing::members(census, diagnosis);
     missing::peers(census, diagnosis);

@@ -6,6 +6,7 @@ pub(crate) mod accept;
 pub(crate) mod address;
 pub(crate) mod carrier;
 mod connect;
+pub(crate) mod duplicates;
 pub(crate) mod frames;
 pub(crate) mod handshake;
 pub(crate) mod links;

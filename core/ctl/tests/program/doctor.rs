@@ -4,8 +4,9 @@ use std::fs;
 use std::time::Duration;
 
 use raftbare_kit::Cluster;
+use raftbare_kit::log::logged;
 use raftbare_kit::wait::{until, until_some};
-use raftbare_server::{Error, Service};
+use raftbare_server::{Error, Service, StopKind};
 use serde_json::Value;
 
 use crate::{Sum, ctl, eventually, expect, has_passed_in_own_process, paste};
@@ -92,4 +93,45 @@ async fn without_stores_commands_are_refused_and_a_backup_has_all_writes() {
 
 fn has(node: &Service<Sum>, kind: &str) -> bool {
     node.status().findings().iter().any(|it| it.kind == kind)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_old_machine_of_a_move_is_named_once_it_runs_again() {
+    if has_passed_in_own_process() {
+        return;
+    }
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    let dir = cluster.path(1);
+    assert_eq!(cluster[3].write(5).await, Ok(5));
+    eventually(&dir, "doctor", 0, "healthy");
+    cluster.kill(3).await;
+    let (old_dir, old_address) = (cluster.path("old"), cluster.address(3).to_owned());
+    fs::create_dir_all(old_dir.join("store")).unwrap();
+    for file in fs::read_dir(cluster.path(3).join("store")).unwrap() {
+        let file = file.unwrap();
+        fs::copy(file.path(), old_dir.join("store").join(file.file_name())).unwrap();
+    }
+
+    cluster.relocate(3, 4);
+    cluster.resume(3).await;
+    eventually(&dir, "doctor", 0, "healthy");
+
+    let old = Service::<Sum>::builder(3, &old_dir).address(&old_address);
+    let old = old.start().await.unwrap();
+    let mut addresses = [&old_address, cluster.address(3)];
+    addresses.sort_unstable();
+    let both = addresses.join(" and at ");
+    for id in [1, 2] {
+        until("the node is named", || has(&cluster[id], "duplicate_node")).await;
+    }
+    logged(&both).await;
+    eventually(&dir, "status", 4, &both);
+    let output = eventually(&dir, "doctor", 4, "remove 3");
+    assert!(output.contains(&both), "{output}");
+
+    assert!(paste(&dir, &output, "remove 3").contains("is removed"));
+    assert_eq!(old.stopped().await.kind(), StopKind::Removed);
+    assert_eq!(cluster[3].stopped().await.kind(), StopKind::Removed);
+    eventually(&dir, "doctor", 0, "healthy");
+    assert_eq!(cluster[1].write(1).await, Ok(6));
 }

@@ -166,6 +166,9 @@ impl Discovery {
             }
         }
         problems.extend(self.ask_listed(&members).await);
+        for (id, address) in &self.gossip {
+            self.peers.compare(*id, address);
+        }
         let ids = Vec::from_iter(own.first_nodes.unwrap_or_default().into_keys());
         // The handshake fails with a peer that has another initial cluster.
         let is_new = |id| {

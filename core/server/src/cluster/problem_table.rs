@@ -171,6 +171,15 @@ table! {
     TwoClusters = "two_clusters" {
         define(TWO_CLUSTERS) => DOCTOR, "finds two different clusters among its listed peers. Its log has the addresses";
     }
+    DuplicateNode = "duplicate_node" {
+        detailed(RUNS_TWICE) => DOCTOR,
+            "runs twice, at {first} and at {second}, with copies of one data directory. It can vote twice, and the cluster \
+             can lose writes. Either copy can be the newer one";
+        named(DUPLICATE_NODE) => DOCTOR,
+            "node {other} answers at its own address, and also at {address}, the address of node {node}. If that is a \
+             second process with a copy of its data directory, stop it at once: it can vote twice. Otherwise, correct the \
+             addresses";
+    }
     ListedElsewhere = "listed_elsewhere" {
         define(LISTED_ELSEWHERE) => DOCTOR,
             "is also listed by another cluster, at the same address. Either its volume is missing, and its present data \
@@ -399,12 +408,6 @@ table! {
     ServerMissing = "server_missing" {
         named(SERVER_MISSING) => DOCTOR,
             "the witness has only one server, so no write has a copy until a second server joins";
-    }
-    DuplicateNode = "duplicate_node" {
-        named(DUPLICATE_NODE) => DOCTOR,
-            "node {other} answers at its own address, and also at {address}, the address of node {node}. If that is a \
-             second process with a copy of its data directory, stop it at once: it can vote twice. Otherwise, correct the \
-             addresses";
     }
     MemberDisplaced = "member_displaced" {
         named(MEMBER_DISPLACED) => DOCTOR, "node {node} is still a member, but node {other} has taken its place at {address}";

@@ -85,6 +85,8 @@ pub enum Condition {
     WrongState,
     /// Of states that differ, this node's is right.
     RightState,
+    /// Of two processes with one node ID, the operator knows which has the older data.
+    KnowsOlderCopy,
     /// The operator continues with another cluster.
     Unwanted {
         /// An index into [`Diagnosis::clusters`].
@@ -115,6 +117,9 @@ impl fmt::Display for Condition {
             Self::Refused => "it is meant to be a member, but exits because it was removed",
             Self::WrongState => "its backup shows the wrong state",
             Self::RightState => "its backup shows the right state",
+            Self::KnowsOlderCopy => {
+                "you know which copy is the older one, such as the old machine of a move, then on that machine only"
+            }
             Self::Unwanted { cluster } => return write!(f, "you give up cluster {}", cluster + 1),
         })
     }

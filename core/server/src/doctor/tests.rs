@@ -228,6 +228,19 @@ fn a_copied_data_directory_is_named() {
 
 #[test]
 #[rustfmt::skip]
+fn the_doctor_never_chooses_between_two_copies_of_a_node() {
+    let twice = detailed_trouble::new(RUNS_TWICE, &[("first", &"3"), ("second", &"4")]);
+    let copied = || cluster("sss").troubled(1, 3, twice).troubled(3, 3, twice);
+    copied().gives("duplicate_node: Replace via1");
+    copied().down(2).gives("duplicate_node member_silent: Start2; KnowsOlderCopy Stop");
+    copied().leaderless().down(2).says(3, Problem::LostData)
+        .gives("duplicate_node member_silent member_lost_data: Start2; KnowsOlderCopy Stop");
+    copied().troubled(1, 2, twice).gives("duplicate_node duplicate_node: KnowsOlderCopy Stop; KnowsOlderCopy Stop");
+    cluster("s").troubled(1, 1, twice).gives("duplicate_node: KnowsOlderCopy Stop");
+}
+
+#[test]
+#[rustfmt::skip]
 fn the_operator_chooses_between_clusters() {
     let either = "two_clusters: Not0 Stop1; Not1 Stop2; Not0 Rejoin1; Not1 Rejoin2";
     cluster("ss").all(restored).gives(either);

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use tokio::sync::Notify;
 
+use crate::net::duplicates::Duplicates;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{Details, Dialed, Hello, Welcome, dial};
 use crate::net::links::{Handshaker as _, Links, connect};
@@ -24,6 +25,7 @@ pub(crate) struct Peers {
     pub(crate) routes: BTreeMap<u64, String>,
     /// The address of the last node of another cluster that has expected its own member here.
     pub(crate) claimant: Mutex<Option<String>>,
+    pub(crate) duplicates: Duplicates,
     /// For each known node, whether it has confirmed its address since this node started.
     confirmed: Mutex<BTreeMap<u64, bool>>,
 }
@@ -43,6 +45,7 @@ impl Peers {
             tls,
             routes,
             claimant: Mutex::default(),
+            duplicates: Duplicates::default(),
             confirmed: Mutex::default(),
         };
         this.confirm(own.id, own.address);
@@ -66,10 +69,22 @@ impl Peers {
         self.set(id, address, false);
     }
 
+    /// Notes an address that somebody has for this node. If that is not its current address, it may lead to a duplicate.
+    pub(crate) fn compare(&self, id: u64, address: &str) {
+        if let Some(current) = self.links.address(id)
+            && current != address
+            && !address.is_empty()
+            && !self.routes.contains_key(&id)
+        {
+            self.duplicates.suspect(id, [current, address.to_owned()]);
+        }
+    }
+
     fn set(&self, id: u64, address: String, is_confirmed: bool) {
         if address.is_empty() || self.routes.get(&id).is_some_and(|it| *it != address) {
             return;
         }
+        self.compare(id, &address);
         let mut confirmed = lock(&self.confirmed);
         if self.links.address(id).as_ref() != Some(&address) {
             self.changed.notify_one();

@@ -11,8 +11,8 @@ use tokio::task::JoinSet;
 use tracing::info;
 
 use crate::cluster::discovery::Discovery;
-use crate::cluster::problems;
 use crate::cluster::witness_links::WitnessEndpoint;
+use crate::cluster::{duplicates, problems};
 use crate::inbox::{InboxSender, Input};
 use crate::machine_type::MachineType;
 use crate::net::accept::accept;
@@ -183,6 +183,7 @@ async fn spawn_tasks(
     );
     let report = move |report| drop(inbox.send(Input::Discovered(report)));
     tasks.spawn(task(discovery.run(config.timing, report)));
+    tasks.spawn(task(duplicates::watch(connections.peers.clone())));
     tasks.spawn(task(problems::log(connections.identity.clone(), status)));
     Ok(tasks)
 }

@@ -15,8 +15,8 @@ use tracing::info;
 
 use super::Node;
 use crate::Problem;
-use crate::cluster::problems;
 use crate::cluster::status::Sources;
+use crate::cluster::{duplicates, problems};
 
 const TICK_MS: u64 = 20;
 
@@ -130,6 +130,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.witness_links.add_problems(replica, &mut problems);
         self.tls_watch.add_problems(node.id().get(), &mut problems);
         self.backend.add_problems(&self.engine, &mut problems);
+        problems.extend(duplicates::problems(&self.network.peers));
         problems.extend(self.store_watch.problem(node.id()));
         problems
     }

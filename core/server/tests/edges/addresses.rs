@@ -1,5 +1,7 @@
 //! Nodes find each other after they have moved.
 
+use std::time::{Duration, Instant};
+
 use raftbare_kit::ports;
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{Client, Error, Service};
@@ -34,6 +36,26 @@ async fn two_nodes_that_have_moved_hear_of_each_other_from_the_third() {
     .await;
     cluster.kill(1).await;
     assert_eq!(cluster[2].write(push(1)).await, Ok(1));
+}
+
+#[tokio::test]
+async fn a_node_with_two_addresses_is_no_duplicate() {
+    let mut cluster = running(3).await;
+    cluster.kill(3).await;
+    // Its former address is a proxy, which still leads to it.
+    let listen = cluster.host(3).listen.clone();
+    cluster.start_with(3, cluster.base(3).address(listen)).await;
+    agree(&cluster).await;
+    // Each node checks the two addresses several times meanwhile. A slow machine can only hide a false alarm.
+    let begun = Instant::now();
+    until("the checks have run", || {
+        for node in cluster.nodes.values() {
+            let findings = node.status().findings();
+            assert!(findings.iter().all(|it| it.kind != "duplicate_node"));
+        }
+        begun.elapsed() > Duration::from_secs(3)
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -132,6 +132,8 @@ impl World {
                 .all(|it| {
                     is_damaged(&it.snapshot) || it.stored().last_position() == LogPosition::ZERO
                 }),
+            // No fault starts a node twice.
+            Condition::KnowsOlderCopy => false,
             // The operator on real nodes covers this.
             Condition::OnlyRemoved => false,
             // Simulated nodes have no peer list.
