@@ -60,7 +60,7 @@ pub struct ControlPlane {
     refused_leader: RefusedLeader,
     stores: Stores,
     /// Set from the start of a graceful shutdown on. A shutdown cannot be cancelled. It waits for elections, so
-    /// its times are on the [slow clock](Timing::slow_clock).
+    /// its times are on the slow clock of [`Timing`].
     handover: Option<Handover>,
 }
 

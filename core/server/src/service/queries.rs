@@ -112,9 +112,9 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
     /// may skip intermediate values.
     ///
     /// Fails with [`Error::TimedOut`] if this node loses contact with a quorum, because it may be missing changes. That takes
-    /// up to two seconds with the default [election timeout](crate::Builder::election_timeout).
-    /// For the same reason it fails once this node has been blocked for three seconds, as in a slow `apply`, or is
-    /// quarantined. The next call is then like the first, so it tells you when the node serves again.
+    /// up to two seconds with the default [election timeout](crate::Builder::election_timeout). For the same reason it fails
+    /// once this node has been blocked for three seconds, as in a slow `apply`, or is quarantined. The next call is then like
+    /// the first, so it tells you when the node serves again.
     ///
     /// After an error you can call this again.
     ///
