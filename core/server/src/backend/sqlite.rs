@@ -4,6 +4,7 @@
 #![doc = include_str!("../../SQLITE.md")]
 
 mod authorizer;
+mod broken_tables;
 mod cascades;
 mod catch_up;
 mod checkpoints;

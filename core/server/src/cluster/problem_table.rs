@@ -22,8 +22,8 @@ use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use crate::Action::{
     Backup, CheckDisk, CheckNetwork, CorrectAllBinaries, CorrectBinary, CorrectSettings,
-    FreeDiskSpace, InstallVersion, MountVolume, ReduceLoad, RenewCertificate, Resync, Start, Stop,
-    Wait,
+    FreeDiskSpace, InstallVersion, MountVolume, ReduceLoad, RenewCertificate, Resync, RunDoctor,
+    Start, Stop, Wait,
 };
 use row::{DOCTOR, at_node, at_receiver, here, table};
 pub(crate) use row::{Details, Source, Target};
@@ -334,6 +334,10 @@ table! {
     FetchingDatabase = "fetching_database" {
         problem(FetchingDatabase { .. }) => here(Wait),
             "this node copies the database of node {node}. Its log shows the progress";
+    }
+    NeedsCopy = "needs_copy" {
+        define(NEEDS_COPY) => at_node(RunDoctor),
+            "takes no log entries until it has a copy of the database. Its own status and log have the progress, or the obstacle";
     }
     NoRoomForCopy = "no_room_for_copy" {
         define(DONOR_LACKS_ROOM) => at_node(FreeDiskSpace),

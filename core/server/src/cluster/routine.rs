@@ -30,6 +30,7 @@ pub(crate) fn is_routine(problem: Problem) -> bool {
                 | Kind::LinkLost
                 | Kind::Lagging
                 | Kind::FetchingDatabase
+                | Kind::NeedsCopy
         ),
     }
 }

@@ -12,7 +12,14 @@ const HALTED: &[Kind] = &[
     Kind::StepFailed,
 ];
 /// The node has a reason of its own to fall behind.
-const HELD_UP: &[Kind] = &[Kind::SlowDisk, Kind::NoDonor, Kind::Outdated];
+const HELD_UP: &[Kind] = &[
+    Kind::SlowDisk,
+    Kind::NoDonor,
+    Kind::Outdated,
+    Kind::NoRoomForCopy,
+    Kind::CannotCatchUp,
+    Kind::NeedsCopy,
+];
 /// The new binary may be faulty, so it must not spread, nor return to a node that was rolled back.
 const SUSPECT: &[Kind] = &[Kind::ReplayFailed, Kind::DowngradeFailed, Kind::Diverged];
 
@@ -83,6 +90,10 @@ fn is_symptom(census: &Census<'_>, reported: Reported<'_>) -> bool {
                 || census.has(id, &[SILENT, HALTED, HELD_UP])
         }
         // The member's own status is more specific, if it has given one.
+        Kind::NeedsCopy => {
+            census.server(id).is_some_and(|it| it.serves.is_some())
+                || anywhere(&[Kind::SnapshotWithheld])
+        }
         Kind::MemberHalted => {
             census.server(id).is_none_or(|it| it.serves.is_some()) || anywhere(&[Kind::Outdated])
         }
@@ -175,6 +186,8 @@ fn steps(census: &Census<'_>, reported: Reported<'_>) -> Vec<Option<Step>> {
         Kind::MemberHalted => {
             step(Action::RunDoctor).or(Condition::Persists, step(Action::CorrectBinary))
         }
+        // A node that joins does not know the asker as a member yet.
+        Kind::NeedsCopy => step(Action::RunDoctor),
         Kind::ListedElsewhere => step(Action::MountVolume).only_if(Condition::VolumeMissing),
         Kind::NoDonor if census.other_copy(id).is_some() => Step::wait(),
         Kind::NoDonor => step(Action::MountVolume).or(Condition::AllLost, restore()),

@@ -258,6 +258,9 @@ fn the_operator_chooses_between_clusters() {
 #[test]
 #[rustfmt::skip]
 fn symptoms_are_merged_into_their_cause() {
+    let copying = || cluster("sss").troubled(1, 3, NEEDS_COPY).troubled(1, 3, Trouble::LAGGING);
+    copying().troubled(3, 3, RECEIVER_LACKS_ROOM).gives("no_room_for_copy: FreeDiskSpace3");
+    copying().with(3, |it| it.serves = None).gives("needs_copy: RunDoctor3");
     let silent = Problem::MemberSilent(node(2));
     let old = Problem::NotUpgraded { node: node(2), version: 3 };
     cluster("sss").says(1, silent).gives("member_silent: CheckNetwork2");

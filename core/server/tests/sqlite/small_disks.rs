@@ -10,7 +10,7 @@ use raftbare_kit::log::{self, Pause, logged};
 use raftbare_kit::process::{child_settings, this_test};
 use raftbare_kit::wait::until;
 
-use crate::cluster::{Cluster, names};
+use crate::cluster::{Cluster, blames, has_problem, names};
 use crate::joins::{Newcomer, donor, fill};
 use crate::scripts::{add, ballast};
 
@@ -94,6 +94,7 @@ async fn a_donor_gives_up_a_copy_before_its_disk_is_full() {
         // A read commits the transaction.
         names(&one).await;
     }
+    until("the donor says so", || blames(&one, 1, "no_room_for_copy")).await;
     let pause = Pause::at("checking all pages");
     cluster.proxy(1).set(Link::Open);
     two.until_blames(1, "no_room_for_copy", "its WAL").await;
@@ -113,6 +114,11 @@ async fn a_newcomer_waits_for_room_for_the_copy_and_for_the_commands() {
     let pause = Pause::at("checking all pages");
     let two = Newcomer::start(&cluster, 2);
     two.until_blames(2, "no_room_for_copy", "disk space").await;
+    until("the leader points to the node", || {
+        blames(&one, 2, "needs_copy")
+    })
+    .await;
+    assert!(!has_problem(&one, "member_rejects_entries"));
 
     // The copy fits now, but the commands during its check do not.
     disk.resize(40);

@@ -245,3 +245,22 @@ async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
     let nodes = redeploy::<Emptied>(&cluster, nodes).await;
     assert_eq!(nodes[0].write(add("rice")).await, Ok(3));
 }
+
+#[tokio::test]
+async fn a_node_warns_of_a_table_that_its_steps_leave_broken() {
+    with_steps!(
+        Dropped,
+        "CREATE TABLE folders (id INTEGER PRIMARY KEY); CREATE TABLE links (folder REFERENCES folders)",
+        "DROP TABLE folders"
+    );
+    let cluster = Cluster::new(1);
+    let _node = start::<Dropped>(&cluster, 1).await;
+    logged("commands cannot change the table `links` (no such table: main.folders)").await;
+}
+
+#[tokio::test]
+async fn a_step_is_told_how_to_drop_the_table_of_a_migration_tool() {
+    with_steps!(Tidy, "CREATE TABLE a (b)", "DROP TABLE _sqlx_migrations");
+    let stop = refusal::<Tidy>(&Cluster::new(1), 1).await;
+    assert_stop(&stop, StopKind::InvalidSettings, 2, "`IF EXISTS`");
+}

@@ -84,6 +84,10 @@ impl fmt::Display for Cascade {
                 "dropping `{parent}` would fail, because rows of `{child}` reference it"
             ),
         }?;
-        f.write_str(". To keep these rows, begin the step with `PRAGMA foreign_keys=OFF;`. Otherwise, delete them first")
+        write!(
+            f,
+            ". To rebuild `{parent}` and keep these rows, begin the step with `PRAGMA foreign_keys=OFF;`. To drop it for good, \
+             first drop `{child}` or its foreign key"
+        )
     }
 }

@@ -39,6 +39,8 @@ pub(super) enum Event {
     PauseOver,
     /// The WAL has grown beyond [`LARGE_WAL`], or has been checkpointed since.
     WalIsLarge(bool),
+    /// The disk lacks room for the WAL of the copies that were in progress.
+    CopiesAborted,
     Failed(DatabaseError),
 }
 
@@ -121,7 +123,7 @@ fn run(wal: &Wal, gate: &ReadGate, jobs: &Receiver<Job>, notify: &impl Fn(Event)
             is_large = !is_large;
             notify(Event::WalIsLarge(is_large));
         }
-        limit_copies(wal, size);
+        limit_copies(wal, size, notify);
         if next.is_none_or(|it| Instant::now() < it) || drain.must_wait(wal, size) {
             continue;
         }
@@ -136,7 +138,7 @@ fn run(wal: &Wal, gate: &ReadGate, jobs: &Receiver<Job>, notify: &impl Fn(Event)
 }
 
 /// Aborts the copies once the WAL has taken half of the free space. Its checkpoint can need the other half.
-fn limit_copies(wal: &Wal, size: WalSize) {
+fn limit_copies(wal: &Wal, size: WalSize, notify: &impl Fn(Event)) {
     if wal.has_copy() && size.pending > wal.free_disk_space() {
         warn!(
             megabytes = size.pending / 1_000_000,
@@ -144,6 +146,7 @@ fn limit_copies(wal: &Wal, size: WalSize) {
              space, or reduce the writes"
         );
         wal.abort_copies();
+        notify(Event::CopiesAborted);
     }
 }
 

@@ -1,21 +1,27 @@
 //! [`Donor`]: what a node does for the members that copy its database.
 
+use std::time::{Duration, Instant};
+
 use raftbare::replica::Replica;
 
 use super::database::Database;
 use super::open::SqliteEngine;
 use crate::Problem;
 use crate::backend::retention;
+use crate::cluster::problem_table::{DONOR_LACKS_ROOM, NEEDS_COPY};
 use crate::storage::database::log_queue::LogQueue;
 use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
 /// The bounds of the log that waits in memory for a member. Between them, that log may grow to the size of the database.
 const LOG_BYTES: (u64, u64) = (64 << 20, 256 << 20);
+/// How long the status shows that a copy was aborted. That outlasts the longest pause before the member's next attempt.
+const LACK_OF_ROOM_SHOWN: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(super) struct Donor {
     feeds: Vec<Feed>,
+    lacks_room_until: Option<Instant>,
 }
 
 /// Passes the applied entries to one transfer, without a gap.
@@ -80,18 +86,30 @@ impl Donor {
             && replica.log_bytes_after(start) < retention::memory_limit(max_bytes)
     }
 
-    /// Removes the complaints about members that take no entries from this leader only because they copy its database.
-    pub(super) fn excuse_receivers(
+    /// Call this when the copies were aborted, because the disk lacks room for the WAL.
+    pub(super) fn record_lack_of_room(&mut self) {
+        self.lacks_room_until = Some(Instant::now() + LACK_OF_ROOM_SHOWN);
+    }
+
+    /// Adds this node's lack of room, and explains the members that take no entries because they need a copy.
+    pub(super) fn add_problems(
         &self,
         replica: &Replica<Payload>,
         wal: &Wal,
         problems: &mut Vec<Problem>,
     ) {
-        if wal.has_copy() || !self.feeds.is_empty() {
-            problems.retain(|it| match *it {
-                Problem::MemberTakesNothing(id) => !retention::needs_snapshot(replica, id),
-                _ => true,
-            });
+        let is_sending = wal.has_copy() || !self.feeds.is_empty();
+        problems.retain_mut(|problem| match *problem {
+            Problem::MemberTakesNothing(node) if retention::needs_snapshot(replica, node) => {
+                let trouble = NEEDS_COPY;
+                *problem = Problem::Troubled { node, trouble };
+                !is_sending
+            }
+            _ => true,
+        });
+        if self.lacks_room_until.is_some_and(|it| Instant::now() < it) {
+            let (node, trouble) = (replica.node().id(), DONOR_LACKS_ROOM);
+            problems.push(Problem::Troubled { node, trouble });
         }
     }
 }

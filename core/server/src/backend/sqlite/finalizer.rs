@@ -55,7 +55,7 @@ impl Finalizer {
                 _ => 0,
             }
         })?;
-        dry_run.warn_of_defaults();
+        dry_run.log_warnings();
         Ok(Self {
             id: node.id(),
             mismatch: None,

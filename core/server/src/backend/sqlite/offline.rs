@@ -51,7 +51,8 @@ pub fn import<D: Database>(
 pub fn rehearse<D: Database>(backup: impl AsRef<Path>) -> Result<u32, Stop> {
     let (backup, copy) = (backup.as_ref(), temporary(&std::env::temp_dir()));
     let schema = Schema::of::<D>();
-    DryRun::of(schema)?;
+    let dry_run = DryRun::of(schema)?;
+    dry_run.log_warnings();
     let result = open_copy(backup, &copy).and_then(|connection| {
         open::check(schema, &connection)?;
         let version = schema::version(&connection)?;
@@ -60,10 +61,14 @@ pub fn rehearse<D: Database>(backup: impl AsRef<Path>) -> Result<u32, Stop> {
     let _ = files::remove(&copy);
     let (backup, copy, len) = (backup.display(), copy.display(), schema.steps.len() as u32);
     match result.map_err(|it| explain(&it, &format!("rehearse on {copy}, a copy of {backup}")))? {
-        (_, Some(it)) => Err(Stop::usage(format!(
-            "step {} of SCHEMA fails on {backup}: {}. Correct the step, or the rows",
-            it.step, it.error
-        ))),
+        (version, Some(it)) => {
+            // No rows can cure a statement that steps may not use.
+            dry_run.check_pending(|| version)?;
+            Err(Stop::usage(format!(
+                "step {} of SCHEMA fails on {backup}: {}. Correct the step, or the rows",
+                it.step, it.error
+            )))
+        }
         (version, None) => len.checked_sub(version).ok_or_else(|| {
             let text = format!(
                 "{backup} has run {version} steps, but SCHEMA has {len}: use a newer binary"

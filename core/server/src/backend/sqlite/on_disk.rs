@@ -149,6 +149,9 @@ impl<D: Database> SqliteBackend<D> {
             open.roll_back(&self.files, engine)?;
         }
         open.handle_events(engine)?;
+        if std::mem::take(&mut open.has_aborted_copies) {
+            self.donor.record_lack_of_room();
+        }
         let needs_copy = self.step_copies(engine, check, now_ms)?;
         engine.step_upgrade(now_ms);
         self.other_libraries = engine.other_libraries().collect();
@@ -307,7 +310,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         if let Some(open) = &self.open {
             open.page_check.add_problems(self.id, problems);
             self.donor
-                .excuse_receivers(engine.replica(), &open.wal, problems);
+                .add_problems(engine.replica(), &open.wal, problems);
             if open.is_wal_large {
                 let trouble = match open.wal.has_copy() {
                     true => WAL_HELD_BY_COPY,

@@ -41,6 +41,8 @@ pub(super) struct OpenDatabase<D> {
     pub(super) wal: Arc<Wal>,
     /// Whether the WAL is so long that the status should say so.
     pub(super) is_wal_large: bool,
+    /// Whether copies were aborted for lack of room, until the backend takes this.
+    pub(super) has_aborted_copies: bool,
     events: Receiver<Event>,
     /// The bookmark of the last commit.
     cursor: MetadataCursor,
@@ -70,6 +72,7 @@ impl<D: Database> OpenDatabase<D> {
             checkpoints: Checkpoints::start(wal.clone(), gate, move |it| event_sender.send(it))?,
             wal,
             is_wal_large: false,
+            has_aborted_copies: false,
             events,
             cursor: resume(connection, engine)?,
         })
@@ -110,6 +113,7 @@ impl<D: Database> OpenDatabase<D> {
                 }
                 Event::PauseOver => engine.set_paused(false),
                 Event::WalIsLarge(is_large) => self.is_wal_large = is_large,
+                Event::CopiesAborted => self.has_aborted_copies = true,
                 Event::Failed(error) => return Err(error),
             }
         }
@@ -167,7 +171,8 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
     match schema::first_changed(connection, schema.steps)? {
         None => warn_of_edits(schema, connection),
         Some((number, text)) => Err(DatabaseError::wrong_binary(format!(
-            "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
+            "step {number} of SCHEMA has changed since it has run, or the cluster has run a correction: use a binary whose \
+                 step is {text:?}, and add a new step at the end for any change. If \
                  `raftbare_schema` of another member shows that it has run the text in this binary, move the files \
                  `state.sqlite*` aside instead: this node then copies a member's database"
         ))),

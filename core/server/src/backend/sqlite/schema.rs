@@ -167,8 +167,9 @@ fn rebuild(
         match after.iter().find(|it| !before.contains(it)) {
             None => Ok(()),
             Some((child, parent)) => Err(user_error(format!(
-                "`{child}` references the missing table `{parent}`. References follow a renamed table, so create the new \
-                 table under another name, copy the rows, drop the old table, and then rename the new table"
+                "`{child}` references the missing table `{parent}`. Drop that foreign key, too, or rebuild the \
+                 table. References follow a renamed table, so create the new table under another name, copy the rows, drop \
+                 the old table, and then rename the new table"
             ))),
         }
     })

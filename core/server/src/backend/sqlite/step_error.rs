@@ -5,6 +5,7 @@ use std::fmt;
 use rusqlite::{Error, ErrorCode};
 
 use super::functions::IN_COMMAND;
+use crate::storage::database::catalog;
 
 /// The most characters of a statement in a message.
 const EXCERPT_CHARS: usize = 60;
@@ -43,11 +44,9 @@ impl fmt::Display for StepError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let code = self.error.sqlite_error_code();
         let is_refused = code == Some(ErrorCode::AuthorizationForStatementDenied);
-        let reason = match &self.error {
-            _ if is_refused => "a step may not use this statement".to_owned(),
-            // The whole error would repeat the rest of the step.
-            Error::SqlInputError { msg, .. } => msg.clone(),
-            error => error.to_string(),
+        let reason = match is_refused {
+            true => "a step may not use this statement".to_owned(),
+            false => message_of(&self.error),
         };
         let reason = reason.replace(IN_COMMAND, IN_STEP);
         f.write_str(&reason.replace(TIME_IN_COMMAND, ""))?;
@@ -57,7 +56,19 @@ impl fmt::Display for StepError {
                 write!(f, ". {}", alternative(excerpt))?;
             }
         }
+        let missing = reason.strip_prefix("no such table: ");
+        if missing.is_some_and(catalog::is_tool_table) {
+            f.write_str(". Only an imported file has the table of a migration tool, so drop it with `IF EXISTS`")?;
+        }
         Ok(())
+    }
+}
+
+/// Returns SQLite's message. The whole error would repeat the rest of the SQL.
+pub(super) fn message_of(error: &Error) -> String {
+    match error {
+        Error::SqlInputError { msg, .. } => msg.clone(),
+        error => error.to_string(),
     }
 }
 

@@ -11,7 +11,7 @@ use tracing::warn;
 use super::schema::{self, Schema};
 use super::step_error::StepError;
 use super::writer::Writer;
-use super::{defaults, functions};
+use super::{broken_tables, defaults, functions};
 use crate::storage::database::catalog::{self, Object};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::{Stop, StopKind};
@@ -21,8 +21,8 @@ use crate::{Stop, StopKind};
 pub(super) struct DryRun {
     /// Whether a step violates a constraint unless the database has rows from commands or from an import.
     pub(super) needs_rows: bool,
-    /// Why each of these column defaults fails in a command.
-    failing_defaults: Vec<String>,
+    /// The column defaults and the tables at which commands would fail, each as a sentence.
+    warnings: Vec<String>,
     /// The first step that breaks a rule for steps, although plain SQLite runs all steps.
     refused: Option<Refused>,
 }
@@ -66,7 +66,10 @@ impl DryRun {
             return Err(failed(error.clone()));
         }
         let defaults = defaults::check(&writer).unwrap_or_default();
-        this.failing_defaults = defaults.into_values().flatten().collect();
+        let warn_of = |reason| format!("inserts must not omit a column, because {reason}");
+        this.warnings = defaults.into_values().flatten().map(warn_of).collect();
+        this.warnings
+            .extend(broken_tables::find(&writer.connection).unwrap_or_default());
         Ok(this)
     }
 
@@ -78,9 +81,9 @@ impl DryRun {
         }
     }
 
-    pub(super) fn warn_of_defaults(&self) {
-        for reason in &self.failing_defaults {
-            warn!("inserts must not omit a column, because {reason}");
+    pub(super) fn log_warnings(&self) {
+        for warning in &self.warnings {
+            warn!("{warning}");
         }
     }
 }

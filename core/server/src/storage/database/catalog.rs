@@ -29,9 +29,14 @@ pub(crate) struct Object {
 
 impl Object {
     fn belongs_to_migration_tool(&self) -> bool {
-        let table = self.table.to_ascii_lowercase();
-        TOOL_TABLES.iter().any(|it| table.contains(it))
+        is_tool_table(&self.table)
     }
+}
+
+/// Returns whether a table is named like those in which migration tools record their progress.
+pub(crate) fn is_tool_table(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    TOOL_TABLES.iter().any(|it| name.contains(it))
 }
 
 impl fmt::Display for Object {
