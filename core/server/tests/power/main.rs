@@ -47,7 +47,7 @@ async fn the_entries_after_a_copy_are_durable_before_the_snapshot_that_needs_the
     let node = &cluster.nodes[&3];
     let record = fs::read(node.record()).unwrap();
     let events = record::events(&record, node.disk().metadata().unwrap().ino());
-    let labels: Vec<_> = events.iter().map(|it| it.label()).collect();
+    let labels: Vec<_> = events.iter().map(record::Event::label).collect();
     let installed = labels.iter().rposition(|it| it == "rename to state.sqlite");
     let labels = &labels[installed.unwrap()..];
     let marker = labels.iter().position(|it| it == "rename to snapshot-");

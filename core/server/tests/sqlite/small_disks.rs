@@ -31,7 +31,7 @@ fn is_in_namespace(name: &str) -> bool {
         // The test harness would hide the output of `eprintln!`.
         let reason =
             "skipped: the test of a small disk needs user namespaces, `unshare` and `mount`";
-        writeln!(stderr(), "{reason}").unwrap();
+        let _ = writeln!(stderr(), "{reason}");
         return false;
     }
     let test = this_test(&format!("small_disks::{name}"), &());

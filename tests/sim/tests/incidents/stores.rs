@@ -17,7 +17,7 @@ fn delete_stores(cluster: &mut Cluster, ids: &[u64]) {
 #[track_caller]
 fn writes(cluster: &mut Cluster, id: u64) -> bool {
     let write = cluster.call(id, |it, now_ms| it.write_command(&(), now_ms));
-    let read = cluster.call(id, |it, now_ms| it.read(now_ms));
+    let read = cluster.call(id, raftbare_service::engine::Engine::read);
     cluster.pass(10_001);
     assert!(cluster.answers[&(id, read.unwrap())].is_ok());
     cluster.answers[&(id, write.unwrap())].is_ok()
