@@ -340,7 +340,8 @@ impl ControlPlane {
     ) -> Option<Departure> {
         let handover = self.handover.as_mut()?;
         let slow_ms = Timing::of(engine).slow_clock(now_ms);
-        handover.poll(engine.replica_mut(), slow_ms)
+        let is_refused = |id| self.tolerance.is_refused(id);
+        handover.poll(engine.replica_mut(), &is_refused, slow_ms)
     }
 
     /// Returns whether the cluster would survive the next failure.

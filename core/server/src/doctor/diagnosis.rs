@@ -75,9 +75,9 @@ pub enum Condition {
     VolumeMissing,
     /// The cluster to which a witness belongs is gone.
     Retired,
-    /// A listed peer was removed on purpose.
+    /// A listed peer was removed on purpose, or has moved.
     Decommissioned,
-    /// A listed peer is meant to be a member.
+    /// A listed peer is meant to be a member, and has not moved. After a move, it would be an older copy.
     Needed,
     /// A listed peer is meant to be a member, but the cluster refuses its data directory.
     Refused,
@@ -112,8 +112,8 @@ impl fmt::Display for Condition {
             Self::NoCorrectBinary => "no binary can complete the command",
             Self::VolumeMissing => "the node has started without its volume",
             Self::Retired => "the cluster of that witness is gone for good, as after a restore",
-            Self::Decommissioned => "you have removed it for good",
-            Self::Needed => "it is meant to be a member",
+            Self::Decommissioned => "you have removed it for good, or moved it to another address",
+            Self::Needed => "it is meant to be a member, and no copy of its data directory runs at another address",
             Self::Refused => "it is meant to be a member, but exits because it was removed",
             Self::WrongState => "its backup shows the wrong state",
             Self::RightState => "its backup shows the right state",
@@ -191,8 +191,21 @@ impl Diagnosis {
     }
 
     pub(super) fn step(&mut self, step: impl Into<Option<Step>>) {
-        let step = step.into().filter(|it| !self.steps.contains(it));
-        self.steps.extend(step);
+        let Some(mut step) = step.into().filter(|it| !self.steps.contains(it)) else {
+            return;
+        };
+        // Each restore begins a cluster of its own, so only one step may offer that.
+        let is_restore = |it: &Step| it.remedy.action == Action::Restore;
+        if self
+            .steps
+            .iter()
+            .any(|it| it.alternatives.iter().any(is_restore))
+        {
+            step.alternatives.retain(|it| !is_restore(it));
+        }
+        if !self.steps.contains(&step) {
+            self.steps.push(step);
+        }
     }
 
     /// Orders the steps: save data, repair in place, bring nodes back, and only then take nodes down or out.

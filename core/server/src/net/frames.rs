@@ -101,6 +101,7 @@ pub async fn read_frame(from: &mut (impl AsyncRead + Unpin), max: usize) -> io::
         // handshake.
         return Err(invalid(match len.to_le_bytes() {
             [0x15 | 0x16, 3, ..] => "the other end uses TLS: switch it on here, too, or off there",
+            [b'H', b'T', b'T', b'P', ..] => "the other end is an HTTP server: check the port",
             _ => "a frame is too long",
         }));
     }
@@ -193,6 +194,12 @@ mod tests {
             write_frame(&mut bytes, &[1; 101], 101).await.unwrap();
             assert!(read_frame(&mut &bytes[..], MAX).await.is_err());
         });
+    }
+
+    #[test]
+    fn an_http_server_is_recognized() {
+        let error = block_on(read_frame(&mut &b"HTTP/1.1 400"[..], MAX)).unwrap_err();
+        assert!(error.to_string().contains("HTTP server"), "{error}");
     }
 
     #[test]

@@ -195,6 +195,30 @@ async fn a_refused_leader_hands_over_so_that_a_restarted_node_returns() {
 }
 
 #[tokio::test]
+async fn a_follower_with_invalid_files_counts_as_lost_and_is_the_last_choice_as_a_successor() {
+    // On a busy machine, a transfer can fail, and then any node can win.
+    for _ in 0..5 {
+        let (mut cluster, authority) = running().await;
+        let leader = cluster.leader().await;
+        // Of equal followers, a leader would choose the last.
+        let followers = Vec::from_iter((1..=3).filter(|id| *id != leader));
+        let (healthy, expired) = (followers[0], followers[1]);
+        authority.certify(&format!("node-{expired}"), HOST, 2020);
+        until("no other member can be spared", || {
+            let tolerance = cluster[leader].status().fault_tolerance;
+            let reason = format!("node {expired} has invalid TLS files");
+            !tolerance.survives_any_loss() && tolerance.to_string().contains(&reason)
+        })
+        .await;
+        cluster.stop(leader).await;
+        if cluster.leader().await == healthy {
+            return;
+        }
+    }
+    panic!("the node with the invalid files always takes over");
+}
+
+#[tokio::test]
 async fn the_leader_stays_if_all_certificates_expire_together() {
     let (cluster, authority) = running().await;
     for id in 1..=3 {

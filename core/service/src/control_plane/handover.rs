@@ -1,5 +1,6 @@
 //! [`Handover`]: transfers the leadership during a graceful shutdown, and decides when the node can stop.
 
+use raftbare::NodeId;
 use raftbare::replica::{Payload, Replica};
 
 use super::term::has_committed_in_term;
@@ -43,13 +44,14 @@ impl Handover {
         }
     }
 
-    /// Returns how the node leaves, if it can stop now.
+    /// Returns how the node leaves, if it can stop now. A server that its peers refuse would have to hand over again.
     pub(super) fn poll<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
+        is_refused: &impl Fn(NodeId) -> bool,
         now_ms: u64,
     ) -> Option<Departure> {
-        if !self.can_stop(replica, now_ms) {
+        if !self.can_stop(replica, is_refused, now_ms) {
             return None;
         }
         let node = replica.node();
@@ -61,14 +63,23 @@ impl Handover {
         }
     }
 
-    fn can_stop<P: Payload>(&mut self, replica: &mut Replica<P>, now_ms: u64) -> bool {
-        let has_ended = self.transfer.hand_over(replica, now_ms);
+    fn can_stop<P: Payload>(
+        &mut self,
+        replica: &mut Replica<P>,
+        is_refused: &impl Fn(NodeId) -> bool,
+        now_ms: u64,
+    ) -> bool {
+        let has_ended = self
+            .transfer
+            .hand_over_avoiding(replica, is_refused, now_ms);
         let node = replica.node();
         if node.role().is_leader() {
             self.led_ms = replica.servers().next().map(|_| now_ms);
             if has_ended && now_ms < self.retry_until_ms {
                 self.transfer = GracefulShutdown::new(now_ms, ELECTION_MS);
-                return self.transfer.hand_over(replica, now_ms);
+                return self
+                    .transfer
+                    .hand_over_avoiding(replica, is_refused, now_ms);
             }
             return has_ended;
         }

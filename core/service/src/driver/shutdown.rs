@@ -29,6 +29,16 @@ impl GracefulShutdown {
     /// Transfers the leadership if this node has it. Call this before each turn, until it returns `true`: then the
     /// cluster no longer needs this node.
     pub fn hand_over<P: Payload>(&mut self, replica: &mut Replica<P>, now_ms: u64) -> bool {
+        self.hand_over_avoiding(replica, &|_| false, now_ms)
+    }
+
+    /// Like [`hand_over`](Self::hand_over), but tries the servers to avoid last.
+    pub(crate) fn hand_over_avoiding<P: Payload>(
+        &mut self,
+        replica: &mut Replica<P>,
+        is_avoided: &impl Fn(NodeId) -> bool,
+        now_ms: u64,
+    ) -> bool {
         let node = replica.node();
         if !node.role().is_leader() {
             return node.leader_id().is_some() || now_ms >= self.end_ms;
@@ -38,7 +48,7 @@ impl GracefulShutdown {
         }
         // The node with the longest log can take over at once. An unresponsive target costs a few heartbeats.
         let others = replica.servers().filter(|id| !self.tried.contains(id));
-        let Some(next) = others.max_by_key(|id| node.match_index(*id)) else {
+        let Some(next) = others.max_by_key(|id| (!is_avoided(*id), node.match_index(*id))) else {
             return true;
         };
         self.tried.push(next);

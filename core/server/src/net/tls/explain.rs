@@ -44,7 +44,7 @@ impl Defect {
             ),
             _ if is_foreign(error) => new(
                 &format!("is not from the authority in {}", ca.display()),
-                "make one with this authority",
+                "make one with this authority, or replace that file if it does not have the cluster's CA",
             ),
             _ => new(
                 "cannot be used",

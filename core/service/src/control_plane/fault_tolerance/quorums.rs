@@ -61,6 +61,12 @@ impl Evidence<'_> {
         self.reports.get(&id).is_some_and(|it| it.lacks_store)
     }
 
+    /// Such a server still has its open links, but a member that restarts cannot connect to it again.
+    fn is_refused(&self, id: u64) -> bool {
+        let report = self.reports.get(&id);
+        report.is_some_and(|it| it.admission != Admission::Accepted)
+    }
+
     /// Returns the worst state that a server has heard from this witness.
     fn storage(&self, id: u64) -> Option<Storage> {
         let latencies = self.reports.values().filter_map(|it| it.witnesses.get(&id));
@@ -85,7 +91,9 @@ impl Evidence<'_> {
         let counts = |id: u64| {
             let is_fit = match self.storage(id) {
                 Some(storage) => has_witnesses && usable.contains(&storage),
-                None => !self.lagging.contains(&id) && !self.lacks_store(id),
+                None => {
+                    !self.lagging.contains(&id) && !self.lacks_store(id) && !self.is_refused(id)
+                }
             };
             is_fit && id != lost && (id == server || report.reaches(id))
         };

@@ -178,6 +178,12 @@ impl ToleranceTracker {
         accepted.map(|(id, _)| NodeId::new(id))
     }
 
+    /// Returns whether the last report of a server says that its peers cannot open new connections with it.
+    pub(crate) fn is_refused(&self, id: NodeId) -> bool {
+        let last = self.reports.get(&id.get());
+        last.is_some_and(|it| it.report.admission != Admission::Accepted)
+    }
+
     /// Returns the reports that echo a recent timestamp of this process, with their senders.
     fn fresh_reports(&self, own_id: u64, now_ms: u64) -> impl Iterator<Item = (u64, &Report)> {
         let recent = self.epoch + now_ms.saturating_sub(FRESH_MS)..=self.epoch + now_ms;
