@@ -17,8 +17,7 @@ use crate::traffic::{CLIENTS, Traffic};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// The number of jobs, of 500 bytes each. A million need 2 GB of disk. With 20 million on two cores,
-    /// the clients write faster than a node can join
+    /// The number of jobs, of 500 bytes each. A million need 2 GB of disk
     #[arg(default_value_t = 2_000_000, value_parser = clap::value_parser!(u64).range(1_000..))]
     jobs: u64,
     /// The address space of each node, in MB, as for `ulimit -v`
