@@ -11,7 +11,9 @@ use raftbare_server::{Monitor, Problem, Stop};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::cluster::{Cluster, Node, assert_invalid, compact, deploy, names, running, start};
+use crate::cluster::{
+    Cluster, Node, assert_invalid, compact, deploy, has_problem, names, running, start,
+};
 use crate::scripts::{Scripts, add, ballast, script};
 
 /// A node that is starting, and needs a copy of the database.
@@ -231,6 +233,31 @@ async fn a_node_that_fails_at_a_command_after_the_copy_takes_a_newer_copy() {
     drop(pause);
     assert_eq!(names(&two.joined().await).await, "milk,tea");
     assert_eq!(log::count(&check_of(&cluster, 2)), 2);
+}
+
+/// A member with release 0.1.5 or older looks like this to the leader.
+#[tokio::test]
+async fn the_snapshot_waits_for_a_member_that_gets_no_entries_with_its_copy() {
+    let cluster = Cluster::new(1).with_proxies();
+    let one = donor(&cluster, 1).await;
+    let pause = Pause::at(&check_of(&cluster, 2));
+    let two = Newcomer::start(&cluster, 2);
+    logged(&check_of(&cluster, 2)).await;
+    let has_no_transfer = async || {
+        cluster.proxy(1).set(Link::Cut);
+        sleep(Duration::from_millis(200)).await;
+        cluster.proxy(1).set(Link::Open);
+        sleep(Duration::from_secs(1)).await;
+        has_problem(&one, "needs_copy").then_some(())
+    };
+    until_some("the transfer has ended", has_no_transfer).await;
+    for _ in 0..12 {
+        one.write(ballast()).await.unwrap();
+    }
+    one.write(add("milk")).await.unwrap();
+    drop(pause);
+    assert_eq!(names(&two.joined().await).await, "milk");
+    assert_eq!(log::count(&check_of(&cluster, 2)), 1);
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
