@@ -137,14 +137,16 @@ impl Flows {
     }
 
     /// The followers that have not been sent all entries up to `end`, each with the index of the last entry that was
-    /// sent, as far as one more call may be in flight to them.
+    /// sent, as far as one more call may be in flight to them. What was sent before `term` says nothing about them.
     pub(crate) fn unfinished_repairs(
         &self,
+        term: Term,
         end: LogIndex,
         window: usize,
     ) -> impl Iterator<Item = (NodeId, LogIndex)> {
+        let is_current = self.term == Some(term);
         self.rows.iter().filter_map(move |row| {
-            let sent = row.sent.filter(|&sent| sent < end)?;
+            let sent = row.sent.filter(|&sent| is_current && sent < end)?;
             row.has_room(window).then_some((row.id, sent))
         })
     }

@@ -273,7 +273,8 @@ impl<P: Payload> Replica<P> {
             None => self.node.log().last_position().index,
         };
         let window = self.output.options.max_calls_in_flight;
-        for (to, sent) in self.output.flows.unfinished_repairs(end, window) {
+        let term = self.node.current_term();
+        for (to, sent) in self.output.flows.unfinished_repairs(term, end, window) {
             self.node.continue_repair(to, sent);
         }
     }

@@ -63,7 +63,7 @@ fn no_guarantee_is_broken_with_payloads_of_any_length() {
 #[test]
 fn no_guarantee_is_broken_in_heavy_worlds() {
     let (mut steps, mut seen) = (0, Vec::new());
-    for seed in 0..16 {
+    for seed in 0..20 {
         let heavy = HeavyWorld::of_seed(seed);
         let mut world = heavy.start::<Box<[u8]>>(seed, None);
         let verdict = world
