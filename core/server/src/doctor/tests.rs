@@ -169,7 +169,7 @@ fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
         .gives("member_silent database_corrupt: CheckDisk1 | AllLost Restore1; Start2");
     cluster("sss").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; Replace1 via2");
     cluster("ss").troubled(1, 1, STORE_MISSING).troubled(2, 2, STORE_MISSING)
-        .gives("store_missing: Backup1; Backup2; MountVolume1 | AllLost Restore1; MountVolume2");
+        .gives("store_missing store_missing: Backup1; Backup2; MountVolume1 | AllLost Restore1; MountVolume2");
     cluster("s").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; MountVolume1 | AllLost Restore1");
     cluster("sss").down(3).troubled(2, 2, STORE_MISSING)
         .gives("member_silent store_missing: Backup2; Start3 | Lost Replace3 via1; MountVolume2");

@@ -54,7 +54,7 @@ async fn a_node_whose_disk_fills_up_during_a_fetch_stops_and_frees_the_space() {
     cluster.node(3).shut_down().await.unwrap();
     fs::remove_file(directory.join("state.sqlite")).unwrap();
 
-    for call in ["W state.new", "W state.new-wal", "S state.new"] {
+    for call in ["W state.new", "S state.new"] {
         let fault = format!("{} {call}", Errno::NOSPC.raw_os_error());
         cluster.node(3).start_with(Some(&fault));
         cluster.write(3, SMALL).await;

@@ -221,7 +221,7 @@ async fn wrong_settings_are_explained() {
     )
     .await;
     assert_eq!(code, 2);
-    assert!(text.contains("`localhost` is not HOST:PORT"), "{text}");
+    assert!(text.contains("`localhost` has no port"), "{text}");
 }
 
 #[tokio::test]

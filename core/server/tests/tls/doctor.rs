@@ -200,14 +200,15 @@ async fn a_follower_with_invalid_files_counts_as_lost_and_is_the_last_choice_as_
     for _ in 0..5 {
         let (mut cluster, authority) = running().await;
         let leader = cluster.leader().await;
+        let tolerance = || cluster[leader].status().fault_tolerance;
+        until("all links are open", || tolerance().survives_any_loss()).await;
         // Of equal followers, a leader would choose the last.
         let followers = Vec::from_iter((1..=3).filter(|id| *id != leader));
         let (healthy, expired) = (followers[0], followers[1]);
         authority.certify(&format!("node-{expired}"), HOST, 2020);
         until("no other member can be spared", || {
-            let tolerance = cluster[leader].status().fault_tolerance;
             let reason = format!("node {expired} has invalid TLS files");
-            !tolerance.survives_any_loss() && tolerance.to_string().contains(&reason)
+            !tolerance().survives_any_loss() && tolerance().to_string().contains(&reason)
         })
         .await;
         cluster.stop(leader).await;

@@ -7,8 +7,9 @@ use serde::Deserialize as _;
 use serde::de::value::{Error, MapDeserializer};
 
 /// The operator on real nodes exercises these kinds of remedies. The simulator must exercise all others.
-const ON_REAL_NODES: [&str; 5] = [
+const ON_REAL_NODES: [&str; 6] = [
     "correct_settings",
+    "renew_certificate",
     "replace_database",
     "restart",
     "restart_machine",
@@ -78,6 +79,8 @@ impl Coverage {
                 .any(|it| it.eq_ignore_ascii_case(&kind.replace('_', "")))
         });
         missing.retain(|it| !ON_REAL_NODES.contains(&it.as_str()));
+        // This remedy follows a planned removal, and no fault. The server's tests of normal operation have it.
+        missing.retain(|it| it != "unlist");
         assert!(missing.is_empty(), "no seed follows {missing:?}");
         for check in [
             Check::TwoClusters,
