@@ -86,6 +86,11 @@ fn perform_on(site: &mut Site, advice: &Advice, step: &Step, host: u64) -> Outco
             site.servers().for_each(|host| _ = restart(site, host));
             Done
         }
+        // A node does not start with a key that is not its certificate's, and names both files.
+        Action::CorrectSettings if advice.mentions(&format!("host-{host}.key")) => {
+            certificates::renew(site, host);
+            restart(site, host)
+        }
         Action::CorrectSettings => Impossible,
         Action::RenewCertificate if site[host].has_bad_certificate => {
             certificates::renew(site, host);

@@ -142,6 +142,10 @@ impl Advice {
             .any(|it| it.kind == kind && it.node == Some(node))
     }
 
+    pub(super) fn mentions(&self, file: &str) -> bool {
+        self.causes.iter().any(|it| it.fact.contains(file))
+    }
+
     pub(super) fn names(&self, kind: &str) -> bool {
         self.causes.iter().any(|it| it.kind == kind)
     }
