@@ -70,6 +70,8 @@ impl Rust {
             .args(["check", "--locked", "--target-dir"])
             .arg(self.directory.join("build"))
             .env("RUSTC", self.directory.join("bin/rustc"));
+        // rustup points this to its own toolchain. A compiler of the same version would load that one, with its sysroot.
+        command.env_remove("LD_LIBRARY_PATH");
         command
     }
 }
