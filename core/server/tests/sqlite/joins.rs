@@ -166,16 +166,19 @@ async fn a_node_says_that_it_applies_more_slowly_than_the_commands_arrive() {
     let pause = Pause::at(&check_of(&cluster, 2));
     let two = Newcomer::start(&cluster, 2);
     logged(&check_of(&cluster, 2)).await;
-    // Each of these commands takes 1.5 s at the newcomer, which even a busy leader outruns.
-    let mut command = slow_at(&cluster, 2);
-    command.extend(vec![command[0].clone(); 4]);
-    for _ in 0..12 {
-        one.write(command.clone()).await.unwrap();
+    // The newcomer needs longer for these commands than the test waits, so it cannot reach any snapshot after them.
+    let dawdle = slow_at(&cluster, 2)[..1].to_vec();
+    for _ in 0..450 {
+        one.write(dawdle.clone()).await.unwrap();
+    }
+    // By the second snapshot, the newcomer has heard of the first.
+    for _ in 0..2 {
+        compact(&cluster, &one, &[1]).await;
     }
     drop(pause);
     let write = async {
         loop {
-            one.write(command.clone()).await.unwrap();
+            one.write(ballast()).await.unwrap();
             sleep(Duration::from_millis(300)).await;
         }
     };
