@@ -105,23 +105,15 @@ impl<M: StateMachine> Client<M> {
         Self::connect_with(nodes.into_iter().map(Into::into).collect(), Some(tls)).await
     }
 
-    /// As [`open`](Self::open), but fails with [`Error::TimedOut`] if no node can be reached.
-    #[deprecated(
-        since = "0.1.6",
-        note = "use `open`, whose error has each address and its cause"
-    )]
+    /// Deprecated: use [`open`](Self::open). This fails with [`Error::TimedOut`], and no cause, if no node can be reached.
     pub async fn connect<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
     ) -> Result<Self, Error> {
         Self::open(nodes).await.map_err(as_released)
     }
 
-    /// As [`open_tls`](Self::open_tls), but fails with [`Error::TimedOut`] if no node can be reached.
+    /// Deprecated: use [`open_tls`](Self::open_tls). This fails with [`Error::TimedOut`], and no cause, if no node can be reached.
     #[cfg(feature = "tls")]
-    #[deprecated(
-        since = "0.1.6",
-        note = "use `open_tls`, whose error has each address and its cause"
-    )]
     pub async fn connect_tls<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
         tls: Tls,

@@ -43,10 +43,6 @@ async fn main() -> Result<()> {
     }
 }
 
-#[allow(
-    deprecated,
-    reason = "this program is also built with earlier releases"
-)]
 async fn client(addresses: &[&str]) -> Result<()> {
     let client = Client::<Sum>::connect(addresses.to_vec()).await?;
     let client = client.with_timeout(TIMEOUT);

@@ -37,7 +37,7 @@ impl<'a> Address<'a> {
             ));
         }
         let split = text.rsplit_once(':').filter(|_| !text.ends_with(']'));
-        let Some((host, port)) = split.filter(|it| !it.1.is_empty()) else {
+        let Some((host, port)) = split.filter(|(_, port)| !port.is_empty()) else {
             return invalid("has no port: write it as HOST:PORT");
         };
         let Ok(port) = port.parse() else {

@@ -103,7 +103,7 @@ async fn clients_and_joining_nodes_take_the_addresses_of_a_peer_list() {
 #[tokio::test]
 async fn a_client_names_each_address_that_it_cannot_reach() {
     let closed = [ports::address(), ports::address()];
-    #[expect(deprecated, reason = "released programs match its error")]
+    // Released programs match this error.
     let released = Client::<Numbers>::connect(&closed);
     let (released, opened) = tokio::join!(released, Client::<Numbers>::open(&closed));
     assert_eq!(released.unwrap_err(), Error::TimedOut);

@@ -135,7 +135,7 @@ impl<'a> Nodes<'a> {
     /// Only a cluster whose members are listed serves the client of a service.
     async fn wait_for_membership(&self) -> Result<()> {
         Ok(
-            raftbare_server::Client::<Pairs>::open(self.processes.addresses.values())
+            raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
                 .await
                 .map(drop)?,
         )

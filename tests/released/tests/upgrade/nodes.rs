@@ -47,7 +47,7 @@ impl Nodes {
     /// Only a cluster with the new format serves the client of a service.
     pub(crate) async fn expect_new_format(&self) {
         let connect = async || {
-            raftbare_server::Client::<Pairs>::open(self.processes.addresses.values())
+            raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
                 .await
                 .ok()
         };
