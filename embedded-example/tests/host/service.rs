@@ -11,6 +11,7 @@ mod locks;
 #[path = "../../examples/pump/pump.rs"]
 mod pump;
 mod pumps;
+mod sessions;
 pub(crate) mod site;
 mod versions;
 mod watchdog;
@@ -199,39 +200,6 @@ fn no_write_is_lost_or_repeated_when_the_power_fails() {
     }
     let numbers = cluster.read(1).expect("all boards are on");
     assert_eq!(numbers, written);
-}
-
-#[test]
-fn a_board_can_restart_and_write_as_often_as_it_likes() {
-    let mut cluster = Cluster::started(3, 12);
-    for number in 1..=300 {
-        let id = 1 + number % 3;
-        cluster.boards.power_off(id);
-        cluster.power_on(id);
-        assert_eq!(cluster.write(id, 1), Ok(number + 1));
-    }
-    for number in 0..40 {
-        let id = 1 + number % 2;
-        cluster.boards.power_off(id);
-        cluster.power_on(id);
-        assert_eq!(cluster.write(id, 1), Ok(number + 302));
-    }
-    // Board 3 has not written for so long that the others have forgotten its last number.
-    assert_eq!(cluster.write(3, 1), Err(Error::TimedOut));
-    assert_eq!(cluster.write(3, 1), Ok(342));
-}
-
-#[test]
-fn boards_without_a_source_of_noise_apply_every_write() {
-    let mut cluster = Cluster::new(3, 13);
-    cluster.seed = Some(0);
-    (1..=3).for_each(|id| cluster.power_on(id));
-    for number in 0..30 {
-        let id = 1 + number % 3;
-        assert_eq!(cluster.write(id, 1), Ok(number + 1));
-        cluster.boards.power_off(id);
-        cluster.power_on(id);
-    }
 }
 
 #[test]

@@ -9,7 +9,7 @@ use super::Options;
 use super::error::{Error, RequestId, Response};
 use super::retry::{Probe, RETRY_MS, Retry, SMALL_COMMAND_BYTES, retry_at};
 use crate::random::Random;
-use crate::state::sessions::{FIRST_SEQ, SESSION_TTL_MS};
+use crate::state::sessions::{FIRST_SEQ, SESSION_TTL_MS, Sessions};
 
 /// The requests that have no response yet.
 #[derive(Debug)]
@@ -20,7 +20,9 @@ pub(super) struct Requests {
     /// Whether a write of the session has succeeded. Until then, writes must acknowledge nothing: otherwise the cluster
     /// would take the unknown session for an expired session.
     is_open: bool,
-    /// Whether the cluster has expired or evicted the session.
+    /// Whether this node's state has had the session. The leader's response can arrive before the entry that opens it.
+    was_in_table: bool,
+    /// Whether the cluster has expired or evicted the session, or can evict it soon.
     is_expired: bool,
     next_id: u64,
     /// The local time of the session's last write.
@@ -105,6 +107,7 @@ impl Requests {
             session,
             next_seq: FIRST_SEQ,
             is_open: false,
+            was_in_table: false,
             is_expired: false,
             // IDs start at random, so that late responses to an earlier process of this node match no request.
             next_id: session >> 1,
@@ -137,6 +140,7 @@ impl Requests {
             self.session = random.next();
             self.next_seq = FIRST_SEQ;
             self.is_open = false;
+            self.was_in_table = false;
             self.is_expired = false;
         }
         self.used_ms = now_ms;
@@ -152,6 +156,16 @@ impl Requests {
         });
         self.next_seq = self.next_seq.saturating_add(1);
         Ok(id)
+    }
+
+    /// Gives up the session before a table of `max` sessions evicts it, so that the next write opens a new session.
+    ///
+    /// That write can follow entries that this node has not applied yet, and each of them can open a session. Half of the
+    /// table is the margin for such entries.
+    pub(super) fn watch_eviction(&mut self, sessions: &Sessions, max: usize) {
+        let newer = sessions.used_since(self.session);
+        self.was_in_table |= newer.is_some();
+        self.is_expired |= self.was_in_table && newer.is_none_or(|newer| newer > max / 2);
     }
 
     /// Adds a write of a remote client, which has its own session.

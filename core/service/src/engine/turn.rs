@@ -124,6 +124,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             // After this snapshot, the node no longer needs the code for older versions.
             self.driver.save_soon();
         }
+        let state = self.driver.state();
+        if let Some(max) = state.max_sessions() {
+            self.requests.watch_eviction(state.sessions(), max);
+        }
 
         // Timeouts follow apply, so that a request that completes in this turn does not fail.
         let applied = self.applied();

@@ -168,6 +168,10 @@ impl<M: RawMachine> Replicated<M> {
         &self.metadata.sessions
     }
 
+    pub(crate) fn max_sessions(&self) -> Option<usize> {
+        self.max_sessions
+    }
+
     /// Returns the initial state, with the same session limit.
     pub(crate) fn blank(&self) -> Self
     where

@@ -114,6 +114,13 @@ impl Sessions {
         Some(self.0.get(position.ok()?)?.first_unacked)
     }
 
+    /// Returns how many other sessions would outlast this session in an eviction. `None` if the session is unknown.
+    pub(crate) fn used_since(&self, id: u64) -> Option<usize> {
+        let session = self.0.iter().find(|it| it.id == id)?;
+        let others = self.0.iter().filter(|it| it.id != id);
+        Some(others.filter(|it| it.used_ms >= session.used_ms).count())
+    }
+
     /// Continues a session from the log of an older application: see [`Predecessor`](crate::predecessor::Predecessor).
     pub(super) fn inherit(&mut self, last: LastWrite, now_ms: u64) {
         if let Some(session) = self.get_or_open(last.session, FIRST_SEQ, now_ms) {

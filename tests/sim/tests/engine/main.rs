@@ -161,6 +161,22 @@ fn a_node_that_cannot_read_a_command_waits_before_it() {
     assert_eq!(cluster.engine(1).read(0), Err(Error::Outdated));
 }
 
+/// A follower has the leader's response before it applies the entry that opens its session.
+#[test]
+fn a_follower_that_writes_without_a_pause_keeps_its_session() {
+    let mut cluster = three_nodes_with(|_, it| it.options.max_sessions = Some(32));
+    let leader = cluster.leader().expect("somebody leads");
+    let node = leader % 3 + 1;
+    for _ in 0..10 {
+        let request = note(&mut cluster, node);
+        while !cluster.answers.contains_key(&(node, request)) {
+            cluster.pass(1);
+        }
+    }
+    let rows = cluster.engine(leader).replicated().rows(0).unwrap();
+    assert_eq!(rows.sessions.len(), 1);
+}
+
 #[test]
 fn a_thousand_reads_at_once_cost_two_questions() {
     let mut cluster = three_nodes();
