@@ -11,7 +11,8 @@ use embassy_time::{Duration, Instant, Timer};
 
 use crate::note::Note;
 
-/// The hardware services that the event loop uses. All methods are optional.
+/// The hardware services that the event loop uses. All methods have defaults, but a board that runs a service needs
+/// [`heap_free`](Self::heap_free).
 pub trait Board {
     /// Turns the status LED on or off.
     #[doc(alias("led", "set_led"))]
@@ -22,6 +23,9 @@ pub trait Board {
     fn feed(&self) {}
 
     /// Number of free bytes in the heap.
+    ///
+    /// **Implement this on a microcontroller.** With the default, a service knows no heap limit: it accepts commands until
+    /// the heap is exhausted, and all boards panic. Its [status](crate::service::Usage::has_heap_limit) warns of that.
     fn heap_free(&self) -> usize {
         usize::MAX
     }

@@ -74,7 +74,7 @@
 //! its outputs until its watchdog resets it. If two boards must never do something at the same time, leave
 //! [`min_takeover_ms`](crate::watchdog::min_takeover_ms) between the end of the first and the start of the second.
 //! Count from the moment at which a board has *seen* the end: the time of a command in its [`Context`](crate::Context)
-//! can be long before its commit.
+//! can be long before its commit. [`Config::max_staleness`] lengthens both times.
 //!
 //! This module may import every other module of this crate except `app`, `node` and `witness`.
 

@@ -40,9 +40,31 @@ const _: () = assert!(with_drift(FEED_MS + MAX_BLOCKING_MS) < MIN_MS as u64);
 /// This is the sum of [`STALE_MS`], [`MAX_BLOCKING_MS`] and the longest watchdog period in the cluster, plus an eighth for
 /// clocks that run at different rates. It holds only if the task that drives the output awaits nothing but its
 /// [`Watcher`](crate::service::Watcher) and timers beside it, because the node keeps feeding the watchdog while that task waits.
+///
+/// With [`Config::max_staleness`](crate::service::Config::max_staleness), use [`min_takeover_ms_with_staleness`] instead.
 #[must_use]
 pub const fn min_takeover_ms(watchdog_ms: u32) -> u64 {
-    with_drift(STALE_MS + MAX_BLOCKING_MS + watchdog_ms as u64)
+    min_takeover_ms_with_staleness(watchdog_ms, STALE_MS)
+}
+
+/// Like [`min_takeover_ms`], for a cluster in which any board has a longer
+/// [`max_staleness`](crate::service::Config::max_staleness). Pass the longest in the cluster.
+///
+/// ```
+/// use raftbare_embedded::service::Config;
+/// use raftbare_embedded::watchdog::min_takeover_ms_with_staleness;
+///
+/// const WATCHDOG_MS: u32 = 1_500;
+/// const STALENESS_MS: u64 = 5_000;
+/// const TAKEOVER_MS: u64 = 8_000;
+/// const _: () = assert!(TAKEOVER_MS >= min_takeover_ms_with_staleness(WATCHDOG_MS, STALENESS_MS));
+///
+/// # let (id, seed) = (1, 0);
+/// let config = Config::new(id, seed).timing(200, 1_000).max_staleness::<STALENESS_MS>();
+/// ```
+#[must_use]
+pub const fn min_takeover_ms_with_staleness(watchdog_ms: u32, max_staleness_ms: u64) -> u64 {
+    with_drift(max_staleness_ms + MAX_BLOCKING_MS + watchdog_ms as u64)
 }
 
 /// Returns `MS`, and fails to compile unless it is from [`MIN_MS`] to [`DEFAULT_MS`]. For board crates.

@@ -2,12 +2,12 @@
 
 use raftbare_service::engine::Options;
 
-use super::Stop;
+use super::{STALE_MS, Stop};
 use crate::link::{MAX_ADDRESS, initial_seq};
 use crate::options::{MAX_VOTERS, OPTIONS};
 
-/// Each boot of a board adds a session to the state, which deduplicates the board's writes. A board's session expires
-/// if the board writes nothing while the others boot this often. Its next write then fails.
+/// The first write after each boot adds a session to the state, which deduplicates the board's writes. The session that
+/// was idle for longest is evicted, and its board opens another. All firmware of a cluster must have the same limit.
 const MAX_SESSIONS: usize = 32;
 
 /// The settings of a node.
@@ -20,6 +20,7 @@ pub struct Config {
     first_nodes: Option<u16>,
     heartbeat_ms: u64,
     election_ms: u64,
+    pub(super) stale_ms: u32,
 }
 
 impl Config {
@@ -35,6 +36,7 @@ impl Config {
             first_nodes: bit(id),
             heartbeat_ms: 100,
             election_ms: 500,
+            stale_ms: STALE_MS as u32,
         }
     }
 
@@ -56,11 +58,38 @@ impl Config {
     /// Sets the heartbeat interval and the shortest election timeout: by default 100 and 500 ms. The longest election
     /// timeout is twice the shortest.
     ///
-    /// The election timeout should be ten times as long as your chip stalls while it erases a flash sector.
+    /// The election timeout should be ten times as long as your chip stalls while it erases a flash sector. With a
+    /// longer timeout, also raise [`max_staleness`](Self::max_staleness), or a failover makes the state of healthy boards
+    /// stale.
     #[must_use]
     pub const fn timing(mut self, heartbeat_ms: u64, election_ms: u64) -> Self {
         self.heartbeat_ms = heartbeat_ms;
         self.election_ms = election_ms;
+        self
+    }
+
+    /// Lets a state count as [current](super::View::current) for `MS` milliseconds after a quorum has confirmed it,
+    /// instead of [`STALE_MS`]. **Use the same value on all boards.**
+    ///
+    /// No state is confirmed during a failover. Three election timeouts bridge a failover, and five also bridge a split
+    /// vote. The price is that a partitioned board keeps its outputs on for this long. So if only one board may drive an
+    /// output, [`min_takeover_ms`](crate::watchdog::min_takeover_ms) is too short: use
+    /// [`min_takeover_ms_with_staleness`](crate::watchdog::min_takeover_ms_with_staleness).
+    ///
+    /// A value below [`STALE_MS`] or above one minute does not compile:
+    ///
+    /// ```compile_fail,E0080
+    /// let config = raftbare_embedded::service::Config::new(1, 0).max_staleness::<5>();
+    /// ```
+    #[must_use]
+    pub const fn max_staleness<const MS: u64>(mut self) -> Self {
+        const {
+            assert!(
+                STALE_MS <= MS && MS <= 60_000,
+                "the maximum staleness must be from 1,500 to 60,000 ms"
+            );
+        }
+        self.stale_ms = MS as u32;
         self
     }
 

@@ -29,6 +29,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                     self.crash.lock(Cell::get),
                     status.panic,
                     status.background_error,
+                    status.usage.has_heap_limit(),
                     status.usage.is_nearly_full(),
                     self.stopped(),
                     self.version_problem(),
@@ -94,7 +95,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 None => console.say(format_args!("* {panic}")),
             }
         }
-        if status.usage.is_nearly_full() {
+        if status.usage.has_warning() {
             console.say(format_args!("* {}", status.usage));
         }
         if let Some(error) = status.background_error {

@@ -17,7 +17,7 @@ use super::calls::{Call, CallId, MAX_CALLS, Read, Response};
 use super::freshness::Freshness;
 use super::liveness::FailureDetector;
 use super::panics::with_note;
-use super::{BackgroundError, Error, Service, Stop};
+use super::{BackgroundError, Config, Error, Service, Stop};
 use crate::board::{Board, FEED_MS, Feeder, Led, now_ms};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
@@ -84,7 +84,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         engine: Box<Engine<M, Payload>>,
         initial_cluster: u16,
         admission: AdmissionControl<'a, B>,
-        detector: FailureDetector,
+        config: &Config,
     ) -> Self {
         let id = address(engine.replica().node().id());
         let creates = node_ids(initial_cluster).next() == Some(id);
@@ -95,11 +95,11 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             initial_cluster,
             bootstrap,
             requests: heapless::Vec::new(),
-            freshness: Freshness::default(),
+            freshness: Freshness::new(config.stale_ms),
             probed_ms: None,
             admission,
             measured: (0, 0),
-            detector,
+            detector: FailureDetector::new(config.silence_ms()),
             changes: ChangeLog::default(),
             is_busy: false,
             too_long: None,

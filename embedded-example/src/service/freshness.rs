@@ -2,12 +2,15 @@
 
 use raftbare_service::engine::RequestId;
 
-/// The maximum staleness of a [current](super::View::current) state, in milliseconds.
+/// The maximum staleness of a [current](super::View::current) state, in milliseconds, unless you raise it with
+/// [`Config::max_staleness`](super::Config::max_staleness).
 pub const STALE_MS: u64 = 1_500;
 
 /// Confirms the state periodically with linearizable reads, each of which needs the leader and a majority.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Freshness {
+    /// The maximum staleness.
+    stale_ms: u32,
     /// The read in flight, and when it began.
     read: Option<(RequestId, u64)>,
     /// When the next read must begin.
@@ -19,6 +22,20 @@ pub(super) struct Freshness {
 impl Freshness {
     /// The interval between reads. A few reads can be lost before the state counts as stale.
     const INTERVAL_MS: u64 = STALE_MS / 4;
+
+    pub(super) fn new(stale_ms: u32) -> Self {
+        Self {
+            stale_ms,
+            read: None,
+            next_ms: 0,
+            confirmed_ms: None,
+        }
+    }
+
+    /// Forgets the last confirmation, and the read in flight.
+    pub(super) fn reset(&mut self) {
+        *self = Self::new(self.stale_ms);
+    }
 
     /// Returns when the next read must begin, or the state becomes stale.
     pub(super) fn deadline(&self, has_leader: bool) -> u64 {
@@ -58,6 +75,6 @@ impl Freshness {
     }
 
     fn end(&self) -> Option<u64> {
-        Some(self.confirmed_ms?.saturating_add(STALE_MS))
+        Some(self.confirmed_ms?.saturating_add(self.stale_ms.into()))
     }
 }

@@ -10,7 +10,6 @@ use raftbare_service::engine::Fault;
 use super::bootstrap::BootstrapState;
 use super::config::bit;
 use super::event_loop::EventLoop;
-use super::freshness::Freshness;
 use super::liveness::Liveness;
 use super::panics::with_note;
 use super::status::Panic;
@@ -27,7 +26,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]
     pub(super) fn publish(&mut self, now_ms: u64) {
         if self.engine.stall().is_some() {
-            self.freshness = Freshness::default();
+            self.freshness.reset();
         }
         let (is_current, liveness) = (self.freshness.is_current(now_ms), self.liveness(now_ms));
         let (engine, service) = (&self.engine, self.io.service);

@@ -65,6 +65,9 @@ impl<M: StateMachine> Service<M> {
         };
         // Measured before the store is opened, which loads the log into the heap.
         let heap = board.heap_free();
+        if heap == usize::MAX {
+            log!(warn, "no heap limit: implement `Board::heap_free`");
+        }
         let reason = board.start_reason();
         log!(info, "node {} starts after {}", id, reason);
         self.status.lock(|it| it.borrow_mut().start_reason = reason);

@@ -12,7 +12,6 @@ use raftbare_service::engine::Engine;
 use super::admission::{AdmissionControl, Capacity, Payload};
 use super::bootstrap::{Bootstrap, BootstrapState, Probe};
 use super::event_loop::{EventLoop, MAX_REQUESTS, NodeIo};
-use super::liveness::FailureDetector;
 use super::panics::guard;
 use super::{Config, Stop};
 use crate::board::{Board, FEED_MS, now_ms};
@@ -55,8 +54,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
         Some(Work::Copy(len)) => admission.max_copy = len / 2,
         None => {}
     }
-    let detector = FailureDetector::new(config.silence_ms());
-    EventLoop::new(io, engine, initial_cluster, admission, detector)
+    EventLoop::new(io, engine, initial_cluster, admission, &config)
         .run()
         .await
 }

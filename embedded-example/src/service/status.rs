@@ -103,6 +103,18 @@ impl Usage {
     pub fn is_nearly_full(&self) -> bool {
         self.percent() >= 80
     }
+
+    /// Returns `false` if the board lacks [`heap_free`](crate::Board::heap_free), so that the state can exhaust the heap.
+    #[must_use]
+    pub fn has_heap_limit(&self) -> bool {
+        // No heap is larger than the largest allocation.
+        isize::try_from(self.max_heap_bytes).is_ok()
+    }
+
+    /// Returns whether the text of this usage has a warning.
+    pub(super) fn has_warning(&self) -> bool {
+        self.is_nearly_full() || !self.has_heap_limit()
+    }
 }
 
 impl fmt::Display for Usage {
@@ -117,6 +129,9 @@ impl fmt::Display for Usage {
             f,
             "state {bytes}/{max_bytes} heap {heap_bytes}/{max_heap_bytes}"
         )?;
+        if !self.has_heap_limit() {
+            f.write_str(" warning: no heap limit: implement `Board::heap_free`")?;
+        }
         match self.is_nearly_full() {
             true => write!(
                 f,

@@ -18,8 +18,8 @@ pub struct View<M> {
 }
 
 impl<M> View<M> {
-    /// Returns the state if it is current: not older than [`STALE_MS`](super::STALE_MS). Drive motors and other outputs
-    /// only from this state.
+    /// Returns the state if it is current: not older than [`STALE_MS`](super::STALE_MS), or than your
+    /// [`max_staleness`](super::Config::max_staleness). Drive motors and other outputs only from this state.
     pub fn current(&self) -> Option<&M> {
         self.is_current.then_some(&self.state)
     }

@@ -1,6 +1,7 @@
 //! [`Layout`]: the location and the size of a store.
 
-/// The sectors of a store: `1 + 2 * log_sectors + 2 * snapshot_sectors`. Log and snapshots share all of them.
+/// The sectors of a store: `1 + 2 * log_sectors + 2 * snapshot_sectors`. Log and snapshots share all of them, so they
+/// must be adjacent and of equal size.
 ///
 /// Keep `start` and `sector_len` in later firmware. You can raise the sector counts once version 0.1.4 has opened the
 /// store.

@@ -4,9 +4,11 @@ mod uart;
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::task::Poll;
 
 use embassy_futures::join::join;
-use embassy_time::{Duration, MockDriver};
+use embassy_futures::poll_once;
+use embassy_time::{Duration, MockDriver, Timer};
 use raftbare_embedded::link::Bus;
 use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Error, Service};
@@ -14,6 +16,7 @@ use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 use uart::{Chip, ESP32_C3, NRF52840, NUCLEO, PICO, Uart};
 
+use crate::service::new_service;
 use crate::support::boards::Boards;
 
 /// Microseconds of a byte at 115,200 and at 1,000,000 baud.
@@ -24,7 +27,7 @@ struct Bare;
 
 impl Board for Bare {}
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Clone, Serialize, Deserialize)]
 struct Counter(u32);
 
 impl StateMachine for Counter {
@@ -37,14 +40,17 @@ impl StateMachine for Counter {
     }
 }
 
-/// Boards on a bus. Each one counts up all the time.
+/// Boards on a bus. Each one counts up, by default without a pause.
 struct World {
     boards: Boards,
+    services: Vec<&'static Service<Counter>>,
     byte_us: u64,
     uarts: Vec<Uart>,
     /// Whether each board has switched its transceiver to sending.
     sending: Vec<Rc<Cell<bool>>>,
     counts: Rc<Cell<u32>>,
+    /// The pause of each board between its writes.
+    pause_ms: Rc<Cell<Option<u64>>>,
     /// Whether a board hears its own bytes. That depends on the wiring of its transceiver.
     has_echo: bool,
     /// Bytes that have left a chip after its transceiver was switched off.
@@ -56,25 +62,30 @@ impl World {
         let count = chips.len();
         let mut world = Self {
             boards: Boards::new(count, seed),
+            services: (0..count).map(|_| new_service()).collect(),
             byte_us,
             uarts: chips.iter().copied().map(Uart::new).collect(),
             sending: (0..count).map(|_| Rc::default()).collect(),
             counts: Rc::default(),
+            pause_ms: Rc::default(),
             has_echo: seed % 2 == 1,
             cut_bytes: 0,
         };
         for id in 1..=count {
             let uart = world.uarts[id - 1].clone();
             let (sending, counts) = (world.sending[id - 1].clone(), world.counts.clone());
+            let (counter, pause_ms) = (world.services[id - 1], world.pause_ms.clone());
             let first_nodes: Vec<u8> = (1..).take(count).collect();
             world.boards.power_on(id, |parts| {
                 Box::pin(async move {
-                    let counter = Service::<Counter>::new();
                     // Each heartbeat is a frame for each board, and an answer.
                     let config = Config::new(parts.id, parts.seed).first_nodes(&first_nodes);
-                    let config = config.timing(200, 1_000);
+                    let config = config.timing(200, 1_000).max_staleness::<5_000>();
                     let count = async {
                         loop {
+                            if let Some(ms) = pause_ms.get() {
+                                Timer::after_millis(ms).await;
+                            }
                             match counter.write(()).await {
                                 Ok(count) => counts.set(counts.get().max(count)),
                                 Err(error) => assert!(matches!(error, Error::TimedOut), "{error}"),
@@ -160,6 +171,33 @@ fn three_esp32_c3_share_one_pair_of_wires() {
 #[test]
 fn five_different_boards_share_one_pair_of_wires() {
     assert_rate(&[PICO, NRF52840, NUCLEO, ESP32_C3, PICO], 1_000);
+}
+
+#[test]
+fn five_boards_keep_a_current_state_during_a_failover() {
+    for seed in 0..std::env::var_os("RAFTBARE_LONG").map_or(2, |_| 50) {
+        let mut world = World::new(&[PICO; 5], NORMAL, seed);
+        world.pause_ms.set(Some(1_000));
+        let mut watchers: Vec<_> = world.services.iter().map(|it| it.watch()).collect();
+        world.run(6_000);
+        let leader = usize::from(
+            world.services[0]
+                .status()
+                .leader
+                .expect("there is a leader"),
+        );
+        world.boards.power_off(leader);
+        world.sending[leader - 1].set(false);
+        watchers.remove(leader - 1);
+        for _ in 0..1_200 {
+            world.run(5);
+            for watcher in &mut watchers {
+                if let Poll::Ready(view) = poll_once(watcher.changed()) {
+                    assert!(view.is_current(), "seed {seed}");
+                }
+            }
+        }
+    }
 }
 
 #[test]

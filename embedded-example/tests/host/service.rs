@@ -13,6 +13,7 @@ mod pump;
 mod pumps;
 mod sessions;
 pub(crate) mod site;
+mod staleness;
 mod versions;
 mod watchdog;
 mod wear;
@@ -40,6 +41,8 @@ struct Cluster<M: 'static = Numbers> {
     first_nodes: Vec<u8>,
     /// Always the same seed, as on a chip without a source of noise.
     seed: Option<u64>,
+    /// Adds settings to the configuration of each board that starts.
+    configure: fn(Config) -> Config,
 }
 
 impl<M: StateMachine> Cluster<M> {
@@ -50,6 +53,7 @@ impl<M: StateMachine> Cluster<M> {
             services: (0..count).map(|_| new_service()).collect(),
             first_nodes: (1..).take(count).collect(),
             seed: None,
+            configure: |config| config,
         }
     }
 
@@ -64,7 +68,7 @@ impl<M: StateMachine> Cluster<M> {
         let (first_nodes, seed) = (&self.first_nodes, self.seed);
         self.boards.power_on(id, |parts| {
             let seed = seed.unwrap_or(parts.seed);
-            let config = Config::new(parts.id, seed).first_nodes(first_nodes);
+            let config = (self.configure)(Config::new(parts.id, seed).first_nodes(first_nodes));
             Box::pin(async move { service.run(config, parts.ports, parts.store, Bare).await })
         });
         service
@@ -122,7 +126,7 @@ impl Cluster {
 }
 
 /// A board that starts has nothing in its memory.
-fn new_service<M>() -> &'static Service<M> {
+pub(crate) fn new_service<M>() -> &'static Service<M> {
     Box::leak(Box::new(Service::new()))
 }
 
