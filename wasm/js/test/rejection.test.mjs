@@ -2,13 +2,13 @@
 import { Network, ended, randomFrom, seedNodes, start, stop, until } from "./simulated.mjs";
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { cpSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { pathToFileURL } from "node:url";
 import { Rejection, Service, memory } from "raftbare/service";
 import { World, pass } from "./members.mjs";
-import { here, tool } from "./tools.mjs";
+import { here, installed, tool } from "./tools.mjs";
 
 /** A text books a seat, and `{ free }` frees one. */
 const seatsWith = (Refusal) => ({
@@ -118,21 +118,23 @@ test("another exception stops the service and names `Rejection`, and the correct
   await stop([corrected]);
 });
 
-test("release 0.1.4 reads a snapshot without rejections, and stops as outdated at one with rejections", async () => {
+/** Imports a file of a release's `service` directory, with today's WebAssembly module. */
+async function importReleased(commit, file) {
   const sources = mkdtempSync(join(here, "released-"));
-  const input = execFileSync("git", ["archive", "626cd8a:wasm/js/src"], {
+  const input = execFileSync("git", ["archive", `${commit}:wasm/js/src`], {
     cwd: process.env.RAFTBARE_ROOT,
     maxBuffer: Infinity,
   });
   execFileSync("tar", ["-x"], { cwd: sources, input });
-  const outfile = join(sources, "machine.mjs");
-  (await tool("esbuild")).buildSync({
-    entryPoints: [join(sources, "service/machine.ts")],
-    bundle: true,
-    format: "esm",
-    outfile,
-  });
-  const released = new (await import(pathToFileURL(outfile))).MachineState(seatsWith(Error));
+  cpSync(join(installed, "dist/wasm"), join(sources, "wasm"), { recursive: true });
+  const outfile = join(sources, "bundle.mjs");
+  const entryPoints = [join(sources, "service", file)];
+  (await tool("esbuild")).buildSync({ entryPoints, bundle: true, format: "esm", outfile });
+  return import(pathToFileURL(outfile));
+}
+
+test("release 0.1.4 reads a snapshot without rejections, and stops as outdated at one with rejections", async () => {
+  const released = new (await importReleased("626cd8a", "machine.ts")).MachineState(seatsWith(Error));
   const today = new (await import(new URL("machine.js", import.meta.resolve("raftbare/service")))).MachineState(
     machine,
   );
@@ -149,5 +151,102 @@ test("an `apply` that mutates the state is told so", async () => {
     const service = await alone({ machine: { initial: [0], apply } });
     await assert.rejects(ended(service.write(1)), { code: "invalid", message: /must not mutate the state/ });
     await stop([service]);
+  }
+});
+
+/** Ticking an item that does not exist throws a `TypeError`. */
+const todos = {
+  initial: {},
+  apply: function applyTodo(all, { add, remove, tick }) {
+    if (add) return { ...all, [add]: { done: false } };
+    if (remove) return { ...all, [remove]: undefined };
+    return { ...all, [tick]: { done: !all[tick].done } };
+  },
+};
+const lenient = { ...todos, rejectOnError: true };
+
+test("with `rejectOnError`, a race costs one write, whose error has the stack, and a replay agrees", async () => {
+  const store = memory();
+  const service = await alone({ store, machine: lenient });
+  const writes = [{ add: "a" }, { tick: "a" }, { remove: "a" }, { tick: "a" }, { add: "b" }].map(
+    service.write,
+    service,
+  );
+  const [, ticked, , failed, last] = await ended(Promise.allSettled(writes));
+  assert.deepEqual(ticked.value, { a: { done: true } });
+  assert.ok(failed.reason instanceof Rejection);
+  assert.match(failed.reason.message, /TypeError/);
+  assert.match(failed.reason.cause.stack, /applyTodo/);
+  await stop([service]);
+  const withoutOption = await alone({ store, machine: todos });
+  assert.deepEqual(withoutOption.state, last.value);
+  await stop([withoutOption]);
+});
+
+test("the writer's option decides for all nodes, and release 0.1.5 keeps up until it stops at an exception", async (t) => {
+  const [, warn] = ["error", "warn"].map((name) => t.mock.method(console, name, () => {}));
+  const { services, network } = await start({ machine: lenient, nodes: [1] });
+  services.push(...(await start({ machine: todos, network, nodes: [2] })).services);
+  const options = { id: 3, firstNodes: [1, 2, 3], store: memory(), transport: network.transport(3), machine: todos };
+  const released = await ended((await importReleased("0d72769", "api.ts")).Service.start(options));
+  await ended(services[0].write({ add: "a" }));
+  await pass(6_000);
+  assert.deepEqual([await ended(released.read()), released.status.problems], [{ a: { done: false } }, []]);
+  await assert.rejects(ended(services[0].write({ tick: "b" })), { detail: "rejected" });
+  await until(() => released.status.role === "stopped");
+  assert.deepEqual(await ended(services[1].write({ tick: "a" })), { a: { done: true } });
+  assert.equal(warn.mock.callCount(), 0);
+  await stop([...services, released]);
+});
+
+test("with `needsVersion`, `rejectOnError` begins when all nodes run its version", async () => {
+  const old = { ...todos, needsVersion: () => 1 };
+  const upgraded = { ...old, version: 2, rejectOnError: 2 };
+  await assert.rejects(alone({ machine: { ...upgraded, rejectOnError: true } }), /must be the version/);
+  await assert.rejects(alone({ machine: { ...upgraded, rejectOnError: "yes" } }), RangeError);
+  const { services, network, stores } = await start({ machine: old });
+  const upgrade = async (id) => {
+    await stop([services[id - 1]]);
+    [services[id - 1]] = (await start({ machine: upgraded, network, stores, nodes: [id] })).services;
+  };
+  await ended(services[0].write({ add: "a" }));
+  await upgrade(1);
+  await assert.rejects(ended(services[0].write({ tick: "b" })), /was not sent/);
+  await upgrade(2);
+  await upgrade(3);
+  await until(() => services[0].status.version === 2);
+  await assert.rejects(ended(services[0].write({ tick: "b" })), { detail: "rejected" });
+  await stop(services);
+});
+
+test("`rejectOnError` rejects neither a stack overflow nor an exception in a machine with `save`", async (t) => {
+  for (const name of ["error", "warn"]) t.mock.method(console, name, () => {});
+  const overflow = () => overflow() + 1;
+  const copies = { save: (it) => it, load: (it) => it };
+  for (const [fail, more] of [[overflow], [() => null.done, copies]]) {
+    let isBroken = false;
+    const machine = { initial: 0, apply: (sum) => (isBroken ? fail() : sum + 1), rejectOnError: true, ...more };
+    const { services } = await start({ machine });
+    await ended(services[0].write("passes"));
+    const passed = services[0].write("passes the dry run");
+    isBroken = true;
+    await assert.rejects(ended(services[0].write("fails the dry run")), /was not sent/);
+    await assert.rejects(ended(passed));
+    await until(() => services.some(({ status }) => status.error?.message.includes("`apply` has failed")));
+    await stop(services);
+  }
+});
+
+test("a result that can never be stored says why, and does not advise a `Rejection`", async () => {
+  for (const rejectOnError of [false, true]) {
+    for (const [apply, why] of [
+      [() => {}, /must return the state$/],
+      [async () => 1, /must not be async$/],
+      [() => [new Date(0)], /is a Date.*`load`$/],
+    ]) {
+      const service = await alone({ machine: { initial: [], apply, rejectOnError } });
+      await assert.rejects(ended(service.write(1)), { code: "invalid", message: why });
+      await stop([service]);
+    }
   }
 });

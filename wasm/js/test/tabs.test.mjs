@@ -100,6 +100,39 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     );
   });
 
+  test("a state that `apply` mutates reaches the other tabs", async (t) => {
+    const tab = await (await Browser.open(t)).blankTab();
+    await tab.evaluate(async () => {
+      const apply = (map, key) => map.set(key, (map.get(key) ?? 0) + 1);
+      const machine = { initial: new Map(), apply, save: (map) => [...map], load: (all) => new Map(all) };
+      const host = await Service.start({ name: "votes", machine });
+      globalThis.guest = await Service.start({ name: "votes", machine });
+      for (const key of ["yes", "yes", "no"]) await host.write(key);
+    });
+    await until(() => tab.evaluate(() => guest.state.has("no")));
+    assert.equal(await tab.evaluate(() => guest.state.get("yes")), 2);
+  });
+
+  test("a later tab brings `rejectOnError`, which rejects an exception, but no stack overflow", async (t) => {
+    const tab = await (await Browser.open(t)).blankTab();
+    const found = await tab.evaluate(async () => {
+      const overflow = () => overflow() + 1;
+      function applyTodo(all, verb) {
+        if (verb === "overflow") return overflow();
+        return verb === "remove" ? [] : [{ done: !all[0].done }];
+      }
+      const machine = { initial: [{ done: false }], apply: applyTodo };
+      const first = await Service.start({ name: "todos", machine });
+      const startedAt = Date.now();
+      while (Date.now() === startedAt); // Only a later tab takes over.
+      const second = await Service.start({ name: "todos", machine: { ...machine, rejectOnError: true } });
+      const [, error] = await Promise.all([first.write("remove"), first.write("tick").catch((it) => it)]);
+      const overflowed = await second.write("overflow").catch((it) => it);
+      return [error.detail, error.cause?.stack.includes("applyTodo"), overflowed.detail ?? null, await second.read()];
+    });
+    assert.deepEqual(found, ["rejected", true, null, []]);
+  });
+
   test("a hidden tab without timers keeps the node, and serves the visible one", async (t) => {
     const browser = await Browser.open(t);
     const hidden = await browser.tab();

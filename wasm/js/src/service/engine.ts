@@ -140,8 +140,9 @@ export class Engine {
   }
 
   /** Returns the status, which stays the same object while nothing changes. */
-  status(nowMs: number, version: number): Status {
-    const value = readStatus(this.#read(this.#raw.status(nowMs)), version);
+  status(nowMs: number, version: number, moreProblems: readonly string[]): Status {
+    const status = readStatus(this.#read(this.#raw.status(nowMs)), version);
+    const value = { ...status, problems: [...status.problems, ...moreProblems] };
     const text = JSON.stringify(value);
     if (this.#status?.text !== text) this.#status = { text, value };
     return this.#status!.value;

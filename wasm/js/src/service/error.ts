@@ -15,7 +15,7 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  *
  * | Detail | Code | Meaning, and what you can do |
  * |---|---|---|
- * | `rejected` | `invalid` | `apply` has thrown a {@link Rejection}: show its message |
+ * | `rejected` | `invalid` | `apply` has thrown a {@link Rejection}, or has failed with `rejectOnError`: show the message |
  * | `outdated` | `stopped` | load the new version, for example by reloading the page |
  * | `needs-version` | `invalid` | send the command again when all nodes run the new version |
  * | `discarded` | `busy` | the command was withdrawn, and will never be applied |
@@ -57,6 +57,9 @@ export class ServiceError extends Error {
  * Throw this from `apply` to reject a command. The state stays as it is, all nodes continue, and the `write` of that
  * command rejects with a `Rejection`. Only the message reaches the writer, up to 1,000 characters.
  *
+ * With `rejectOnError`, another exception also gives the writer a `Rejection`. Its `cause` has the exception's stack,
+ * unless the node has learned the outcome from a snapshot.
+ *
  * A replay judges the command again. When you change a rule, keep the old rule for an older `context.version`.
  *
  * ```ts
@@ -67,6 +70,13 @@ export class Rejection extends ServiceError {
   constructor(message: string) {
     super("invalid", message, undefined, "rejected");
   }
+}
+
+/** @internal */
+export function rejectionOf(message: string, cause: unknown): Rejection {
+  const rejection = new Rejection(message);
+  if (cause !== undefined) rejection.cause = cause;
+  return rejection;
 }
 
 /**
@@ -81,7 +91,11 @@ export function isRejection(error: unknown): boolean {
 
 /** Describes an exception in one line. */
 export function reason(error: unknown): string {
-  return error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+  try {
+    return error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+  } catch {
+    return "an object"; // It has no `toString`.
+  }
 }
 
 /**
@@ -93,16 +107,21 @@ export interface Failure {
   readonly code: ServiceErrorCode;
   readonly message: string;
   readonly detail: ServiceErrorDetail | undefined;
+  /** The exception that has rejected a command. */
+  readonly cause?: Pick<Error, "name" | "message" | "stack">;
 }
 
 /** @internal */
 export function failureOf(error: unknown): Failure {
-  const { code, message, detail } = error instanceof ServiceError ? error : new ServiceError("invalid", reason(error));
-  return { code, message, detail };
+  const { code, message, detail, cause } =
+    error instanceof ServiceError ? error : new ServiceError("invalid", reason(error));
+  if (detail !== "rejected" || !(cause instanceof Error)) return { code, message, detail };
+  return { code, message, detail, cause: { name: cause.name, message: cause.message, stack: cause.stack ?? "" } };
 }
 
 /** @internal */
 export function errorOf(failure: Failure): ServiceError {
-  const { code, message, detail } = failure;
-  return isRejection(failure) ? new Rejection(message) : new ServiceError(code, message, undefined, detail);
+  const { code, message, detail, cause } = failure;
+  if (!isRejection(failure)) return new ServiceError(code, message, undefined, detail);
+  return rejectionOf(message, cause && Object.assign(new Error(cause.message), cause));
 }

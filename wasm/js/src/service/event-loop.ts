@@ -1,4 +1,5 @@
 import { bytes } from "../check.js";
+import { ConsistencyCheck } from "./consistency-check.js";
 import type { ClientWrite, Engine } from "./engine.js";
 import { ServiceError, reason } from "./error.js";
 import { callError, stopError, storeError } from "./failures.js";
@@ -12,6 +13,8 @@ import type { Transport } from "./transport.js";
 
 /** The caller of a request that is in flight. */
 interface Waiter {
+  /** `undefined` for a read. */
+  readonly command: Encoded | undefined;
   /** Called when the entry at this index is applied. */
   complete(index: number): void;
   reject(error: ServiceError): void;
@@ -45,6 +48,7 @@ export class EventLoop<State, Command> {
   readonly #transport: Transport;
   readonly #publish: () => void;
   readonly #hooks: LoopHooks;
+  readonly #consistency: ConsistencyCheck<State, Command>;
   readonly #startedMs = performance.now();
   /** The requests that have no response yet, by request ID. */
   readonly #requests = new Map<number, Waiter>();
@@ -81,6 +85,7 @@ export class EventLoop<State, Command> {
     this.#transport = transport;
     this.#publish = publish;
     this.#hooks = hooks;
+    this.#consistency = new ConsistencyCheck(machine, transport, () => engine.view());
     this.#status = this.#statusAt(0);
   }
 
@@ -98,6 +103,7 @@ export class EventLoop<State, Command> {
     this.#unlisten = this.#transport.listen((packet) => {
       if (this.#closed !== undefined) return;
       this.#engine.receive(bytes(packet, "the packet"), this.#now());
+      this.#consistency.receive(packet);
       this.wake();
     });
     this.#run();
@@ -114,7 +120,7 @@ export class EventLoop<State, Command> {
   }
 
   #statusAt(nowMs: number): Status {
-    return this.#engine.status(nowMs, this.#machine.versions.current);
+    return this.#engine.status(nowMs, this.#machine.versions.current, this.#consistency.problems);
   }
 
   /** Schedules a run of the loop. */
@@ -135,6 +141,7 @@ export class EventLoop<State, Command> {
         now = this.#now();
         if (this.#engine.deadline(now) > now) break;
       }
+      this.#consistency.step(this.#applied, this.#status, now);
       this.#status = this.#statusAt(now);
       // An outdated node applies nothing more, so its requests would never resolve.
       if (this.#status.isOutdated) this.#rejectAll(() => callError("outdated"));
@@ -153,6 +160,7 @@ export class EventLoop<State, Command> {
         return this.#transport.send(item.to, item.packet);
       case "apply":
         this.#machine.apply(item.index, item.timeMs, item.agreed, item.command);
+        this.#consistency.onCommand(item.index, this.#now());
         return this.#onApplied(item.index);
       case "agreed":
         this.#machine.versions.current = item.version;
@@ -175,6 +183,16 @@ export class EventLoop<State, Command> {
     }
   }
 
+  /** Encodes a command that will follow the writes in flight. Throws if it must not be sent. */
+  encode(command: Command): Encoded {
+    return this.#machine.encode(command, () => this.#waiters().flatMap((waiter) => waiter.command ?? []));
+  }
+
+  /** Returns the callers of all requests, the oldest first. */
+  #waiters(): Waiter[] {
+    return [...[...this.#awaitingApply.values()].flat(), ...this.#requests.values()];
+  }
+
   /** Starts a write, or a linearizable read if there is no command. Resolves to the resulting state. */
   request(command?: Encoded, client?: ClientWrite): Promise<State> {
     return new Promise((resolve, reject) => {
@@ -183,10 +201,10 @@ export class EventLoop<State, Command> {
       if (typeof id !== "number") return reject(callError(id as Exclude<Outcome, "done">));
       const complete = (index: number): void => {
         const error = command && this.#machine.rejections.errorOf(UNTAGGED, index);
-        if (error === undefined) resolve(this.#machine.state);
+        if (error === undefined) resolve(command === undefined ? this.#machine.state : this.#machine.result);
         else reject(error);
       };
-      this.#requests.set(id, { complete, reject });
+      this.#requests.set(id, { command, complete, reject });
       this.wake();
     });
   }
@@ -268,8 +286,7 @@ export class EventLoop<State, Command> {
   }
 
   #rejectAll(error: () => ServiceError): void {
-    for (const waiter of [...this.#requests.values(), ...[...this.#awaitingApply.values()].flat()])
-      waiter.reject(error());
+    for (const waiter of this.#waiters()) waiter.reject(error());
     this.#requests.clear();
     this.#awaitingApply.clear();
   }

@@ -1,6 +1,7 @@
 // The errors for the outcomes and stop reasons that the engine reports.
-import { ServiceError, reason } from "./error.js";
+import { ServiceError, isRejection, reason } from "./error.js";
 import type { Outcome, StopReason } from "./items.js";
+import { InvalidValue } from "./json.js";
 import { RELOAD, type Versions } from "./versions.js";
 
 /** The advice for a member whose store is damaged. Such a member cannot know whether other members have its data. */
@@ -59,10 +60,31 @@ const FROZEN = /read.?only|not extensible|non-(writable|configurable)|(cannot|un
 const MAX_SHOWN_LENGTH = 200;
 
 /** Returns the sentence to append to an exception of `apply`. */
-export function applyAdvice(error: unknown): string {
+export function applyAdvice(
+  error: unknown,
+  otherwise = ". If that is meant to reject the command, `apply` must throw a `Rejection`",
+): string {
+  if (error instanceof InvalidValue) return "";
   return error instanceof TypeError && FROZEN.test(error.message)
     ? ". `apply` must not mutate the state: return a changed copy, such as `[...items, item]`"
-    : ". If that is meant to reject the command, `apply` must throw a `Rejection`";
+    : otherwise;
+}
+
+/**
+ * Returns whether an exception of `apply` rejects its command. A lack of stack or memory does not, because other nodes
+ * can have enough. Only the messages tell such a `RangeError` from others, and they differ between engines.
+ */
+export function rejectsCommand(error: unknown, rejectsOnError: boolean): boolean {
+  if (isRejection(error)) return true;
+  const { name } = Object(error) as Partial<Error>;
+  // Firefox throws `InternalError`, or this string.
+  return rejectsOnError && name !== "RangeError" && name !== "InternalError" && error !== "out of memory";
+}
+
+/** Returns what the writer of a rejected command is told. */
+export function rejectionMessage(error: unknown): string {
+  if (isRejection(error)) return String((error as Error).message);
+  return `\`apply\` has failed: ${reason(error)}${applyAdvice(error, "")}`;
 }
 
 /** Returns the error with which a node stops when `apply` has thrown at a committed command. */

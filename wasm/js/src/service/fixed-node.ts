@@ -114,7 +114,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     if (this.status.isOutdated) return Promise.reject(callError("outdated"));
     let encoded: Encoded;
     try {
-      encoded = this.#machine.encode(command);
+      encoded = this.#loop.encode(command);
     } catch (error) {
       return Promise.reject(invalidCommand(error));
     }

@@ -1,5 +1,8 @@
 import { describe } from "../check.js";
 
+/** A value that a service cannot store, as opposed to an exception of the application. */
+export class InvalidValue extends TypeError {}
+
 /** Whether an object is neither an array nor an instance of a class. */
 function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
@@ -12,34 +15,93 @@ function classOf(value: object): string {
   return typeof Class === "function" && Class.name !== "" ? `a ${Class.name}` : describe(value);
 }
 
-/** Whether a value needs no further check: a JSON primitive or, with `trustsFrozen`, a frozen array or plain object. */
-function isChecked(value: unknown, trustsFrozen: boolean): boolean {
-  if (typeof value !== "object")
-    return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
-  return value === null || (trustsFrozen && Object.isFrozen(value) && (Array.isArray(value) || isPlainObject(value)));
+function isPrimitive(value: unknown): boolean {
+  return value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+}
+
+/** Describes what JSON loses of an array or plain object, apart from the parts that a walk visits. */
+function hiddenLoss({ object, keys, parts }: Level): string | undefined {
+  if (typeof (object as { toJSON?: unknown }).toJSON === "function") return "an object with `toJSON`";
+  if (keys !== undefined)
+    return Reflect.ownKeys(object).length > keys.length ? "an object with a symbol or a hidden property" : undefined;
+  // Only the `Array.prototype` of some realm is itself an array.
+  if (!Array.isArray(Object.getPrototypeOf(object))) return classOf(object);
+  const hasMore = Object.values(object).length > parts.length || Object.getOwnPropertySymbols(object).length > 0;
+  return hasMore ? "an array with named properties" : undefined;
 }
 
 /** An array or object whose parts are being checked. An array has no `keys`. */
 interface Level {
   readonly object: object;
+  /** What the previous state has in this place. */
+  readonly previous: Readonly<Record<string | number, unknown>> | undefined;
   readonly keys: readonly string[] | undefined;
   readonly parts: unknown[];
   next: number;
 }
 
+/** How a walk treats arrays and objects. */
+interface Rules {
+  /** Whether an object needs no check. */
+  readonly trusts?: (object: object) => boolean;
+  readonly isStrict?: boolean;
+  /** Whether the results of `finish` replace the parts. */
+  readonly copies?: boolean;
+  /** Called when all parts of an object have passed. */
+  readonly finish?: (level: Level) => unknown;
+}
+
+const isFrozenJson = (object: object): boolean =>
+  Object.isFrozen(object) && (Array.isArray(object) || isPlainObject(object));
+
 /**
- * Checks that a value survives a round trip through JSON, and freezes it deeply.
+ * Checks the parts of a value that are not frozen, and freezes them.
  *
- * Frozen parts have been checked before, so a new state costs only its new parts, and can grow deeper than the call
- * stack. A loaded state is checked as a whole, so this function must not be recursive.
+ * This decides the outcome of committed commands, so it must accept exactly what all releases accept.
+ * {@link findLoss} finds the rest.
  */
 export function freezeJson<T>(value: T, name: string, advice: string): T {
-  return walk(value, name, advice, false);
+  return walk(value, name, advice, { trusts: isFrozenJson, finish: ({ object }) => Object.freeze(object) });
+}
+
+/** Like {@link freezeJson}, but freezes nothing. */
+export function checkJson(value: unknown, name: string, advice: string): void {
+  walk(value, name, advice, { trusts: isFrozenJson });
 }
 
 /** Checks all parts of a caller's value, which can be a reactive proxy, and returns a deeply frozen copy. */
 export function copyJson<T>(value: T, name: string, advice: string): T {
-  return walk(value, name, advice, true);
+  return walk(value, name, advice, { copies: true, finish: (level) => Object.freeze(copyOf(level)) });
+}
+
+/** A `WeakSet` in V8 becomes very slow beyond two million objects. */
+const MAX_REMEMBERED = 1_000_000;
+/** Parts of states that have passed {@link findLoss}, so that they can move without another check. */
+let passed = { objects: new WeakSet<object>(), count: 0 };
+
+const STRICT_FOR_NEW_PARTS: Rules = {
+  isStrict: true,
+  trusts: (object) => passed.objects.has(object),
+  finish({ object }) {
+    if (passed.count === MAX_REMEMBERED) passed = { objects: new WeakSet(), count: 0 };
+    passed.objects.add(object);
+    passed.count += 1;
+  },
+};
+
+/**
+ * Returns the error for the first part of a value that a round trip through JSON changes, even in a frozen object.
+ * With `previous`, both values must be immutable, and only new parts are checked.
+ *
+ * Harmless changes pass: `-0` becomes `0`, a getter becomes its value, and a property that is `undefined` disappears.
+ */
+export function findLoss(value: unknown, name: string, advice: string, previous?: unknown): unknown {
+  try {
+    walk(value, name, advice, previous === undefined ? { isStrict: true } : STRICT_FOR_NEW_PARTS, previous);
+    return undefined;
+  } catch (error) {
+    return error; // Also that of a getter, or of a revoked proxy.
+  }
 }
 
 function copyOf({ object, keys, parts }: Level): object {
@@ -48,40 +110,54 @@ function copyOf({ object, keys, parts }: Level): object {
   return Object.setPrototypeOf(copy, Object.getPrototypeOf(object));
 }
 
-function walk<T>(value: T, name: string, advice: string, copies: boolean): T {
+/** A state can grow deeper than the call stack, so this function must not be recursive. */
+function walk<T>(value: T, name: string, advice: string, rules: Rules, previousValue?: unknown): T {
+  const { trusts, isStrict, copies, finish } = rules;
   /** The objects from `value` down to the part that is being checked. */
   const path: Level[] = [];
   const ancestors = new Set<object>();
   const refuse = (what: string): never => {
     const steps = path.map(({ keys, next }) => (keys === undefined ? `[${next - 1}]` : `.${keys[next - 1]}`));
-    throw new TypeError(`${name}${steps.join("")} is ${what}, which JSON does not keep: ${advice}`);
+    throw new InvalidValue(`${name}${steps.join("")} is ${what}, which JSON does not keep: ${advice}`);
   };
-  const enter = (object: unknown): void => {
+  const isChecked = (part: unknown, previous: unknown): boolean =>
+    typeof part === "object" && part !== null ? part === previous || trusts?.(part) === true : isPrimitive(part);
+  const enter = (object: unknown, previous: unknown): void => {
     if (typeof object !== "object" || object === null) return refuse(describe(object));
     if (!Array.isArray(object) && !isPlainObject(object)) return refuse(classOf(object));
     if (ancestors.has(object)) return refuse("a circular reference");
     ancestors.add(object);
     const [keys, parts] = Array.isArray(object) ? [undefined, object] : [Object.keys(object), Object.values(object)];
-    path.push({ object, keys, parts: copies ? [...parts] : parts, next: 0 });
+    const level = {
+      object,
+      previous: previous as Level["previous"],
+      keys,
+      parts: copies ? [...parts] : parts,
+      next: 0,
+    };
+    const loss = isStrict ? hiddenLoss(level) : undefined;
+    if (loss !== undefined) return refuse(loss);
+    path.push(level);
   };
-  if (!isChecked(value, !copies)) enter(value);
+  if (!isChecked(value, previousValue)) enter(value, previousValue);
   for (let level = path.at(-1); level !== undefined; level = path.at(-1)) {
-    const { object, keys, parts } = level;
+    const { object, previous, keys, parts } = level;
+    const previousAt = (at: number): unknown => previous?.[keys?.[at] ?? at];
     let at = level.next;
     // JSON leaves out a property that is `undefined`, but would change such an element.
-    while (at < parts.length && (isChecked(parts[at], !copies) || (keys !== undefined && parts[at] === undefined)))
-      at += 1;
+    while (at < parts.length && (isChecked(parts[at], previousAt(at)) || (keys && parts[at] === undefined))) at += 1;
     level.next = at + 1;
     if (at < parts.length) {
-      enter(parts[at]);
+      enter(parts[at], previousAt(at));
       continue;
     }
-    const frozen = Object.freeze(copies ? copyOf(level) : object);
+    const finished = finish?.(level);
     ancestors.delete(object);
     path.pop();
+    if (!copies) continue;
     const parent = path.at(-1);
-    if (parent === undefined) return frozen as T;
-    if (copies) parent.parts[parent.next - 1] = frozen;
+    if (parent === undefined) return finished as T;
+    parent.parts[parent.next - 1] = finished;
   }
   return value;
 }

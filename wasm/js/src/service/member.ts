@@ -95,9 +95,9 @@ export class Member<State, Command> {
 
   /** Proposes a client's command once. The client does the retrying. */
   writeForClient(command: Command, client: ClientWrite): Promise<State> {
-    return this.#withNode(({ machine, loop }) => {
+    return this.#withNode(({ loop }) => {
       try {
-        return loop.request(machine.encode(command), client);
+        return loop.request(loop.encode(command), client);
       } catch (error) {
         throw invalidCommand(error);
       }

@@ -1,4 +1,4 @@
-import { Rejection, ServiceError } from "./error.js";
+import { ServiceError, rejectionOf } from "./error.js";
 import type { CommandTag } from "./serials.js";
 
 /** As many as a node can have requests in flight. */
@@ -10,27 +10,32 @@ export const UNTAGGED = 0;
 
 /**
  * The most recent rejections. This table is part of the replicated state, because a writer can learn from a snapshot
- * that its command is done, and must not mistake a rejection for a success.
+ * that its command is done, and must not mistake a rejection for a success. The messages of exceptions differ between
+ * engines, so nothing may depend on them, not even a checksum.
  */
 export class Rejections {
   /** The messages by `writer:serial`, the oldest first. */
   #messages = new Map<string, string>();
+  /** The exceptions behind those messages that are not from a `Rejection`. Snapshots do not have them. */
+  readonly #causes = new Map<string, unknown>();
   /** The serial of each writer's last evicted rejection. The outcomes up to that serial are unknown. */
   #evicted = new Map<number, number>();
 
-  record(index: number, tag: CommandTag | undefined, message: string): void {
+  record(index: number, tag: CommandTag | undefined, message: string, cause: unknown): void {
     const [writer, serial] = tag ?? [UNTAGGED, index];
     this.#messages.set(`${writer}:${serial}`, message.slice(0, MAX_MESSAGE_LENGTH));
+    if (cause !== undefined) this.#causes.set(`${writer}:${serial}`, cause);
     if (this.#messages.size <= MAX_REJECTIONS) return;
     const oldest = this.#messages.keys().next().value!;
     this.#messages.delete(oldest);
+    this.#causes.delete(oldest);
     this.#evicted.set(...(oldest.split(":").map(Number) as [number, number]));
   }
 
   /** Returns the error of a command that is done, or `undefined` if the command was applied. */
   errorOf(writer: number, serial: number): ServiceError | undefined {
     const message = this.#messages.get(`${writer}:${serial}`);
-    if (message !== undefined) return new Rejection(message);
+    if (message !== undefined) return rejectionOf(message, this.#causes.get(`${writer}:${serial}`));
     if (serial > (this.#evicted.get(writer) ?? 0)) return undefined;
     const unknown = "the cluster no longer knows whether the command was applied or rejected: look at the state";
     return new ServiceError("timed-out", unknown, undefined, "unknown");
@@ -46,6 +51,7 @@ export class Rejections {
     const [messages, evicted]: [[string, string][]?, [number, number][]?] =
       bytes.length === 0 ? [] : JSON.parse(new TextDecoder().decode(bytes));
     this.#messages = new Map(messages);
+    this.#causes.clear();
     this.#evicted = new Map(evicted);
   }
 }

@@ -12,7 +12,10 @@ export interface Status {
   readonly term: number;
   /** The node IDs of the voters. Empty until there is a cluster. */
   readonly members: readonly number[];
-  /** Problems, each with what to do. During an election, it is normal that there is no leader. */
+  /**
+   * Problems, each with what to do. During an election, it is normal that there is no leader. A state that differs from
+   * that of another node, or from a replay, is reported soon after writes pause.
+   */
   readonly problems: readonly string[];
   /** Why this node has stopped. `undefined` while it runs, and after {@link Service.stop}. */
   readonly error: ServiceError | undefined;

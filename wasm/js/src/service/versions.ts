@@ -61,12 +61,22 @@ export function versionUpTo(own: number, value: unknown, name: string): number {
 }
 
 /** Checks the options of a machine that concern versions. */
-export function checkVersions({ version = 1, needsVersion, oldestVersion }: Record<string, unknown>): void {
+export function checkVersions(machine: Record<string, unknown>): void {
+  const { version = 1, needsVersion, oldestVersion, rejectOnError = false } = machine;
   if (!(Number.isInteger(version) && Number(version) >= 1 && Number(version) < 2 ** 32)) {
     throw new RangeError(`machine.version must be a whole number from 1, got ${describe(version)}`);
   }
   if (needsVersion !== undefined && typeof needsVersion !== "function") {
     throw new TypeError(`machine.needsVersion must be a function (command) => version, got ${describe(needsVersion)}`);
+  }
+  if (typeof rejectOnError !== "boolean")
+    versionUpTo(Number(version), rejectOnError, "machine.rejectOnError, unless it is a boolean,");
+  // Nodes of an earlier version can run a release that stops where the others reject.
+  if (rejectOnError === true && needsVersion !== undefined && version !== 1) {
+    throw new TypeError(
+      "with machine.needsVersion, machine.rejectOnError must be the version that has introduced it: " +
+        `${version} if it is new, or 1 if the application has always had it`,
+    );
   }
   if (oldestVersion === undefined) return;
   if (needsVersion === undefined) throw new TypeError("machine.oldestVersion works only with machine.needsVersion");

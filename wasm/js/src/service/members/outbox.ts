@@ -55,7 +55,7 @@ export function resultIn<State, Command>(
 ): Exclude<WriteResult<State>, { outcome: "withdrawn" }> | undefined {
   if (serial > machine.lastSerial(writer)) return undefined;
   const error = machine.rejections.errorOf(writer, serial);
-  if (error === undefined) return { outcome: "done", state: machine.state };
+  if (error === undefined) return { outcome: "done", state: machine.result };
   return { outcome: isRejection(error) ? "refused" : "unknown", error };
 }
 
@@ -82,7 +82,7 @@ export class Outbox<State, Command> {
     }
     let encoded: Encoded;
     try {
-      encoded = machine.encode(command, version);
+      encoded = machine.encode(command, () => queue.map((entry) => entry.command), version);
     } catch (error) {
       return Promise.resolve(failed(invalidCommand(error), isRepeat));
     }

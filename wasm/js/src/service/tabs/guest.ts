@@ -1,3 +1,4 @@
+import { ADVICE } from "../application.js";
 import type { ClusterOperation, Backend } from "../backend.js";
 import type { ClientWrite } from "../engine.js";
 import { ServiceError } from "../error.js";
@@ -11,7 +12,6 @@ import { type Pending, withAge } from "../pending/pending.js";
 import { Calls } from "./calls.js";
 import type { Frame, Request } from "./protocol.js";
 
-const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const CATCHING_UP = "this tab is catching up with the other tabs";
 const MAX_BYTES = 1 << 20;
 

@@ -9,6 +9,7 @@ export interface OptionsSummary {
   /** Tells functions of one page apart. A hot reload can change what `apply` calls, and leave its source as it is. */
   readonly applyId: number;
   readonly applySource: string;
+  readonly rejectOnError: boolean | number | undefined;
   readonly label: string | undefined;
   readonly ticket: string | undefined;
   /** The address of the transport: empty if it is unknown, and `undefined` without a transport. */
@@ -24,7 +25,8 @@ export function summarize<State, Command>(options: NamedOptions<State, Command>)
   applyIds.set(machine.apply, applyId);
   page ??= Math.random();
   const address = transport && String(transport.address ?? "");
-  return { startedAt: Date.now(), page, applyId, applySource: String(machine.apply), label, ticket, address };
+  const [applySource, { rejectOnError }] = [String(machine.apply), machine];
+  return { startedAt: Date.now(), page, applyId, applySource, rejectOnError, label, ticket, address };
 }
 
 /** Returns whether a guest's options should replace those of its host, whose node is in this condition. */
@@ -35,7 +37,7 @@ export function supersedes(own: OptionsSummary, host: OptionsSummary, condition:
   // Credentials that work stay in use: the later tab can come from an old link.
   if (condition === "refused" && isNew("ticket")) return true;
   if (condition === "offline" && isNew("address")) return true;
-  return isNew("label") || hasOtherApply(own, host);
+  return isNew("label") || isNew("rejectOnError") || hasOtherApply(own, host);
 }
 
 export function hasOtherApply(own: OptionsSummary, host: OptionsSummary): boolean {

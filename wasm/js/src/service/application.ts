@@ -1,0 +1,210 @@
+// The code that an application supplies, and the checks of its results.
+import { describe } from "../check.js";
+import { reason } from "./error.js";
+import { InvalidValue, checkJson, copyJson, findLoss, freezeJson } from "./json.js";
+import { checkVersions } from "./versions.js";
+
+/** The context in which a command is applied. It is the same on every node. */
+export interface Context {
+  /** Index of the command in the log. */
+  readonly index: number;
+  /**
+   * The cluster time in milliseconds. It never goes back, and stands still while all nodes are down. It is a duration, not
+   * a date: use it for leases and timeouts.
+   */
+  readonly timeMs: number;
+  /**
+   * With {@link Machine.needsVersion}, the cluster's finalized version when the command entered the log. Otherwise, the
+   * {@link Machine.version} of the application that wrote the command.
+   */
+  readonly version: number;
+}
+
+/**
+ * A replicated state, and how commands change it.
+ *
+ * `apply` must be deterministic: it must use no clock, no random numbers and no outside variables. It runs on every
+ * node, and again after a restart. Nodes compare checksums of their states, and report a difference in
+ * `status.problems`.
+ *
+ * Commands and the state are stored as JSON, so use plain objects, arrays, strings, numbers and booleans. For a state of
+ * another kind, add `save` and `load`.
+ */
+export interface Machine<State, Command, Saved = unknown> {
+  /** The state before the first command. */
+  readonly initial: State;
+  /**
+   * Returns the state after a command. Only a machine with {@link save} may mutate the old state. If nothing changes,
+   * return the old state: then no listener is notified.
+   *
+   * To reject the command, throw a {@link Rejection} before you change anything. Without {@link rejectOnError}, any
+   * other exception at a committed command stops every node, until you correct `apply`.
+   */
+  readonly apply: (state: State, command: Command, context: Context) => State;
+  /**
+   * With `true`, an exception of `apply` rejects that command on all nodes, and they continue. `write` rejects with a
+   * {@link Rejection} whose `cause` has the exception's stack. As for any rejection, code that no longer throws needs a
+   * new {@link version}.
+   *
+   * To add this option to a deployed application, raise {@link version}. With {@link needsVersion}, pass that version
+   * instead of `true`: the option then begins when all nodes run it. Earlier commands are not affected.
+   *
+   * A `RangeError` still stops the node, because it can be a stack overflow that other nodes do not have. The option
+   * has no effect with {@link save}, because that state can be half changed.
+   */
+  readonly rejectOnError?: boolean | number;
+  /**
+   * The version of this application, from 1. Increase it when `apply` treats a command differently, or when the shape
+   * of the state changes.
+   *
+   * `apply` gets the version of each command, and must treat old commands as that version did. Without
+   * {@link needsVersion}, a node stops at the first command of a newer version.
+   */
+  readonly version?: number;
+  /**
+   * Returns the version that has introduced a command: 1 for the first commands.
+   *
+   * With this function, upgrades are rolling: the cluster finalizes a new version only when all nodes run it. Until
+   * then, `apply` gets the old version, old nodes keep working, and `write` rejects commands that need the new version.
+   * Keep this function in all later versions.
+   */
+  readonly needsVersion?: (command: Command) => number;
+  /**
+   * The oldest version that `apply` and `load` still support; default 1. It requires {@link needsVersion}.
+   *
+   * Increase it when you delete the code for old versions: a node refuses data that needs that code. Nodes take a
+   * snapshot as soon as a version is finalized, and need no older version after that.
+   */
+  readonly oldestVersion?: number;
+  /**
+   * Returns the state as a `Uint8Array`, or as a JSON value. The result must depend on nothing but the state, because
+   * nodes compare it. The order of an object's keys does not matter.
+   *
+   * The service also uses `save` and `load` to copy the state: for the dry run of a write, and for listeners if `apply`
+   * has returned the old object. Above 64 kB, it can notify them of a command that has changed nothing, and `write`
+   * resolves to the object that later commands mutate.
+   */
+  readonly save?: (state: State) => Saved;
+  /** Returns the state that `save` was given. `version` is the version of the application that saved it. */
+  readonly load?: (saved: Saved, version: number) => State;
+}
+
+/** A saved state: JSON text, or bytes. It shares no memory with any state. */
+export type SavedState = string | Uint8Array;
+
+/** The result of {@link checkMachine}. Tabs compare `apply` by identity and source, so it is not bound to `owner`. */
+type CheckedMachine<State, Command> = Machine<State, Command> & { readonly owner?: object };
+
+export const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
+const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
+
+let isApplying = false;
+
+/** Throws inside `apply`, which runs on every node and again after a restart, and so must have no side effects. */
+export function checkNotApplying(): void {
+  if (isApplying) throw new Error("`apply` must not use a service: the new state may only follow from its arguments");
+}
+
+/** Calls the functions of a machine, and checks their results. It holds no state. */
+export class Application<State, Command> {
+  readonly #machine: CheckedMachine<State, Command>;
+  readonly #warned = new Set<string>();
+  /** Whether `apply` can change its argument. Otherwise, all states are frozen JSON. */
+  readonly isMutable: boolean;
+
+  constructor(machine: CheckedMachine<State, Command>) {
+    this.#machine = machine;
+    this.isMutable = machine.save !== undefined;
+  }
+
+  /** Returns a first state that no other node of this realm can change. */
+  initial(): State {
+    const initial = this.#check(this.#machine.initial, "`initial`");
+    return this.isMutable ? (this.tryCopy(() => this.save(initial)) ?? initial) : initial;
+  }
+
+  apply(state: State, command: Command, context: Context): State {
+    const { apply, owner = this.#machine } = this.#machine;
+    const wasApplying = isApplying;
+    isApplying = true;
+    try {
+      return this.#check(apply.call(owner, state, command, context), "the new state");
+    } finally {
+      isApplying = wasApplying;
+    }
+  }
+
+  #check(state: State, name: string): State {
+    if (state === undefined) throw new InvalidValue(`${name} is undefined: \`apply\` must return the state`);
+    if (state instanceof Promise) throw new InvalidValue(`${name} is a promise: \`apply\` must not be async`);
+    return this.isMutable ? state : freezeJson(state, name, SAVE_ADVICE);
+  }
+
+  /** Returns the error for a part of a state that a snapshot would change. Skips the parts of `previous`. */
+  findLoss(state: State, previous?: State): unknown {
+    return this.isMutable ? undefined : findLoss(state, "the new state", SAVE_ADVICE, previous);
+  }
+
+  save(state: State): SavedState {
+    const { save } = this.#machine;
+    if (save === undefined) return JSON.stringify(state);
+    const saved = save(state);
+    if (saved instanceof Uint8Array) return new Uint8Array(saved);
+    const loss = findLoss(saved, "the saved state", ADVICE);
+    if (loss !== undefined) {
+      checkJson(saved, "the saved state", ADVICE);
+      this.warn("a snapshot changes the state", loss);
+    }
+    return JSON.stringify(saved);
+  }
+
+  load(saved: SavedState, version = this.#machine.version ?? 1): State {
+    const { load } = this.#machine;
+    const value: unknown = typeof saved === "string" ? JSON.parse(saved) : saved.slice();
+    return this.#check(load === undefined ? (value as State) : load(value, version), "the loaded state");
+  }
+
+  /** Loads the result of `save`. A failure only warns: the node can run until it must take a snapshot. */
+  tryCopy(save: () => SavedState): State | undefined {
+    try {
+      return this.load(save());
+    } catch (error) {
+      this.warn("`save` or `load` fails, which will stop this node at a snapshot", error);
+      return undefined;
+    }
+  }
+
+  /** Logs each kind of problem once. */
+  warn(problem: string, error: unknown): void {
+    if (!this.#warned.has(problem)) console.warn(`raftbare: ${problem}: ${reason(error)}`);
+    this.#warned.add(problem);
+  }
+}
+
+/** Checks a machine. Returns a copy, so that the caller's `initial` is not frozen. */
+export function checkMachine(machine: Record<string, unknown>): CheckedMachine<unknown, unknown> {
+  if (!("initial" in machine))
+    throw new TypeError("machine.initial is missing: it is the state before the first command");
+  const { apply, save, load, version, needsVersion, oldestVersion, rejectOnError } = machine;
+  if (typeof apply !== "function") {
+    throw new TypeError(`machine.apply must be a function (state, command) => state, got ${describe(apply)}`);
+  }
+  if (typeof save !== typeof load || (save !== undefined && typeof save !== "function")) {
+    throw new TypeError("machine.save and machine.load must be two functions, or both missing");
+  }
+  checkVersions(machine);
+  if (rejectOnError && save !== undefined)
+    console.warn("raftbare: `rejectOnError` has no effect with `save`: an exception in `apply` stops every node");
+  const bound = (method: unknown): unknown => (typeof method === "function" ? method.bind(machine) : undefined);
+  return {
+    owner: machine,
+    initial: save === undefined ? copyJson(machine.initial, "`initial`", SAVE_ADVICE) : machine.initial,
+    apply,
+    save: bound(save),
+    load: bound(load),
+    needsVersion: bound(needsVersion),
+    version,
+    oldestVersion,
+    rejectOnError,
+  } as CheckedMachine<unknown, unknown>;
+}

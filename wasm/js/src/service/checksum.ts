@@ -1,0 +1,78 @@
+// Checksums of states. Nodes compare them, so they are a wire format.
+import type { Application, SavedState } from "./application.js";
+
+const [QUOTE, COMMA, BACKSLASH, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [34, 44, 92, 91, 93, 123, 125];
+
+function mix(hash: number, value: number): number {
+  const product = Math.imul(hash ^ value, 0x9e37_79b1);
+  return product ^ (product >>> 15);
+}
+
+/** An object whose text has begun. */
+interface OpenObject {
+  /** The hash of the text before the object. */
+  readonly outer: number;
+  /** The sum of the hashes of its properties, which is the same in any order. */
+  sum: number;
+  /** The number of arrays that are open in the current property. */
+  arrays: number;
+}
+
+/** Hashes the result of `JSON.stringify`, whatever the order of the keys. */
+function hashJson(text: string): number {
+  const objects: OpenObject[] = [];
+  // Outside all objects, no comma ends a property.
+  let object: OpenObject = { outer: 0, sum: 0, arrays: 1 };
+  let [hash, isInString, isEscaped] = [1, false, false];
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    if (isInString) {
+      isInString = isEscaped || code !== QUOTE;
+      isEscaped = !isEscaped && code === BACKSLASH;
+    } else if (code === QUOTE) {
+      isInString = true;
+    } else if (code === OPEN_ARRAY || code === CLOSE_ARRAY) {
+      object.arrays += code === OPEN_ARRAY ? 1 : -1;
+    } else if (code === OPEN_OBJECT) {
+      objects.push(object);
+      object = { outer: hash, sum: 0, arrays: 0 };
+      hash = 1;
+    } else if (code === CLOSE_OBJECT) {
+      hash = mix(mix(object.outer, OPEN_OBJECT), (object.sum + mix(hash, 0)) | 0);
+      object = objects.pop()!;
+    } else if (code === COMMA && object.arrays === 0) {
+      object.sum = (object.sum + mix(hash, 0)) | 0;
+      hash = mix(1, OPEN_OBJECT);
+      continue;
+    }
+    hash = mix(hash, code);
+  }
+  return hash;
+}
+
+function hashSaved(saved: SavedState): number {
+  return (typeof saved === "string" ? hashJson(saved) : saved.reduce(mix, 1)) >>> 0;
+}
+
+/** The checksum of a state. */
+export interface Checksum {
+  /** `undefined` if `save` fails, or if equal states can have different checksums. */
+  readonly value: number | undefined;
+  /** The length of the saved state, which determines the cost. */
+  readonly length: number;
+}
+
+/** Returns the checksum of the state that `save` saves. */
+export function checksumOf<State, Command>(application: Application<State, Command>, save: () => SavedState): Checksum {
+  let length = 0;
+  try {
+    const saved = save();
+    length = saved.length;
+    const value = hashSaved(saved);
+    // Otherwise a node that has loaded a snapshot would seem to differ from a node that has not.
+    const isStable = !application.isMutable || hashSaved(application.save(application.load(saved))) === value;
+    return { value: isStable ? value : undefined, length };
+  } catch {
+    return { value: undefined, length }; // The check only reports. A snapshot fails with this error too.
+  }
+}

@@ -1,0 +1,104 @@
+import type { Application, SavedState } from "./application.js";
+
+/** Up to this saved length, a state is cheap enough to be saved after each change. */
+const SMALL_LENGTH = 1 << 16;
+
+function isSame(a: SavedState, b: SavedState | undefined): boolean {
+  if (typeof a === "string" || typeof b !== "object") return a === b;
+  return a.length === b.length && a.every((byte, at) => byte === b[at]);
+}
+
+/**
+ * The state to which committed commands are applied, and the state that the application sees.
+ *
+ * Listeners, frameworks and other tabs notice a change by a new object. So where `apply` may have changed the state in
+ * place, they get a copy.
+ */
+export class LiveState<State, Command> {
+  readonly #application: Application<State, Command>;
+  #state: State;
+  /** The saved form of `#state`, if that is small and was needed since the last change. */
+  #saved: SavedState | undefined;
+  /** The length of the last saved form. */
+  #length = 0;
+  /** The last value of {@link shown}, and its saved form if that is known. */
+  #shown: { readonly state: State; readonly saved: SavedState | undefined } | undefined;
+  /** What has happened to `#state` since `#shown` was set. */
+  #change: "none" | "maybe-mutated" | "replaced" = "maybe-mutated";
+
+  /** `length` is that of the snapshot from which the state was loaded. */
+  constructor(application: Application<State, Command>, state: State, length = 0) {
+    this.#application = application;
+    this.#state = state;
+    this.#length = length;
+  }
+
+  /** The state itself. Only committed commands may run on it, and {@link set} must follow. */
+  get value(): State {
+    return this.#state;
+  }
+
+  get isSmall(): boolean {
+    return this.#length <= SMALL_LENGTH;
+  }
+
+  /** The saved form, if it is at hand. */
+  get lastSaved(): SavedState | undefined {
+    return this.#saved;
+  }
+
+  /** Records the state after a command, also after a rejected command. */
+  set(state: State): void {
+    if (state !== this.#state) this.#change = "replaced";
+    else if (this.#change === "none") this.#change = "maybe-mutated";
+    this.#state = state;
+    this.#saved = undefined;
+  }
+
+  save(): SavedState {
+    const saved = this.#saved ?? this.#application.save(this.#state);
+    this.#length = saved.length;
+    if (this.isSmall) this.#saved = saved;
+    return saved;
+  }
+
+  /** Returns a state on which `apply` can run without any effect on this state, if `save` and `load` work. */
+  copy(): State | undefined {
+    return this.#application.isMutable ? this.#application.tryCopy(() => this.save()) : this.#state;
+  }
+
+  /** Returns whether the state is known to differ from an earlier saved form. */
+  differsFrom(earlier: SavedState): boolean {
+    const saved = this.#trySave();
+    return saved !== undefined && !isSame(saved, earlier);
+  }
+
+  /** The state for the application: a new object after each change. */
+  get shown(): State {
+    if (!this.#application.isMutable) return this.#state;
+    if (typeof this.#state !== "object" || this.#change === "replaced") {
+      this.#shown = { state: this.#state, saved: this.isSmall ? this.#trySave() : undefined };
+    } else if (this.#change === "maybe-mutated") {
+      const saved = this.#trySave();
+      if (saved === undefined || !isSame(saved, this.#shown?.saved)) {
+        const copy = saved === undefined ? this.copy() : this.#application.tryCopy(() => saved);
+        this.#shown = { state: copy ?? this.#state, saved };
+      }
+    }
+    this.#change = "none";
+    return this.#shown!.state;
+  }
+
+  /** The state for the result of a write. A copy of a large state for each command of a batch would cost too much. */
+  get result(): State {
+    return this.isSmall ? this.shown : this.#state;
+  }
+
+  #trySave(): SavedState | undefined {
+    try {
+      return this.save();
+    } catch {
+      return undefined; // `copy` warns of it.
+    }
+  }
+}

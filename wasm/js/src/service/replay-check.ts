@@ -1,0 +1,63 @@
+import type { Application, Context, SavedState } from "./application.js";
+import { checksumOf } from "./checksum.js";
+import { decodeCommand } from "./commands.js";
+import type { LiveState } from "./live-state.js";
+
+/** Longer runs of commands are not replayed. */
+const MAX_COMMANDS = 16;
+
+/** A state, and all commands since then. */
+interface Recording {
+  /** The replay runs on a copy even of a frozen state, whose inner parts an application may have left mutable. */
+  readonly save: () => SavedState;
+  readonly commands: { readonly bytes: Uint8Array; readonly context: Context }[];
+}
+
+/**
+ * Applies the latest commands a second time, to find a clock or random numbers in `apply` without a second node. Only
+ * small states are checked, such as those during development.
+ */
+export class ReplayCheck<State, Command> {
+  readonly #application: Application<State, Command>;
+  #recording: Recording | undefined;
+
+  constructor(application: Application<State, Command>) {
+    this.#application = application;
+  }
+
+  /** Records a committed command before it is applied. */
+  record(live: LiveState<State, Command>, bytes: Uint8Array, context: Context): void {
+    if (this.#recording?.commands.length === MAX_COMMANDS) this.reset();
+    this.#recording ??= this.#begin(live);
+    this.#recording?.commands.push({ bytes, context });
+  }
+
+  #begin({ value, lastSaved, isSmall }: LiveState<State, Command>): Recording | undefined {
+    if (!isSmall) return undefined;
+    if (!this.#application.isMutable) return { save: () => this.#application.save(value), commands: [] };
+    return lastSaved === undefined ? undefined : { save: () => lastSaved, commands: [] };
+  }
+
+  reset(): void {
+    this.#recording = undefined;
+  }
+
+  /** Replays the recorded commands, and forgets them. Returns whether they give another state. */
+  differs(live: LiveState<State, Command>): boolean {
+    const [application, recording] = [this.#application, this.#recording];
+    this.reset();
+    const restored = recording && application.tryCopy(recording.save);
+    if (recording === undefined || restored === undefined) return false;
+    let state: State = restored;
+    for (const { bytes, context } of recording.commands) {
+      try {
+        state = application.apply(state, decodeCommand<Command>(bytes).command, context);
+      } catch {
+        // The command was rejected. If it was not, the states differ.
+      }
+    }
+    const expected = checksumOf(application, () => live.save()).value;
+    const replayed = checksumOf(application, () => application.save(state)).value;
+    return expected !== undefined && replayed !== undefined && expected !== replayed;
+  }
+}
