@@ -219,6 +219,17 @@ test("with `needsVersion`, `rejectOnError` begins when all nodes run its version
   await stop(services);
 });
 
+test("`rejectOnError` rejects an ordinary `RangeError`, and an exception whose text only mentions the stack", async () => {
+  const faults = {
+    index: () => [].with(0, 1),
+    date: () => new Date(Number.NaN).toISOString(),
+    text: () => assert.fail("no item RangeError: Maximum call stack size exceeded"),
+  };
+  const service = await alone({ machine: { initial: 0, apply: (_, name) => faults[name](), rejectOnError: true } });
+  for (const name of Object.keys(faults)) await assert.rejects(ended(service.write(name)), { detail: "rejected" });
+  await stop([service]);
+});
+
 test("`rejectOnError` rejects neither a stack overflow nor an exception in a machine with `save`", async (t) => {
   for (const name of ["error", "warn"]) t.mock.method(console, name, () => {});
   const overflow = () => overflow() + 1;

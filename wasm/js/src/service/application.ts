@@ -49,7 +49,7 @@ export interface Machine<State, Command, Saved = unknown> {
    * To add this option to a deployed application, raise {@link version}. With {@link needsVersion}, pass that version
    * instead of `true`: the option then begins when all nodes run it. Earlier commands are not affected.
    *
-   * A `RangeError` still stops the node, because it can be a stack overflow that other nodes do not have. The option
+   * A stack overflow or a lack of memory still stops the node, because other nodes can have enough. The option
    * has no effect with {@link save}, because that state can be half changed.
    */
   readonly rejectOnError?: boolean | number;

@@ -71,14 +71,19 @@ export function applyAdvice(
 }
 
 /**
+ * How V8, JavaScriptCore and SpiderMonkey report a lack of stack or memory. The class is not enough: `[].with(0, item)`
+ * throws a `RangeError` too.
+ */
+const EXHAUSTED =
+  /^(InternalError|out of memory$|RangeError: (Maximum call stack|Out of memory|Invalid string length|Array buffer allocation))/;
+
+/**
  * Returns whether an exception of `apply` rejects its command. A lack of stack or memory does not, because other nodes
- * can have enough. Only the messages tell such a `RangeError` from others, and they differ between engines.
+ * can have enough.
  */
 export function rejectsCommand(error: unknown, rejectsOnError: boolean): boolean {
   if (isRejection(error)) return true;
-  const { name } = Object(error) as Partial<Error>;
-  // Firefox throws `InternalError`, or this string.
-  return rejectsOnError && name !== "RangeError" && name !== "InternalError" && error !== "out of memory";
+  return rejectsOnError && !EXHAUSTED.test(reason(error));
 }
 
 /** Returns what the writer of a rejected command is told. */
