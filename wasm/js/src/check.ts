@@ -59,12 +59,35 @@ export function text(value: unknown, name: string): string {
   return value;
 }
 
+/**
+ * Whether a value is a `Uint8Array` of any realm. `instanceof` fails for bytes from a frame, and for a `Buffer` under
+ * jsdom.
+ */
+export function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && hasTag(value, "Uint8Array");
+}
+
+/** Whether a value is an `ArrayBuffer` of any realm. */
+export function isArrayBuffer(value: unknown): value is ArrayBuffer {
+  return hasTag(value, "ArrayBuffer");
+}
+
+function hasTag(value: unknown, tag: string): boolean {
+  return Object.prototype.toString.call(value) === `[object ${tag}]`;
+}
+
 /** Checks bytes. */
 export function bytes(value: unknown, name: string): Uint8Array {
-  if (!(value instanceof Uint8Array)) {
+  if (!isBytes(value)) {
     throw new TypeError(`${name} must be a Uint8Array, got ${describe(value)}`);
   }
   return value;
+}
+
+/** The error for a value that is no instance of a class. `postMessage` and IndexedDB turn instances into plain objects. */
+export function notAnInstance(value: unknown, name: string, expected: string, encoders: string): TypeError {
+  const hint = `a structured clone does not work: use ${encoders}`;
+  return new TypeError(`${name} must be ${expected}, got ${describe(value)} (${hint})`);
 }
 
 /** Checks a list of node IDs. */

@@ -4,6 +4,7 @@ import { Writer } from "./codec/writer.js";
 import { type ClusterConfig, checkConfig } from "./config.js";
 import { type LogEntries, checkEntries } from "./entries.js";
 import { type Message, checkMessage } from "./message.js";
+import { warnOfUnknown } from "./warn.js";
 
 /** The data that {@link SaveCurrentTerm} and {@link SaveVotedFor} store. */
 export interface HardState {
@@ -43,7 +44,7 @@ export function decodeMessage(bytes: Uint8Array, limits?: Limits): Message {
  * ```ts
  * const payloads = [];
  * for (const [position, entry] of message.entries.iterWithPositions()) {
- *   if (entry.type === "command") payloads.push(commands.get(position.index));
+ *   if (entry.type === "command") payloads.push(commands.get(formatPosition(position)));
  * }
  * send(encodeEnvelope(message, payloads));
  * ```
@@ -148,6 +149,7 @@ function checkLimits(value: unknown): Limits {
   if (value === undefined) return {};
   const limits = object(value, "limits");
   const names = ["bytes", "entries", "termsAndConfigs", "members"];
+  warnOfUnknown("a decoder", limits, names);
   const given = names.filter((name) => limits[name] !== undefined);
   const checked = (name: string, limit: unknown) => (limit === Infinity ? Infinity : count(limit, name));
   return Object.fromEntries(given.map((name) => [name, checked(`limits.${name}`, limits[name])]));

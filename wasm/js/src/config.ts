@@ -1,4 +1,5 @@
-import { describe, ids, object, u64 } from "./check.js";
+import { ids, notAnInstance, object, u64 } from "./check.js";
+import { warnOfUnknown } from "./warn.js";
 
 const EMPTY: readonly bigint[] = Object.freeze([]);
 
@@ -46,6 +47,7 @@ export class ClusterConfig {
     } = {},
   ) {
     const { voters, newVoters, nonVoters } = object(members, "members");
+    warnOfUnknown("ClusterConfig", members, ["voters", "newVoters", "nonVoters"]);
     this.voters = sorted(voters, "voters");
     this.newVoters = sorted(newVoters, "newVoters");
     this.nonVoters = sorted(nonVoters, "nonVoters");
@@ -120,8 +122,6 @@ function sorted(value: unknown, name: string): readonly bigint[] {
 
 /** Validates a configuration that a user has passed. */
 export function checkConfig(value: unknown, name: string): ClusterConfig {
-  if (!(value instanceof ClusterConfig)) {
-    throw new TypeError(`${name} must be a ClusterConfig, got ${describe(value)}`);
-  }
+  if (!(value instanceof ClusterConfig)) throw notAnInstance(value, name, "a ClusterConfig", "encodeConfig");
   return value;
 }

@@ -1,4 +1,4 @@
-import { MAX_U64, count, describe, object, u64 } from "./check.js";
+import { MAX_U64, count, notAnInstance, object, u64 } from "./check.js";
 import { type ClusterConfig, checkConfig } from "./config.js";
 import { type LogPosition, checkPosition, formatPosition } from "./position.js";
 import { show } from "./show.js";
@@ -129,7 +129,7 @@ export class LogEntries {
    *
    * ```ts
    * for (const [position, entry] of entries.iterWithPositions()) {
-   *   if (entry.type === "command") store(position, commands.get(position.index));
+   *   if (entry.type === "command") store(position, commands.get(formatPosition(position)));
    * }
    * ```
    */
@@ -318,10 +318,6 @@ export type Item =
 
 /** Validates entries that a user has passed. */
 export function checkEntries(value: unknown, name: string): LogEntries {
-  if (!LogEntries.is(value)) {
-    throw new TypeError(
-      `${name} must be LogEntries, got ${describe(value)} (a structured clone does not work: send encoded bytes)`,
-    );
-  }
+  if (!LogEntries.is(value)) throw notAnInstance(value, name, "LogEntries", "encodeMessage or encodeEntries");
   return value;
 }

@@ -1,4 +1,5 @@
 import { type Binding, bind, isBound } from "./binding.js";
+import { explainPolicy } from "./policy.js";
 
 /** The glue code that wasm-bindgen generates for a module. */
 interface Glue {
@@ -8,7 +9,16 @@ interface Glue {
 
 /** Instantiates a module from bytes. If another entry point has done so already, both share the instance. */
 export function instantiateSync(glue: Glue, module: BufferSource | WebAssembly.Module): void {
-  bind({ RawNode: glue.RawNode, memory: glue.initSync({ module }).memory as Binding["memory"] });
+  bind({ RawNode: glue.RawNode, memory: memoryOf(glue, module) as Binding["memory"] });
+}
+
+/** Instantiates a module unless its glue code has an instance, and returns the memory of the instance. */
+export function memoryOf(glue: Glue, module: BufferSource | WebAssembly.Module): WebAssembly.Memory {
+  try {
+    return glue.initSync({ module }).memory;
+  } catch (error) {
+    return explainPolicy(error);
+  }
 }
 
 /**
@@ -18,7 +28,7 @@ export function instantiateSync(glue: Glue, module: BufferSource | WebAssembly.M
  * meanwhile, together with the memory of that instance's nodes.
  */
 export async function instantiate(glue: Glue, source: unknown): Promise<void> {
-  if (!isBound(glue.RawNode)) instantiateSync(glue, await compiled(source));
+  if (!isBound(glue.RawNode)) instantiateSync(glue, await compiled(source).catch(explainPolicy));
 }
 
 /** Compiles a module from a URL, a response or a promise of one, bytes, or a compiled module. */

@@ -1,4 +1,4 @@
-import { describe, u64 } from "./check.js";
+import { notAnInstance, u64 } from "./check.js";
 import { type ClusterConfig, checkConfig } from "./config.js";
 import { type LogEntries, checkEntries } from "./entries.js";
 import type { LogPosition } from "./position.js";
@@ -102,6 +102,6 @@ export class Log {
 
 /** Validates a log that a user has passed. */
 export function checkLog(value: unknown, name: string): Log {
-  if (!(value instanceof Log)) throw new TypeError(`${name} must be a Log, got ${describe(value)}`);
+  if (!(value instanceof Log)) throw notAnInstance(value, name, "a Log", "encodeConfig and encodeEntries");
   return value;
 }

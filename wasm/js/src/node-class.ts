@@ -13,6 +13,7 @@ import { type LogPosition, checkPosition } from "./position.js";
 import { type ReadToken, makeToken, rawToken } from "./read.js";
 import { plain, show } from "./show.js";
 import { COMMIT_STATUSES, type CommitStatus, type NodeJson, ROLES, type ReadStatus, type Role } from "./status.js";
+import { warnOnce } from "./warn.js";
 
 /** @internal Returns the handle of a node, for the simulator. */
 export let handleOf: (node: Node) => NodeHandle;
@@ -108,6 +109,9 @@ export class Node {
    * Returns the position of its entry, or {@link LogPosition.INVALID} if this node is not the leader, the voters are
    * not the current ones, a node is both voter and non-voter, or another change is in progress.
    *
+   * Stop a removed node yourself, once the final configuration is committed. The leader does not tell it, so it can keep
+   * starting elections. Stopping it earlier can cost the old voters their majority.
+   *
    * ```ts
    * const position = leader.proposeConfig(leader.config.toJointConsensus([4n]));
    * ```
@@ -120,17 +124,21 @@ export class Node {
   }
 
   /**
-   * Proposes a command. Keep its payload under the position that is returned: the node knows the command by its position.
+   * Proposes a command. The node takes no payload: keep it under the position that is returned. Use the whole
+   * position as the key, because leaders of different terms can propose at the same index.
    *
    * Returns {@link LogPosition.INVALID} if this node is not the leader. See {@link leaderId}.
    *
    * ```ts
    * const position = node.proposeCommand();
    * if (LogPosition.isInvalid(position)) redirect(node.leaderId);
-   * else commands.set(position.index, "x = 1");
+   * else commands.set(formatPosition(position), "x = 1");
    * ```
    */
-  proposeCommand(): LogPosition {
+  proposeCommand(): LogPosition;
+  proposeCommand(payload?: unknown): LogPosition {
+    if (payload !== undefined)
+      warnOnce("proposeCommand", "ignores its argument: keep the payload under the position that it returns");
     const handle = this.#live();
     return handle.at(handle.raw.proposeCommand()).position();
   }

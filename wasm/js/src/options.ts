@@ -1,4 +1,5 @@
 import { boolean, count, object } from "./check.js";
+import { warnOfUnknown } from "./warn.js";
 
 /**
  * Optional extensions to the basic algorithm. All are off by default. See {@link RaftNode.setOptions}.
@@ -35,6 +36,7 @@ const SWITCHES = ["neverLeads", "refusesLostTail", "asynchronousStorage", "event
 /** Encodes the options for the module: `silentTimeouts` (0 if off), the switches as bits, and `transferTimeouts`. */
 export function rawOptions(options: NodeOptions): [silentTimeouts: number, switches: number, transferTimeouts: number] {
   const given = object(options, "options");
+  warnOfUnknown("a node", given, ["stableLeadership", "transferTimeouts", ...SWITCHES]);
   const { stableLeadership: stable, transferTimeouts = 8 } = given;
   const silent = stable === undefined ? 0 : object(stable, "options.stableLeadership").silentTimeouts;
   const silentTimeouts = count(silent, "options.stableLeadership.silentTimeouts", 255);

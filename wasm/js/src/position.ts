@@ -33,7 +33,11 @@ export const LogPosition = Object.freeze({
   /** The position before the first entry: term 0n, index 0n. */
   ZERO: Object.freeze({ term: 0n, index: 0n }) as LogPosition,
 
-  /** Returned by methods whose preconditions do not hold. There is no entry at this position: its index is 0n. */
+  /**
+   * Returned by methods whose preconditions do not hold. There is no entry at this position: its index is 0n.
+   *
+   * Methods return this very object, so `===` works. Like any object, it is truthy. For a copy, use `isInvalid`.
+   */
   INVALID: Object.freeze({ term: MAX_U64, index: 0n }) as LogPosition,
 
   /**

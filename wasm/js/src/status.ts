@@ -27,7 +27,7 @@ export type CommitStatus = "in-progress" | "committed" | "rejected" | "unknown";
  * The state of a read, returned by {@link RaftNode.readStatus}.
  *
  * - `pending`: not confirmed yet.
- * - `instantiate`: answer it from a state to which all entries up to `index` are applied.
+ * - `ready`: answer it from a state to which all entries up to `index` are applied.
  * - `lost`: this node is no longer the leader of that term: start a new read at the leader.
  *
  * ```ts

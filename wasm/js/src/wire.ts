@@ -1,7 +1,7 @@
 import type { Action } from "./action.js";
 import type { Binding } from "./binding.js";
 import { NO_LIMITS, Reader } from "./codec/reader.js";
-import type { LogPosition } from "./position.js";
+import { LogPosition } from "./position.js";
 import { Log } from "./log.js";
 
 /**
@@ -38,8 +38,10 @@ export class Wire extends Reader {
     return this.boolean() ? this.integer() : undefined;
   }
 
+  /** The invalid position is always the same object, so that `=== LogPosition.INVALID` works. */
   position(): LogPosition {
-    return { term: this.integer(), index: this.integer() };
+    const position = { term: this.integer(), index: this.integer() };
+    return LogPosition.isInvalid(position) ? LogPosition.INVALID : position;
   }
 
   log(): Log {

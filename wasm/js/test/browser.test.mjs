@@ -85,20 +85,47 @@ test("a module service worker runs a node", { timeout: TIMEOUT }, async (t) => {
   assert.deepEqual([result, errors], ["leader", []]);
 });
 
-test("without leave for WebAssembly the page says so", { timeout: TIMEOUT }, async (t) => {
-  const pages = {
-    "/index.html": `<!doctype html><script type="module" src="/main.js"></script>`,
-    "/favicon.ico": "",
-    "/main.js": `
-      import("./node_modules/raftbare/dist/web.js").then(
-        () => { globalThis.result = "loaded"; },
-        (error) => { globalThis.result = error.name; });`,
-  };
-  const address = await serve(t, here, { csp: "script-src 'self'", pages });
-  const { page } = await open(`${address}/index.html`);
+/** Runs a module in a page, beside other `files`. Returns its `result`. */
+async function resultOf(t, main, { csp, files } = {}) {
+  const pages = { "/index.html": document('<script type="module" src="/main.js"></script>'), "/main.js": main };
+  const { page } = await open(`${await serve(t, here, { csp, pages: { ...pages, ...files } })}/index.html`);
   await until(() => page.evaluate("globalThis.result !== undefined"));
-  assert.equal(await page.evaluate("globalThis.result"), "CompileError");
+  return page.evaluate("globalThis.result");
+}
+
+test("under a policy that forbids WebAssembly, each entry names the source to allow", {
+  timeout: TIMEOUT,
+}, async (t) => {
+  const main = `
+    const load = (entry) => import("./node_modules/raftbare/dist/" + entry);
+    const { Service, memory, messagePort } = await load("service/api.js");
+    const machine = { initial: 0, apply: (sum) => sum };
+    const outcomes = await Promise.allSettled([
+      ...["web.js", "inline.js", "simulator/web.js", "simulator/inline.js"].map(load),
+      Service.start({ id: 1, firstNodes: [1], store: memory(), transport: messagePort({}), machine }),
+      Service.start({ name: "sum", machine }),
+    ]);
+    globalThis.result = outcomes.map(({ reason }) => String(reason));`;
+  const errors = await resultOf(t, main, { csp: "script-src 'self'" });
+  for (const error of errors) assert.match(error, /CompileError: .*add 'wasm-unsafe-eval'/);
+  for (const error of errors) assert.doesNotMatch(error, /'unsafe-eval'|store/);
 });
+
+for (const [entry, isImportedFirst] of [
+  ["inline.js", false],
+  ["simulator/inline.js", false],
+  ["web.js", true],
+]) {
+  test(`two lazy modules can import ${entry}`, { timeout: TIMEOUT }, async (t) => {
+    const path = `./node_modules/raftbare/dist/${entry}`;
+    const lazy = `import { Node } from "${path}"; export const role = Node.start(1n).role;`;
+    const main = `
+      ${isImportedFirst ? `import "${path}";` : ""}
+      const outcomes = await Promise.allSettled([import("./a.js"), import("./b.js")]);
+      globalThis.result = outcomes.map(({ value, reason }) => value?.role ?? String(reason));`;
+    assert.deepEqual(await resultOf(t, main, { files: { "/a.js": lazy, "/b.js": lazy } }), ["follower", "follower"]);
+  });
+}
 
 test("the program with three nodes runs as pasted", { timeout: TIMEOUT }, async (t) => {
   const map = snippets("html").find((code) => code.includes("./main.js"));

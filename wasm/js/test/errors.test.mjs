@@ -236,6 +236,16 @@ test("structured clones are refused with a hint", () => {
     () => cluster(Node).leader.handleMessage({ ...good.appendEntriesCall, entries: {} }),
     /structured clone/,
   );
+  const { leader } = cluster(Node);
+  assert.throws(() => Node.restart(1n, 1n, 1n, structuredClone(leader.log)), /structured clone.*encodeEntries/);
+  assert.throws(() => leader.proposeConfig(structuredClone(leader.config)), /structured clone.*encodeConfig/);
+});
+
+test("a refused proposal returns `LogPosition.INVALID` itself", () => {
+  const follower = cluster(Node).nodes.get(2n);
+  assert.equal(follower.proposeCommand(), LogPosition.INVALID);
+  assert.equal(follower.proposeConfig(follower.config), LogPosition.INVALID);
+  assert.equal(follower.createCluster([2n]), LogPosition.INVALID);
 });
 
 test("what is too large is refused before it reaches the module", () => {

@@ -70,6 +70,14 @@ test("no file contains the path of its build", () => {
   }
 });
 
+test("the reference keys no payload by index alone, and names the states of a read", () => {
+  for (const file of files.filter((file) => file.endsWith(".d.ts")))
+    assert.doesNotMatch(readFileSync(file, "utf8"), /\.[gs]et\(position\.index/, file);
+  const status = readFileSync(join(installed, "dist/status.d.ts"), "utf8");
+  const names = (pattern) => [...status.matchAll(pattern)].map(([, name]) => name);
+  assert.deepEqual(names(/- `(\w+)`:/g), names(/readonly type: "(\w+)"/g));
+});
+
 test("publint finds nothing", async () => {
   const { publint } = await tool("publint");
   const { formatMessage } = await tool("publint/utils");

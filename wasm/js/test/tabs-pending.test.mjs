@@ -224,7 +224,8 @@ test("wrong options of a service with a name are refused with what to write", as
     [{ name: "" }, 'name is empty: give the state a name such as "list"'],
     [
       { store: undefined },
-      "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node",
+      "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node, " +
+        "or in a test `store: memory()` from raftbare/service",
     ],
     [{ transport: "ws://localhost" }, "transport must be an object, got a string"],
     [{ formerStores: ["list-1"] }, "formerStores[0] must be an object, got a string"],

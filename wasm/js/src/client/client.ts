@@ -6,6 +6,7 @@ import type { QueryResult, ClientRequest, SocketClass, ReadMode } from "./connec
 import { Endpoints, ATTEMPT_MS, WATCH_MS, sleep } from "./endpoints.js";
 import { Session } from "./session.js";
 import type { ClientStatus } from "./status.js";
+import { warnOfUnknown } from "../warn.js";
 
 /** A request that changes nothing, and to which any node responds immediately. */
 const PING: ClientRequest = { end: { session: 0, openFrom: 0 } };
@@ -86,6 +87,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
       options,
       "the second argument",
     ) as ClientOptions;
+    warnOfUnknown("Client.connect", options, ["timeoutMs", "WebSocket", "state"]);
     if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
       throw new RangeError(`timeoutMs must be a number above 0, got ${describe(timeoutMs)}`);
     }

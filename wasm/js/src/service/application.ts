@@ -1,5 +1,5 @@
 // The code that an application supplies, and the checks of its results.
-import { describe } from "../check.js";
+import { describe, isBytes } from "../check.js";
 import { reason } from "./error.js";
 import { InvalidValue, checkJson, copyJson, findLoss, freezeJson } from "./json.js";
 import { checkVersions } from "./versions.js";
@@ -149,7 +149,7 @@ export class Application<State, Command> {
     const { save } = this.#machine;
     if (save === undefined) return JSON.stringify(state);
     const saved = save(state);
-    if (saved instanceof Uint8Array) return new Uint8Array(saved);
+    if (isBytes(saved)) return new Uint8Array(saved);
     const loss = findLoss(saved, "the saved state", ADVICE);
     if (loss !== undefined) {
       checkJson(saved, "the saved state", ADVICE);

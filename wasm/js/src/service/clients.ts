@@ -2,6 +2,7 @@ import { describe, object } from "../check.js";
 import { RequestHandler, type QueryHandler } from "./clients/handler.js";
 import { type TextSocket, serveClient } from "./clients/connection.js";
 import type { Service } from "./service.js";
+import { warnOfUnknown } from "../warn.js";
 
 export interface ClientsOptions<State, Query> {
   /** Answers `query`, `queryOld` and `watchQuery` of clients, with a JSON value. An exception rejects the query. */
@@ -34,6 +35,7 @@ export function clients<State, Command, Query = unknown>(
     throw new TypeError(`clients needs the result of \`await Service.start(options)\`, got ${describe(service)}`);
   }
   const { query } = object(options, "the second argument");
+  warnOfUnknown("clients", options, ["query"]);
   if (query !== undefined && typeof query !== "function") {
     throw new TypeError(`query must be a function (state, query) => answer, got ${describe(query)}`);
   }

@@ -1,3 +1,4 @@
+import { explainPolicy } from "../policy.js";
 import * as glue from "../wasm/service.js";
 import { base64 } from "../wasm/service_inline.js";
 import { ServiceError } from "./error.js";
@@ -21,7 +22,9 @@ let loading: Promise<WebAssembly.Memory> | undefined;
 /** Compiles the module asynchronously when the first node starts, so that importing the package costs nothing. */
 function loadModule(): Promise<WebAssembly.Memory> {
   const bytes = () => Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0));
-  loading ??= WebAssembly.compile(bytes()).then((module) => glue.initSync({ module }).memory);
+  loading ??= WebAssembly.compile(bytes())
+    .then((module) => glue.initSync({ module }).memory)
+    .catch(explainPolicy);
   return loading;
 }
 

@@ -1,4 +1,5 @@
 import { describe, object, text } from "../check.js";
+import { warnOfUnknown } from "../warn.js";
 import { type Machine, checkMachine } from "./machine.js";
 import { type Joining, checkJoining } from "./members/options.js";
 import type { Store } from "./store.js";
@@ -79,11 +80,36 @@ function checkMethods(value: unknown, name: string, names: readonly string[], ex
 const STORE_METHODS = ["open", "write", "close"];
 const TRANSPORT_METHODS = ["send", "listen"];
 
+// Records, so that the compiler finds an option that is missing here.
+const NAMED: Record<keyof NamedOptions<unknown, unknown>, true> = {
+  name: true,
+  machine: true,
+  transport: true,
+  store: true,
+  formerStores: true,
+  label: true,
+  ticket: true,
+  admit: true,
+  voters: true,
+  voteAfter: true,
+  forgetAfter: true,
+};
+const FIXED: Record<keyof ServiceOptions<unknown, unknown>, true> = {
+  id: true,
+  firstNodes: true,
+  store: true,
+  transport: true,
+  machine: true,
+};
+
 /** Checks the options of a service. If they have a `name`, the result has no key `firstNodes`. */
 export function checkOptions(options: unknown): ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown> {
   const given = object(options, "the argument");
   const { firstNodes, ...named } = given;
   const isFixed = given.id !== undefined || firstNodes !== undefined;
+  // This comes first, because a misspelled option can be the reason for an error below.
+  if (isFixed) warnOfUnknown("Service.start with firstNodes", given, Object.keys(FIXED));
+  else warnOfUnknown("Service.start", given, Object.keys(NAMED));
   if (isFixed) checkFixed(given);
   else checkNamed(named);
   const machine = checkMachine(object(given.machine, "machine"));
@@ -125,6 +151,7 @@ function checkFixed(given: Record<string, unknown>): void {
 export function checkWriteOptions(options: unknown): WriteOptions {
   const { signal, aborted } = Object(options) as Record<string, unknown>;
   if (aborted !== undefined) throw new TypeError("the second argument is a signal: pass { signal }");
+  if (typeof options === "object" && options !== null) warnOfUnknown("write", options, ["signal"]);
   if (signal !== undefined)
     checkMethods(signal, "signal", ["addEventListener", "removeEventListener"], "`AbortSignal.timeout(ms)`");
   return { signal: signal as Signal | undefined };

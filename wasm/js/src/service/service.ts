@@ -50,6 +50,9 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    *
    * Throws if the options are invalid, if the store cannot be used, or if another tab runs a newer version of the
    * application.
+   *
+   * If several modules need the service, export the promise, and await it where you use it. WebKit can run the importers
+   * of a module before its top-level `await` has finished.
    */
   static start<State, Command, Saved = unknown>(
     options: NamedOptions<State, Command, Saved>,

@@ -1,4 +1,4 @@
-import { text, u64 } from "../check.js";
+import { isBytes, text, u64 } from "../check.js";
 import { type LogPosition, checkPosition } from "../position.js";
 import { show } from "../show.js";
 import { COMMIT_STATUSES, type CommitStatus } from "../status.js";
@@ -44,7 +44,7 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   static play(script: string | Uint8Array): { readonly text: string; readonly failure: Failure | undefined } {
     const world = new ScriptWorld();
     try {
-      world.put(script instanceof Uint8Array ? script : new TextEncoder().encode(text(script, "script")));
+      world.put(isBytes(script) ? script : new TextEncoder().encode(text(script, "script")));
       const { events, failure } = played(world.at(world.raw.play()));
       return { text: events.join(""), failure };
     } finally {

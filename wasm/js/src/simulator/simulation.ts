@@ -12,6 +12,7 @@ import {
   readSimulationOptions,
 } from "./options.js";
 import type { Payload, ServerState, Violation } from "./state.js";
+import { warnOfUnknown } from "../warn.js";
 
 /** Numbers of events in a simulation so far. */
 export interface Counts {
@@ -108,6 +109,7 @@ export class Simulation extends Handle<RawSimulation> {
    */
   static rough(seed: bigint, more: Rough = {}, flaw?: Flaw | LateFlaw): Simulation {
     const { options = false, lateDisks = false } = object(more, "more");
+    warnOfUnknown("Simulation.rough", more, ["options", "lateDisks"]);
     const [hasOptions, hasLateDisks] = [boolean(options, "options"), boolean(lateDisks, "lateDisks")];
     const number = flawNumber(flaw, hasLateDisks);
     u64(seed, "seed");

@@ -44,7 +44,10 @@ export async function deleteState(name: string): Promise<void> {
 function checkTabs(): void {
   if (globalThis.navigator?.locks !== undefined && globalThis.indexedDB !== undefined) return;
   if (globalThis.isSecureContext === undefined) {
-    throw new TypeError("store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node");
+    throw new TypeError(
+      "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node, " +
+        "or in a test `store: memory()` from raftbare/service",
+    );
   }
   const remedy = isSecureContext
     ? "Use a current browser, outside a private window"

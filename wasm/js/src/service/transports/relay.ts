@@ -5,6 +5,7 @@ import { type Link, Routes, readHeader } from "./routes.js";
 import { type Socket, SocketLink } from "./socket.js";
 import { BROADCAST, type Transport } from "../transport.js";
 import { type WebSocketOptions, dialAll } from "./web-socket.js";
+import { warnOfUnknown } from "../../warn.js";
 
 /** The server side of `webSocket()`. A relay is also the transport of a node in the same process. */
 export interface Relay extends Transport {
@@ -38,6 +39,7 @@ const MAX_SILENT_TICKS = 30;
  */
 export function relay(options: RelayOptions = {}): Relay {
   const given = object(options, "the argument");
+  warnOfUnknown("relay", given, ["others", "WebSocket"]);
   const others = addresses(given.others ?? [], "others[]");
   const Class = others.length === 0 ? undefined : socketClass(given, "relay({ others, WebSocket })");
   const routes = new Routes();

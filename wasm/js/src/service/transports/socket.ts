@@ -1,3 +1,4 @@
+import { isArrayBuffer } from "../../check.js";
 import { Keepalive } from "./keepalive.js";
 import type { Link } from "./routes.js";
 
@@ -48,7 +49,7 @@ export class SocketLink implements Link {
       this.#events?.open?.();
     });
     socket.addEventListener("message", ({ data }) => {
-      if (!(data instanceof ArrayBuffer)) return;
+      if (!isArrayBuffer(data)) return;
       this.#events?.alive?.();
       const packet = new Uint8Array(data);
       if (!this.keepalive.handle(packet)) this.#events?.receive(packet);

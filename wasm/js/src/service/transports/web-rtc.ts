@@ -3,6 +3,7 @@ import { ServiceError, reason } from "../error.js";
 import { BROADCAST, type Transport } from "../transport.js";
 import { Mesh } from "./web-rtc-mesh.js";
 import { decodeInvitation, encodeInvitation } from "./web-rtc-signaling.js";
+import { warnOfUnknown } from "../../warn.js";
 
 export interface WebRtcOptions {
   /**
@@ -57,6 +58,7 @@ export function webRtc(
     );
   }
   const configuration = { iceServers: object(options, "the second argument").iceServers ?? [] } as RTCConfiguration;
+  warnOfUnknown("webRtc", options, ["iceServers"]);
   let mesh: Mesh | undefined;
   const transport: Transport = {
     address: typeof signal === "function" ? undefined : signal.address,

@@ -4,6 +4,7 @@ import { type Address, Dialer, type SocketClass, socketClass } from "./dialer.js
 import { Routes, readHeader } from "./routes.js";
 import type { Socket } from "./socket.js";
 import type { Offline, Transport } from "../transport.js";
+import { warnOfUnknown } from "../../warn.js";
 
 export interface WebSocketOptions {
   /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
@@ -81,6 +82,7 @@ export function webSocket(url: Address | readonly Address[], options: WebSocketO
   const urls = [url].flat().flatMap<Address>((it) => (typeof it === "function" ? it : addresses([it], "url")));
   if (urls.length === 0) throw new TypeError("webSocket needs the address of a relay, such as ws://localhost:8080");
   const Class = socketClass(object(options, "the second argument"), "webSocket(url, { WebSocket })");
+  warnOfUnknown("webSocket", options, ["WebSocket"]);
   let routes = new Routes();
   let dialers: Dialer[] = [];
   return {

@@ -9,6 +9,7 @@ import { optionsLine } from "./node-options.js";
 import { type Settings, checkSettings, settingLines } from "./settings.js";
 import type { ClusterState } from "./state.js";
 import type { Step } from "./step.js";
+import { warnOfUnknown } from "../../warn.js";
 
 /** The highest number of nodes. */
 export const MOST_NODES = 9;
@@ -81,7 +82,9 @@ export abstract class Acts {
   }
 
   /** Cuts the power of a node, which loses what it has not stored. With a `point`, it first gets that far. */
-  crash(node: number, { actions = 0, writes = 0, entries }: CrashPoint = {}): void {
+  crash(node: number, point: CrashPoint = {}): void {
+    const { actions = 0, writes = 0, entries } = point;
+    warnOfUnknown("crash", point, ["actions", "writes", "entries"]);
     const crash = entries === undefined ? `crash ${id(node)}` : `tear ${id(node)} ${count(entries, "entries")}`;
     for (let left = count(actions, "actions"); left > 0; left -= 1) this.act(`take ${node} 1`);
     if (count(writes, "writes") > 0) this.act(`write ${node} ${writes}`);
