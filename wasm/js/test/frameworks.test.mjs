@@ -12,7 +12,7 @@ import { relay } from "raftbare/service/node";
 import { newContext } from "./browser.mjs";
 import { here, installed, manual, packed, serve, tool, until } from "./tools.mjs";
 
-const COMPONENTS = { react: "react/App.tsx", vue: "vue/App.vue", svelte: "svelte/App.svelte" };
+const COMPONENTS = { react: "react/App.tsx", vue: "vue/App.vue", svelte: "svelte/Seats.svelte" };
 const root = join(here, "frameworks");
 const read = (file) => readFileSync(join(root, file), "utf8");
 
@@ -59,13 +59,30 @@ before(async () => {
 
 test("the guide shows parts of the example", () => {
   const squeeze = (code) => code.replaceAll(/\s+/g, " ");
-  const sources = squeeze(["seats.ts", ...Object.values(COMPONENTS)].map(read).join(""));
-  const blocks = [...manual("guides/frameworks.md").matchAll(/^```ts\n(.*?)^```$/gms)];
+  const sources = squeeze(["seats.ts", "react/App.test.tsx", ...Object.values(COMPONENTS)].map(read).join(""));
+  const blocks = [...manual("guides/frameworks.md").matchAll(/^```tsx?\n(.*?)^```$/gms)];
   assert.ok(blocks.length >= 4);
   for (const [, code] of blocks) assert.ok(sources.includes(squeeze(code)), code);
 });
 
 test("the example passes its strict type check", () => shell("npm run check"));
+
+test("the component test passes under Vitest and jsdom", () => shell("npm test"));
+
+/** Adds a page that loads all three applications at once, as a router loads a layout and its page. */
+function addLazyPage() {
+  // Vue mounts on `#app`. The other two look that element up by its ID, and get new ones.
+  const script = `
+    document.getElementById = () => document.body.appendChild(document.createElement("main"));
+    import("./react/main.tsx");
+    import("./vue/main.ts");
+    import("./svelte/main.ts");`;
+  writeFileSync(
+    join(root, "lazy.html"),
+    `<!doctype html><main id="app"></main><script type="module">${script}</script>`,
+  );
+  edit("vite.config.ts", '"index.html",', '"index.html", "lazy.html",');
+}
 
 test("a built page shows its status, pending writes and rejections", async (t) => {
   const { WebSocketServer } = await tool("ws");
@@ -75,8 +92,18 @@ test("a built page shows its status, pending writes and rejections", async (t) =
   await once(sockets, "listening");
   let reachable;
   sockets.on("connection", (socket) => (reachable ? reachable.connect(socket) : socket.terminate()));
+  addLazyPage();
   await shell("npm run build", { VITE_RELAY: `ws://127.0.0.1:${sockets.address().port}` });
   const address = await serve(t, join(root, "dist"));
+
+  await t.test("lazy components share the service", async (t) => {
+    const page = await (await newContext(t)).newPage();
+    const errors = [];
+    page.on("pageerror", (error) => errors.push(String(error)));
+    await page.goto(`${address}/lazy.html`);
+    await until(async () => errors.length > 0 || (await page.locator("[role=status]").count()) === 3);
+    assert.deepEqual(errors, []);
+  });
 
   for (const name of Object.keys(COMPONENTS)) {
     await t.test(name, async (t) => {

@@ -1,4 +1,4 @@
-import { type Machine, Rejection, Service, webSocket } from "raftbare/service";
+import { type Machine, Rejection, Service, memory, webSocket } from "raftbare/service";
 
 export interface Booking {
   seat: string;
@@ -16,4 +16,11 @@ const machine: Machine<Booking[], Booking> = {
 
 // Without a relay, only the tabs of this browser share the bookings.
 const relay: string | undefined = import.meta.env.VITE_RELAY;
-export const seats = await Service.start({ name: "seats", machine, transport: relay ? webSocket(relay) : undefined });
+
+// No top-level `await`: in WebKit, the second of two lazy components would run before the service exists.
+export const started = Service.start({
+  name: "seats",
+  machine,
+  transport: relay ? webSocket(relay) : undefined,
+  store: import.meta.env.MODE === "test" ? memory() : undefined,
+});

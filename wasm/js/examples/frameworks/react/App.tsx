@@ -1,7 +1,8 @@
-import { type SubmitEvent, useState, useSyncExternalStore } from "react";
-import { seats } from "../seats";
+import { type SubmitEvent, use, useState, useSyncExternalStore } from "react";
+import { started } from "../seats";
 
 export function App() {
+  const seats = use(started);
   const bookings = useSyncExternalStore(seats.subscribe, () => seats.state);
   const pending = useSyncExternalStore(seats.subscribe, () => seats.pending);
   const status = useSyncExternalStore(seats.subscribe, () => seats.status);

@@ -1,7 +1,8 @@
 <script setup lang="ts">
 import { onScopeDispose, reactive, ref, shallowRef, triggerRef } from "vue";
-import { seats } from "../seats";
+import { started } from "../seats";
 
+const seats = await started;
 const service = shallowRef(seats);
 onScopeDispose(seats.subscribe(() => triggerRef(service)));
 

@@ -1,4 +1,4 @@
-import { createApp } from "vue";
+import { Suspense, createApp, h } from "vue";
 import App from "./App.vue";
 
-createApp(App).mount("#app");
+createApp(() => h(Suspense, () => h(App))).mount("#app");
