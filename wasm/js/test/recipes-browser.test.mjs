@@ -1,11 +1,11 @@
-// `examples/tabs.html` as it stands, in a browser: its policy, and a list that outlives the tabs that keep it.
+// The pages on a bare `Node` as they stand, in a browser: `examples/tabs.html` and `examples/visualizer.html`.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { TIMEOUT, newContext } from "./browser.mjs";
-import { here, serve } from "./tools.mjs";
+import { here, serve, until } from "./tools.mjs";
 
 const read = (name) => readFileSync(join(process.env.RAFTBARE_JS, "examples", name), "utf8");
 const html = read("tabs.html");
@@ -75,5 +75,50 @@ test("three tabs keep a list, whichever of them are open", { timeout: TIMEOUT },
   });
   await add(alone, "nuts");
   await alone.getByText("This tab has stopped, because it cannot store its data").waitFor();
+  assert.deepEqual(errors, []);
+});
+
+test("the visualizer restarts nodes from their disks, and replaces uncommitted commands", {
+  timeout: 3 * TIMEOUT,
+}, async (t) => {
+  const pages = { "/visualizer.html": read("visualizer.html"), "/visualizer.js": read("visualizer.js") };
+  const page = await (await newContext(t)).newPage();
+  const errors = [];
+  page.on("pageerror", (error) => errors.push(`${error}`));
+  await page.goto(`${await serve(t, here, { pages })}/visualizer.html`);
+  const count = (selector) => page.locator(selector).count();
+  const toggle = async (...ids) => {
+    for (const id of ids) await page.getByRole("button", { name: `node ${id}` }).click();
+  };
+  const propose = async (text) => {
+    await until(async () => (await count(".leader")) === 1);
+    await page.getByLabel("Command").fill(text);
+    await page.getByRole("button", { name: "Propose" }).click();
+  };
+  /** The commands in each log, with `?` after those that are not committed. */
+  const logs = () =>
+    page.evaluate(() =>
+      [...document.querySelectorAll("li")].map((row) => {
+        const commands = [...row.children].filter((cell) => cell.textContent.includes("="));
+        return commands.map((cell) => cell.textContent + (cell.className === "committed" ? "" : "?")).join(" ");
+      }),
+    );
+  const show = (...rows) => until(async () => `${await logs()}` === `${rows}`);
+
+  await propose("x=1");
+  await show(...Array(5).fill("x=1"));
+  await toggle(2, 3, 4, 5);
+  await propose("x=2");
+  await propose("x=3");
+  await show("x=1 x=2? x=3?", ...Array(4).fill("x=1?"));
+  await toggle(1);
+  await until(async () => (await count("#ring span")) === 0);
+
+  // The next leader proposes at the index of x=3.
+  await toggle(2, 3, 4);
+  await propose("x=4");
+  await show("x=1? x=2? x=3?", "x=1 x=4", "x=1 x=4", "x=1 x=4", "x=1?");
+  await toggle(1, 5);
+  await show(...Array(5).fill("x=1 x=4"));
   assert.deepEqual(errors, []);
 });
