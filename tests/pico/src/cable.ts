@@ -5,6 +5,10 @@ import type { Signal } from "./uart.js";
 /** How long a byte is under way, in nanoseconds: no board may be further ahead of another one. */
 export const LATENCY = 20e3;
 
+/** The bit error rate of a noisy cable, at which most frames are damaged. */
+const NOISE = 1 / 100;
+const BREAK: Signal = { byte: 0, error: "break" };
+
 /** One end of a cable. */
 export interface End {
   readonly board: Board;
@@ -17,12 +21,15 @@ export class Cable {
   errors = 0;
   /** How many bytes were damaged. */
   damaged = 0;
-  private isCut = false;
+  /** For the TX of each end, the RX that it is wired to. */
+  private targets: Array<End | undefined> = [];
 
   constructor(
     private readonly ends: readonly [End, End],
     private readonly random: Random,
-  ) {}
+  ) {
+    this.mend();
+  }
 
   connects(...boards: Board[]): boolean {
     return boards.every((board) => this.ends.some((end) => end.board === board));
@@ -30,33 +37,41 @@ export class Cable {
 
   /** A byte has left a board by a port; this is its cable if it ends there. */
   carry(from: Board, port: Port, byte: number, time: number): void {
-    const to = this.other(from, port);
-    if (to === undefined || this.isCut) return;
-    to.board.receive(to.port, this.noisy(byte), time + LATENCY);
+    const to = this.targets[this.ends.findIndex((end) => end.board === from && end.port === port)];
+    to?.board.receive(to.port, this.noisy(byte), time + LATENCY);
   }
 
-  cut(now: number): void {
-    this.isCut = true;
-    for (const { board, port } of this.ends) {
+  /** Disconnects both wires, or only those from the TX of these boards. */
+  cut(now: number, senders?: readonly Board[]): void {
+    this.ends.forEach((from, at) => {
+      if (senders?.includes(from.board) === false) return;
+      const to = this.targets[at];
+      this.targets[at] = undefined;
       // An open wire that nothing pulls up may be low: the receiver takes that for a break.
-      if (!board.pullsUp(port)) board.receive(port, { byte: 0, error: "break" }, now + LATENCY);
-    }
+      if (to?.board.pullsUp(to.port) === false) to.board.receive(to.port, BREAK, now + LATENCY);
+    });
   }
 
+  /** Disconnects both wires, and connects the TX of these boards to their own RX. */
+  loop(now: number, boards: readonly Board[]): void {
+    this.cut(now);
+    this.targets = this.ends.map((end) => (boards.includes(end.board) ? end : undefined));
+  }
+
+  addNoise(): void {
+    this.errors = NOISE;
+  }
+
+  /** Ends all faults. */
   mend(): void {
-    this.isCut = false;
+    this.targets = [this.ends[1], this.ends[0]];
+    this.errors = 0;
   }
 
   /** A board at one end has lost its power: a chip without power pulls the wire low. */
   lower(board: Board, now: number): void {
-    if (this.isCut) return;
-    const to = this.ends.find((end) => end.board !== board);
-    if (this.connects(board)) to?.board.receive(to.port, { byte: 0, error: "break" }, now + LATENCY);
-  }
-
-  private other(board: Board, port: Port): End | undefined {
-    const place = this.ends.findIndex((end) => end.board === board && end.port === port);
-    return place < 0 ? undefined : this.ends[1 - place];
+    const to = this.targets[this.ends.findIndex((end) => end.board === board)];
+    to?.board.receive(to.port, BREAK, now + LATENCY);
   }
 
   private noisy(byte: number): Signal {

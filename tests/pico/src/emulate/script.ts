@@ -8,7 +8,7 @@ import { Words } from "./words.js";
 const [PATIENCE, PRESS] = [20_000, 100];
 const COMMANDS = [
   ...(["wait", "press", "set", "type", "expect", "forget", "kill", "start", "cycle"] as const),
-  ...(["cut", "mend", "install", "measure", "repeat", "end"] as const),
+  ...(["cut", "loop", "noise", "mend", "install", "measure", "repeat", "end"] as const),
 ];
 
 type Command = (typeof COMMANDS)[number];
@@ -89,11 +89,10 @@ class Parser {
         return (desk) => desk[command](who);
       }
       case "cut":
-      case "mend": {
-        const [one, other] = [this.who(words), words.isEmpty ? "all" : this.who(words)];
-        this.checkNeighbours(one, other);
-        return (desk) => desk.cables(one, other).forEach((cable) => cable[command](desk.cluster.now));
-      }
+      case "loop":
+      case "noise":
+      case "mend":
+        return this.rewiring(command, words);
       case "install": {
         const [who, file] = [this.who(words), words.text("a .uf2 or ELF file")];
         const image = readProgram(isAbsolute(file) ? file : join(this.folder, file));
@@ -111,6 +110,22 @@ class Parser {
         };
       }
     }
+  }
+
+  private rewiring(command: "cut" | "loop" | "noise" | "mend", words: Words): Action {
+    const one = this.who(words);
+    const isOneWay = command === "cut" && words.take("to") !== undefined;
+    const other = words.isEmpty && !isOneWay ? "all" : this.who(words);
+    this.checkNeighbours(one, other);
+    return (desk) => {
+      const [{ now }, boards] = [desk.cluster, desk.boards(one)];
+      for (const cable of desk.cables(one, other)) {
+        if (command === "cut") cable.cut(now, isOneWay ? boards : undefined);
+        else if (command === "loop") cable.loop(now, boards);
+        else if (command === "noise") cable.addNoise();
+        else cable.mend();
+      }
+    };
   }
 
   private expectation(words: Words): Action {
