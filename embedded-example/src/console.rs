@@ -4,12 +4,13 @@
 //! The console echoes input as an event: `* > status`. A script can skip the echo like any other event, or send `echo
 //! off` first.
 //!
-//! May import `app`, `link` and `options`, for their limits.
+//! May import `app`, `link` and `options`.
 
 mod draft;
 mod editor;
 mod output;
 mod request;
+mod wiring;
 
 use core::cell::{Cell, RefCell};
 use core::fmt;
@@ -24,6 +25,7 @@ use embedded_io_async::{Read, Write};
 pub use editor::{Line, LineReader};
 pub use output::MAX_ANSWER;
 pub use request::{HELP, MAX_LINE, MAX_VOTERS, Request, Usage};
+pub(crate) use wiring::WiringReporter;
 
 use draft::{Draft, PROMPT};
 use editor::InputLine;

@@ -4,6 +4,7 @@
 //!
 //! This module may import every other module of this crate except `service` and `witness`.
 
+mod bootstrap;
 mod config;
 mod event_loop;
 mod events;
@@ -14,7 +15,7 @@ mod status;
 
 use core::pin::pin;
 
-use embassy_futures::join::{join, join4};
+use embassy_futures::join::{join, join3, join4};
 use embedded_io_async::{Read, Write};
 use embedded_storage_async::nor_flash::NorFlash;
 
@@ -64,6 +65,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     let console = pin!(join(console.read_from(reader), console.write_to(writer)));
     let flash = pin!(jobs.run(config.id, store, crash));
     let blinking = pin!(led.run());
+    let hellos = pin!(link.monitor(|| {}));
     let turns = pin!(event_loop.run());
-    join4(links, console, join(flash, blinking), turns).await;
+    join4(links, console, join3(flash, blinking, hellos), turns).await;
 }

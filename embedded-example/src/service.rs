@@ -118,7 +118,7 @@ pub use config::Config;
 pub use error::{Error, Refused, Stop};
 pub use freshness::STALE_MS;
 pub use presence::{Presence, Roll};
-pub use status::{Panic, Status, Usage};
+pub use status::{Panic, Status, Usage, Waiting};
 pub use versions::VersionProblem;
 pub use view::{View, Watcher};
 
@@ -173,8 +173,8 @@ impl<M> Service<M> {
         }
     }
 
-    /// Returns the role of the node, the size of its state, the wear of its flash, why it has restarted, and failing
-    /// background work.
+    /// Returns the role of the node, whom it waits for, the state of its links, the size of its state, the wear of its
+    /// flash, why it has restarted, and failing background work.
     pub fn status(&self) -> Status {
         self.status.lock(|it| it.borrow().clone())
     }

@@ -11,7 +11,11 @@ use embedded_io_async::{Read, Write};
 use super::frame::{Frame, Kind, MAX_PAYLOAD, MAX_WIRE};
 use super::queue::FrameQueue;
 use super::router::{Counters, Router};
+use super::wiring::Wiring;
 use crate::log::log;
+
+/// The interval between the hellos of a board, and between the updates of its [`Wiring`].
+const HELLO_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A node's serial ports, for use within one task. Received frames wait in an inbox, outgoing frames in the router's
 /// queues.
@@ -44,7 +48,7 @@ impl<const PORTS: usize> Link<PORTS> {
     pub fn send(&self, to: u8, kind: Kind, payload: heapless::Vec<u8, MAX_PAYLOAD>) {
         let now = Instant::now();
         self.router.borrow_mut().send(to, kind, payload, now);
-        self.wake_all();
+        self.wake_writers();
     }
 
     /// Waits for the next frame for this node.
@@ -69,6 +73,33 @@ impl<const PORTS: usize> Link<PORTS> {
     #[doc(alias = "route")]
     pub fn way_to(&self, address: u8) -> Option<usize> {
         self.router.borrow().way_to(address, Instant::now())
+    }
+
+    /// Returns what has arrived in the last seconds. Precondition: [`monitor`](Self::monitor) runs.
+    pub(crate) fn wiring(&self) -> Wiring {
+        self.router.borrow().wiring()
+    }
+
+    /// Sets two bytes that this node announces to all others, whether it has messages for them or not.
+    pub(crate) fn set_label(&self, label: u16) {
+        self.router.borrow_mut().set_label(label);
+        self.wake_writers();
+    }
+
+    /// Returns the label that another node has announced in the last seconds.
+    pub(crate) fn label_of(&self, address: u8) -> Option<u16> {
+        self.router.borrow().label_of(address)
+    }
+
+    /// Sends hellos and updates the [`wiring`](Self::wiring), forever. Calls `on_update` at the start and after each update.
+    pub(crate) async fn monitor(&self, on_update: impl Fn()) -> ! {
+        loop {
+            on_update();
+            self.router.borrow_mut().send_hellos();
+            self.wake_writers();
+            Timer::after(HELLO_INTERVAL).await;
+            self.router.borrow_mut().tick();
+        }
     }
 
     /// Reads from all ports and writes to them, forever.
@@ -125,7 +156,6 @@ impl<const PORTS: usize> Link<PORTS> {
     #[inline(never)]
     fn on_bytes(&self, port: usize, bytes: &[u8]) {
         let now = Instant::now();
-        let forwarded = self.counters().forwarded;
         for &byte in bytes {
             let frame = self.router.borrow_mut().receive(port, byte, now);
             if let Some(frame) = frame {
@@ -134,14 +164,14 @@ impl<const PORTS: usize> Link<PORTS> {
                 self.arrived.signal(());
             }
         }
-        if self.counters().forwarded != forwarded {
-            self.wake_all();
-        }
+        self.wake_writers();
     }
 
-    fn wake_all(&self) {
-        for waker in &self.wakers {
-            waker.signal(());
+    fn wake_writers(&self) {
+        if self.router.borrow_mut().take_has_queued() {
+            for waker in &self.wakers {
+                waker.signal(());
+            }
         }
     }
 }

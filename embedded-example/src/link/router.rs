@@ -5,10 +5,14 @@
 //! a wire breaks. Nodes forward frames that have hops left. Duplicates are recognized by their sequence number, and
 //! dropped.
 
+mod hellos;
+
 use embassy_time::{Duration, Instant};
 
 use super::dedup::DedupWindow;
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
+use super::hello::{LastHello, OwnHellos};
+use super::monitor::{History, PortMonitor};
 use super::queue::SendQueue;
 use super::{MAX_ADDRESS, Receiver};
 
@@ -58,12 +62,14 @@ struct Peer {
     window: Option<DedupWindow>,
     /// Number of frames to this peer since the last flood. Always below `FLOOD_EVERY`.
     since_flood: u8,
+    hello: LastHello,
 }
 
 impl Peer {
     const NEW: Self = Self {
         window: None,
         since_flood: 0,
+        hello: LastHello::NONE,
     };
 }
 
@@ -77,6 +83,12 @@ pub struct Router<const PORTS: usize> {
     receivers: [Receiver; PORTS],
     peers: [Peer; TABLE],
     counters: Counters,
+    /// Whether a frame was queued since the last `take_has_queued`.
+    has_queued: bool,
+    hellos: OwnHellos,
+    monitors: [PortMonitor; PORTS],
+    /// Hellos of another board with this board's address.
+    duplicate: History,
 }
 
 impl<const PORTS: usize> Router<PORTS> {
@@ -91,6 +103,10 @@ impl<const PORTS: usize> Router<PORTS> {
             receivers: [const { Receiver::new() }; PORTS],
             peers: [Peer::NEW; TABLE],
             counters: Counters::NEW,
+            has_queued: false,
+            hellos: OwnHellos::new(first_number),
+            monitors: [PortMonitor::NEW; PORTS],
+            duplicate: History::NEVER,
         }
     }
 
@@ -124,13 +140,15 @@ impl<const PORTS: usize> Router<PORTS> {
 
     /// Takes a byte from a port, and returns the frame that the byte completes, if the frame is for this node.
     pub fn receive(&mut self, port: usize, byte: u8, now: Instant) -> Option<Frame> {
-        let receiver = &mut self.receivers[port];
-        let frame = receiver.push(byte)?;
+        self.monitors[port].input.record();
+        let mut frame = self.receivers[port].push(byte)?;
+        self.observe(port, &mut frame);
         self.route_frame(port, frame, now)
     }
 
     /// Records that bytes were lost at a port.
     pub fn note_gap(&mut self, port: usize) {
+        self.monitors[port].input.record();
         self.receivers[port].note_gap();
     }
 
@@ -151,6 +169,11 @@ impl<const PORTS: usize> Router<PORTS> {
                 .fold(self.counters.dropped, u32::wrapping_add),
             ..self.counters
         }
+    }
+
+    /// Returns whether a frame was queued since the last call.
+    pub(super) fn take_has_queued(&mut self) -> bool {
+        core::mem::take(&mut self.has_queued)
     }
 
     pub(super) fn count_dropped(&mut self) {
@@ -193,6 +216,7 @@ impl<const PORTS: usize> Router<PORTS> {
     /// arrived.
     fn enqueue(&mut self, frame: &Frame, route: Option<usize>, except: Option<usize>) {
         let is_own = except.is_none();
+        self.has_queued = true;
         for (port, queue) in self.queues.iter_mut().enumerate() {
             let is_wanted = route.map_or(except != Some(port), |route| route == port);
             if is_wanted {

@@ -15,7 +15,7 @@ use super::events::EventHandler;
 use super::pending::PendingRequest;
 use crate::app::{Payload, Settings};
 use crate::board::{Board, FEED_MS, Feeder, Led, Light, now_ms};
-use crate::console::{Console, MAX_VOTERS, Request, Usage};
+use crate::console::{Console, MAX_VOTERS, Request, Usage, WiringReporter};
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Frame, Kind, Link};
 use crate::log::{ChangeLog, log};
@@ -23,7 +23,7 @@ use crate::options::address;
 use crate::store::{OpenError, StoreError};
 
 /// The error that a node reports while its store is being opened. Until then, the content of the flash is unknown.
-const OPENING: OpenError = OpenError::Store(StoreError::NotOpen);
+pub(super) const OPENING: OpenError = OpenError::Store(StoreError::NotOpen);
 
 /// Maximum number of extra frames that are handled in one turn.
 const FRAMES_PER_TURN: usize = 8;
@@ -50,6 +50,7 @@ pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     pub(super) board: &'a B,
     /// The role, term and leader that the console has last reported.
     reported: (Role, Term, Option<NodeId>),
+    wiring: WiringReporter,
     changes: ChangeLog,
 }
 
@@ -80,6 +81,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             led,
             board,
             reported: (Role::Follower, Term::ZERO, None),
+            wiring: WiringReporter::default(),
             changes: ChangeLog::default(),
         }
     }
@@ -103,6 +105,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             if let Err(stop) = self.turn(now_ms()) {
                 self.stop(stop);
             }
+            self.report_links();
             self.report();
         }
     }
@@ -219,6 +222,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
                 console.say(format_args!("* node {id} has no store: {error}"));
             }
         }
+        self.advise_if_empty();
     }
 
     /// Runs one turn of the driver, and starts the next flash job.
@@ -254,6 +258,15 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             self.handler.console.say(format_args!("* stopped: {error}"));
             self.driver = Err(error);
         }
+    }
+
+    /// Announces the voters to the other boards, and reports changes of the wiring at the console.
+    fn report_links(&mut self) {
+        let (link, console) = (self.handler.link, self.handler.console);
+        link.set_label(self.voters().0);
+        let (id, misses_nodes) = (self.config.address(), !self.has_had_leader());
+        self.wiring
+            .report(console, id, &link.wiring(), misses_nodes);
     }
 
     /// Updates the LED, and reports a new role, term or leader at the console.

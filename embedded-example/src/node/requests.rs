@@ -4,13 +4,13 @@ use raftbare::replica::{Refusal, Replica};
 use raftbare::{ClusterConfig, NodeId};
 use raftbare_service::driver::Driver;
 
+use super::bootstrap::Advice;
 use super::event_loop::EventLoop;
 use super::pending::Awaited;
 use crate::app::{Command, Payload};
 use crate::board::Board;
 use crate::console::{HELP, Request, Usage};
 use crate::options::HEAP_RESERVE;
-use crate::store::OpenError;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     pub(super) fn on_request(&mut self, request: Result<Request, Usage>) {
@@ -45,9 +45,19 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         match &mut self.driver {
             Ok(driver) => match submit(driver.replica_mut()) {
                 Ok(awaited) => self.handler.pending.begin(awaited),
-                Err(refusal) => self.handler.error(format_args!("{refusal}")),
+                Err(refusal) => self.refuse(refusal),
             },
             Err(error) => self.handler.error(format_args!("{error}")),
+        }
+    }
+
+    fn refuse(&self, refusal: Refusal) {
+        match self.advice() {
+            // To try again later would not help.
+            Some(advice) if refusal == Refusal::NotLeader(None) => self.handler.error(
+                format_args!("this node does not lead, and knows of no leader: {advice}"),
+            ),
+            _ => self.handler.error(format_args!("{refusal}")),
         }
     }
 
@@ -65,6 +75,11 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     }
 
     fn change_voters(&mut self, id: u8, is_added: bool) {
+        // The two logs have different entries at the same positions, which Raft cannot repair.
+        if is_added && let Some(stranger) = self.find_stranger(|it| it == id) {
+            let advice = Advice::TwoClusters(stranger);
+            return self.handler.error(format_args!("{advice}"));
+        }
         let id = NodeId::new(u64::from(id));
         if let Ok(driver) = &self.driver {
             let voters = &driver.replica().node().config().voters;
@@ -98,20 +113,5 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                 .handler
                 .error(format_args!("nothing was applied since the last one")),
         }
-    }
-
-    /// Creates an empty store. Overwriting data needs a confirmation, because the node forgets its vote.
-    fn format(&mut self, is_certain: bool, voters: &[u8]) {
-        let is_blank = matches!(self.driver, Err(OpenError::Blank));
-        if !is_blank && !is_certain {
-            return self.handler.error(format_args!(
-                "this node already has data, which may be the last copy: `format yes` erases it. Do that only after \
-                 `remove` has succeeded at another node, or to give up the whole cluster"
-            ));
-        }
-        let ids = voters.iter().map(|&id| NodeId::new(u64::from(id)));
-        self.initial_cluster = ids.collect();
-        self.must_format = true;
-        self.handler.ok(format_args!("formatting"));
     }
 }

@@ -11,10 +11,15 @@ use super::events::Ids;
 use crate::app::{MAX_SETTINGS, Payload};
 use crate::board::Board;
 use crate::exclusion::{self, is_excluded};
+use crate::link::LinkState;
 use crate::options::address;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     pub(super) fn print_status(&self) {
+        self.print_wiring(LinkState::is_faulty);
+        if let Some(advice) = self.advice() {
+            self.handler.console.say(format_args!("* {advice}"));
+        }
         let now = Instant::now().as_millis();
         let frames = self.handler.link.counters();
         let (heap, stack) = (self.board.heap_free(), self.board.stack_free());
@@ -53,7 +58,13 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
+    fn print_wiring(&self, is_shown: fn(LinkState) -> bool) {
+        let (id, wiring) = (self.config.address(), self.handler.link.wiring());
+        self.handler.console.say_wiring(id, &wiring, is_shown);
+    }
+
     pub(super) fn print_peers(&self) {
+        self.print_wiring(|_| true);
         match &self.driver {
             Err(error) => self.handler.error(format_args!("{error}")),
             Ok(driver) => {

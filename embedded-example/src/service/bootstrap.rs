@@ -5,9 +5,9 @@
 
 use embassy_time::{Duration, Instant};
 
-use super::Stop;
 use super::config::bit;
-use crate::link::{Kind, MAX_PAYLOAD, Network};
+use super::{Stop, Waiting};
+use crate::link::{Kind, MAX_PAYLOAD, Network, NodeSet};
 
 /// The first byte of a probe. No envelope of a replica and no packet of an engine begins with this byte.
 const TAG: u8 = 0x47;
@@ -102,6 +102,13 @@ impl Bootstrap {
         self.missing == 0
     }
 
+    pub(super) fn waiting(&self) -> Option<Waiting> {
+        match self.is_joining {
+            true => Some(Waiting::ToBeAdded(NodeSet(self.own.initial_cluster))),
+            false => Waiting::for_nodes(NodeSet(self.missing)),
+        }
+    }
+
     /// Probes the missing nodes, if the interval has passed.
     pub(super) fn send_probes(&mut self, network: &impl Network) {
         let now = Instant::now();
@@ -150,5 +157,5 @@ impl Bootstrap {
 
 /// Returns the node IDs in a bit set, in ascending order.
 pub(super) fn node_ids(bits: u16) -> impl Iterator<Item = u8> {
-    (0..16).filter(move |id| bits & 1 << id != 0)
+    NodeSet(bits).iter()
 }

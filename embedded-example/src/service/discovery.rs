@@ -10,9 +10,10 @@ use raftbare_service::engine::MemberState;
 use super::bootstrap::{BootstrapState, Probe, node_ids};
 use super::config::bit;
 use super::event_loop::EventLoop;
-use super::{STALE_MS, Stop};
+use super::{STALE_MS, Stop, Waiting};
 use crate::board::{Board, now_ms};
-use crate::link::Network;
+use crate::link::{Network, NodeSet};
+use crate::options::address;
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]
@@ -79,6 +80,28 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             0 => BootstrapState::New,
             _ => BootstrapState::Member,
         }
+    }
+
+    /// Returns why this node has no cluster, or no leader.
+    pub(super) fn waiting(&self, now_ms: u64) -> Option<Waiting> {
+        let node = self.engine.replica().node();
+        let (own, first_nodes) = (address(node.id()), NodeSet(self.initial_cluster));
+        if self.bootstrap_state() == BootstrapState::New {
+            return match &self.bootstrap {
+                Some(bootstrap) => bootstrap.waiting(),
+                // The node with the lowest ID creates the cluster.
+                None if first_nodes.contains(own) => {
+                    Waiting::for_nodes(first_nodes.iter().take(1).collect())
+                }
+                None => Some(Waiting::ToBeAdded(first_nodes)),
+            };
+        }
+        if node.leader_id().is_some() {
+            return None;
+        }
+        let voters = node.config().voters.iter().copied().map(address);
+        let silent = voters.filter(|&id| id != own && self.detector.is_silent(id, now_ms));
+        Waiting::for_nodes(silent.collect())
     }
 
     /// Bootstraps the cluster once all initial nodes have a store, if this node has the lowest ID.

@@ -37,6 +37,12 @@ impl FailureDetector {
         }
     }
 
+    /// Returns whether a node has sent no message for so long that it counts as absent.
+    pub(super) fn is_silent(&self, id: u8, now_ms: u64) -> bool {
+        let heard_ms = self.heard_ms.get(usize::from(id));
+        heard_ms.is_none_or(|heard_ms| now_ms >= heard_ms + self.silence_ms)
+    }
+
     /// Call this in each turn. Returns `None` unless the node leads.
     pub(super) fn liveness(&mut self, node: &Node, now_ms: u64) -> Option<Liveness> {
         if !node.role().is_leader() {

@@ -51,6 +51,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         self.changes.observe(engine.replica().node());
         #[cfg(feature = "defmt")]
         log_problems(service, versions, panic.as_ref());
+        service.set_waiting(self.waiting(now_ms));
         service.versions.lock(|it| it.set(versions));
         service.liveness.lock(|it| it.set(liveness));
         service.status.lock(|status| {

@@ -2,7 +2,7 @@
 
 use core::pin::pin;
 
-use embassy_futures::join::{join, join4};
+use embassy_futures::join::{join, join3, join4};
 use embassy_futures::select::{Either, select};
 use embassy_time::Timer;
 use embedded_io_async::{Read, Write};
@@ -15,13 +15,19 @@ use super::event_loop::NodeIo;
 use super::panics::fatal_work;
 use super::start::run_node;
 use super::versions::Versions;
-use super::{Config, Error, Service, Stop};
+use super::{Config, Error, Service, Stop, Waiting};
 use crate::board::{Board, FEED_MS, Led, Light};
 use crate::crash::Crash;
 use crate::flash::Jobs;
 use crate::link::{Link, Network};
 use crate::log::log;
 use crate::store::Store;
+
+impl<M> Service<M> {
+    pub(super) fn set_waiting(&self, waiting: Option<Waiting>) {
+        self.status.lock(|it| it.borrow_mut().waiting = waiting);
+    }
+}
 
 impl<M: StateMachine> Service<M> {
     /// Runs the node forever: on these ports, with this store and board. Call this once.
@@ -39,7 +45,11 @@ impl<M: StateMachine> Service<M> {
         // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
         let links = pin!(link.run(ports));
         let node = pin!(self.run_on(config, &link, store, board));
-        join(links, node).await.1
+        let monitor = pin!(link.monitor(|| {
+            let wiring = link.wiring();
+            self.status.lock(|it| it.borrow_mut().wiring = wiring);
+        }));
+        join3(links, node, monitor).await.1
     }
 
     /// Runs the node forever, as [`run`](Self::run) does, but on a [`Network`] of your own.
@@ -70,7 +80,11 @@ impl<M: StateMachine> Service<M> {
         }
         let reason = board.start_reason();
         log!(info, "node {} starts after {}", id, reason);
-        self.status.lock(|it| it.borrow_mut().start_reason = reason);
+        self.status.lock(|status| {
+            let mut status = status.borrow_mut();
+            status.id = config.id;
+            status.start_reason = reason;
+        });
         let crash = Crash::of(&board);
         self.crash.lock(|it| it.set(crash));
         let fatal = fatal_work(&board);
@@ -118,6 +132,7 @@ impl<M: StateMachine> Service<M> {
         self.versions.lock(|it| it.set(Versions::UNKNOWN));
         self.status
             .lock(|it| it.borrow_mut().light = Light::Stopped);
+        self.set_waiting(None);
         self.clear_error(|_| true);
         self.liveness.lock(|it| it.set(None));
         self.publisher.mark_stale();

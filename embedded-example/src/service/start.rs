@@ -118,6 +118,7 @@ async fn wait_for_bootstrap<M, N: Network, B: Board>(
 ) -> Result<(), Stop> {
     while !bootstrap.is_complete() {
         io.board.feed();
+        io.service.set_waiting(bootstrap.waiting());
         bootstrap.send_probes(io.network);
         let message = select(io.network.receive(), Timer::at(bootstrap.next)).await;
         if let Either::First((from, payload)) = message
@@ -127,5 +128,6 @@ async fn wait_for_bootstrap<M, N: Network, B: Board>(
             bootstrap.on_probe(from, probe)?;
         }
     }
+    io.service.set_waiting(None);
     Ok(())
 }

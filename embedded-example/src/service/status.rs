@@ -7,16 +7,23 @@ use raftbare_service::engine::read_command;
 
 use super::BackgroundError;
 use crate::board::Light;
+use crate::link::{NodeSet, Wiring};
 use crate::note::Command;
 
 /// The health of a node: see [`Service::status`](super::Service::status).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Status {
+    /// The node ID of this board. It is 0 until the node runs.
+    pub id: u8,
     /// The role of the node, as its LED shows it unless apply is halted.
     pub light: Light,
     /// The leader, if this node knows one.
     pub leader: Option<u8>,
+    /// Why the node has no cluster, or no leader. This is also set for a moment during a normal boot or failover.
+    pub waiting: Option<Waiting>,
+    /// What arrives on each link. With [`run_on`](super::Service::run_on), it has no links.
+    pub wiring: Wiring,
     /// The index of the last applied entry.
     pub applied: u64,
     /// The size of the state, at most two seconds old.
@@ -36,8 +43,11 @@ pub struct Status {
 
 impl Status {
     pub(super) const STARTING: Self = Self {
+        id: 0,
         light: Light::NoStore,
         leader: None,
+        waiting: None,
+        wiring: Wiring::NONE,
         applied: 0,
         usage: Usage {
             bytes: 0,
@@ -58,9 +68,11 @@ impl fmt::Display for Status {
         let role = match self.light {
             Light::NoStore if self.is_opening => return f.write_str("opening its store"),
             Light::NoStore => {
-                return f.write_str(
-                    "waiting for its cluster: switch on all first nodes and restart those that have stopped, or add this node",
-                );
+                f.write_str("waiting for its cluster: ")?;
+                return match self.waiting {
+                    Some(waiting) => write!(f, "node {} {waiting}", self.id),
+                    None => f.write_str("formatting its store"),
+                };
             }
             Light::Stopped => return f.write_str("stopped"),
             Light::Follower => "follower",
@@ -72,6 +84,41 @@ impl fmt::Display for Status {
             "{role} applied {} erases {} {}",
             self.applied, self.erases, self.usage
         )
+    }
+}
+
+/// What a node waits for. The text continues "node 1 ...", and says what to check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Waiting {
+    /// These nodes do not respond, or are not ready. A bootstrap needs all of them, an election enough for a majority.
+    Nodes(NodeSet),
+    /// The node is not in this initial cluster, and has not been [added](super::Service::add_node).
+    ToBeAdded(NodeSet),
+}
+
+impl Waiting {
+    /// Returns `None` if no node is missing.
+    pub(super) fn for_nodes(missing: NodeSet) -> Option<Self> {
+        (!missing.is_empty()).then_some(Self::Nodes(missing))
+    }
+}
+
+impl fmt::Display for Waiting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nodes(nodes) => {
+                let plural = if nodes.0.is_power_of_two() { "" } else { "s" };
+                write!(
+                    f,
+                    "waits for node{plural} {nodes}: check the power, node ID, wires and console there"
+                )
+            }
+            Self::ToBeAdded(first) => write!(
+                f,
+                "is not one of the first nodes {first}: check its node ID, or call `add_node` at a member"
+            ),
+        }
     }
 }
 

@@ -86,6 +86,10 @@ impl World {
                             if let Some(ms) = pause_ms.get() {
                                 Timer::after_millis(ms).await;
                             }
+                            // Echoes and collisions are no faults of a bus.
+                            let wiring = counter.status().wiring;
+                            assert!(!wiring.links.iter().any(|it| it.is_faulty()), "{wiring:?}");
+                            assert!(!wiring.has_duplicate_id);
                             match counter.write(()).await {
                                 Ok(count) => counts.set(counts.get().max(count)),
                                 Err(error) => assert!(matches!(error, Error::TimedOut), "{error}"),
@@ -206,10 +210,11 @@ fn fast_boards_release_the_wires_sooner() {
     let chips = [PICO, NUCLEO, ESP32_C3].map(|chip| Chip { threshold, ..chip });
     let mut world = World::new(&chips, FAST, 1);
     world.run(2_000);
-    let counted = world.run(3_000);
-    println!("{} commands per minute", counted * 20);
+    // One collision can stall a writer for a second, so a short sample says little.
+    let counted = world.run(20_000);
+    println!("{} commands per minute", counted * 3);
     // Boards that waited as at 115,200 baud would reach about 1,200.
-    assert!(counted * 20 >= 2_000);
+    assert!(counted * 3 >= 2_000);
     assert_eq!(world.cut_bytes, 0);
 }
 

@@ -1,6 +1,7 @@
 //! Whole boards in one process: their loops, links, stores and consoles, on a clock that only the test moves on.
 
 mod harness;
+mod operator;
 
 use harness::Cluster;
 

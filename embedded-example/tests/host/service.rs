@@ -17,6 +17,7 @@ mod staleness;
 mod versions;
 mod watchdog;
 mod wear;
+mod wiring;
 
 use std::future::Future;
 use std::pin::pin;

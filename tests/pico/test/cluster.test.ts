@@ -10,8 +10,8 @@ test("new boards wait to be formatted, then found a cluster and commit", () => {
   for (const board of cluster.boards) {
     assert.match(cluster.ask(board, "status"), new RegExp(`^ok node ${board.id} .* start power .*: there is no store`));
     assert.match(cluster.ask(board, "put k v"), /^error there is no store yet: `format`\. /);
+    assert.equal(cluster.count(board, "out"), 0, "without a store a board sends no message to a node");
   }
-  assert.equal(cluster.bytes, 0, "without a store a board says nothing");
   cluster.found();
   cluster.put("colour", "green");
   cluster.expect("* 1/3 put colour green");

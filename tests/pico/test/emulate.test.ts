@@ -44,6 +44,26 @@ test("a script uses the console, and the store survives other firmware", () => {
   assert.match(run(1, readFileSync(imageFile()), script), /error: script:11: .* board 1 has no new line with/);
 });
 
+test("the consoles of a service name wrong straps and wrong wires", () => {
+  const script = `set 3 GP3 open
+    cut 1 to 2
+    loop 2 3
+    expect 1 "another board is also node 1"
+    expect 1 "link 1: node 2 does not hear this board"
+    expect 2 "link 1: only its own frames arrive"
+    expect 2 "link 0: nothing arrives"
+    expect 3 "node 1 waits for nodes 2 3"
+    mend all
+    noise 1 2
+    set 3 GP3 low
+    cycle 3
+    expect 2 "link 0: damaged frames arrive"
+    type 3 status
+    expect 3 "this is node 3"
+    expect 3 "link 0: ok, hears node 2"`;
+  run(0, readFileSync(imageFile("RAFTBARE_PUMP_UF2")), script, 3);
+});
+
 test("expectations tell boards apart by their analog inputs", () => {
   const check = (code: number, script: string): string =>
     run(code, SENSOR, `set 1 GP26 1.6 V\nset 2 GP26 1700mV\n${script}`, 2);
@@ -110,6 +130,7 @@ test("all mistakes of a script are named before it runs", () => {
     "kill 1 2": "expected the end of the line",
     "kill found": "needs `expect one`",
     "cut 1 3": "neighbours",
+    "cut 1 to": "a board from 1 to 5",
     "install 1 missing": "cannot read missing",
     end: "has no `repeat`",
     "repeat 2": "add a line with `end`",

@@ -1,0 +1,111 @@
+//! The router's part in the diagnosis of the wiring: it sends and forwards hellos, and shows each frame to the monitor of
+//! its port.
+
+use super::{HOPS, Router};
+use crate::link::MAX_ADDRESS;
+use crate::link::frame::Frame;
+use crate::link::hello::{Hello, LastHello};
+use crate::link::monitor::{History, PATIENCE};
+use crate::link::wiring::{MAX_LINKS, Wiring};
+
+impl<const PORTS: usize> Router<PORTS> {
+    /// A bus is always the only port of its board.
+    const MAY_BE_BUS: bool = PORTS == 1;
+
+    /// Queues a hello at each port.
+    // Not inlined, so that the frame is on the stack only during this call.
+    #[inline(never)]
+    pub(in crate::link) fn send_hellos(&mut self) {
+        self.hellos.number = self.hellos.number.wrapping_add(1);
+        for port in 0..PORTS {
+            let hello = Hello {
+                nonce: self.hellos.nonce,
+                label: self.hellos.label,
+                hears: self.monitors[port].neighbour,
+            };
+            let frame = hello.frame(self.own, self.hellos.number, HOPS);
+            self.enqueue(&frame, Some(port), None);
+        }
+    }
+
+    /// Updates the [`wiring`](Self::wiring). Call this once for each hello interval.
+    pub(in crate::link) fn tick(&mut self) {
+        for (monitor, receiver) in self.monitors.iter_mut().zip(&self.receivers) {
+            monitor.tick(receiver.damaged(), Self::MAY_BE_BUS);
+        }
+        for peer in &mut self.peers {
+            peer.hello.ticks_left = peer.hello.ticks_left.saturating_sub(1);
+        }
+        self.duplicate.advance();
+    }
+
+    pub(in crate::link) fn wiring(&self) -> Wiring {
+        let states = self.monitors.iter().map(|monitor| monitor.state);
+        Wiring {
+            links: states.take(MAX_LINKS).collect(),
+            // A single hello can be this board's own, from before a reset.
+            has_duplicate_id: self.duplicate.is_repeated(),
+        }
+    }
+
+    pub(in crate::link) fn set_label(&mut self, label: u16) {
+        if core::mem::replace(&mut self.hellos.label, label) != label {
+            self.send_hellos();
+        }
+    }
+
+    pub(in crate::link) fn label_of(&self, address: u8) -> Option<u16> {
+        let hello = self.peers.get(usize::from(address))?.hello;
+        (hello.ticks_left > 0).then_some(hello.label)
+    }
+
+    /// Records a valid frame, and forwards it if it is a new hello.
+    pub(super) fn observe(&mut self, port: usize, frame: &mut Frame) {
+        let hello = Hello::of(frame);
+        let is_direct = frame.hops_left == HOPS;
+        let has_own_address = frame.from == self.own;
+        let is_duplicate = has_own_address && hello.is_some_and(|it| it.nonce != self.hellos.nonce);
+        let monitor = &mut self.monitors[port];
+        if is_direct && has_own_address && !is_duplicate {
+            // Only a hello shows which board has sent it.
+            if hello.is_some() {
+                monitor.echo.record();
+            }
+            return;
+        }
+        monitor.on_valid_frame();
+        if is_direct {
+            monitor.neighbour = Some(frame.from);
+        }
+        let Some(hello) = hello else {
+            return;
+        };
+        if is_direct {
+            match hello.hears {
+                Some(id) if id == self.own || Self::MAY_BE_BUS => monitor.unheard = History::NEVER,
+                _ => monitor.unheard.record(),
+            }
+        }
+        if is_duplicate {
+            self.duplicate.record();
+        }
+        if !has_own_address && frame.from <= MAX_ADDRESS {
+            self.forward_hello(port, frame, hello.label);
+        }
+    }
+
+    /// Floods a hello, so that two boards with one address find each other at any distance.
+    fn forward_hello(&mut self, port: usize, frame: &mut Frame, label: u16) {
+        let last = &mut self.peers[usize::from(frame.from)].hello;
+        let is_new = last.number != frame.number;
+        *last = LastHello {
+            number: frame.number,
+            label,
+            ticks_left: PATIENCE,
+        };
+        if is_new && frame.hops_left > 0 {
+            frame.hops_left -= 1;
+            self.enqueue(frame, None, Some(port));
+        }
+    }
+}
