@@ -229,3 +229,52 @@ describe("the consistency check", () => {
     assert.deepEqual(warned(), []);
   });
 });
+
+test("a `save` and `load` that change the state name the part, and those that keep it do not warn", async (t) => {
+  class Counter {
+    next = 0;
+  }
+  const entries = { save: (map) => [...map], load: (all) => new Map(all) };
+  const text = { save: (map) => JSON.stringify([...map]), load: (json) => new Map(JSON.parse(json)) };
+  const object = { save: (map) => Object.fromEntries(map), load: (all) => new Map(Object.entries(all)) };
+  const sorted = { ...entries, save: (map) => [...map].sort() };
+  const setting = (key, value) => ({ initial: new Map(), apply: (map) => map.set(key, value).set("a", 0) });
+  const counter = { initial: new Counter(), apply: (it) => Object.assign(it, { next: it.next + 1 }) };
+  const warned = warnings(t);
+  for (const [machine, part] of [
+    [{ ...setting("b", { tags: new Set(["x"]) }), ...text }, 'state["b"].tags'],
+    [{ ...setting("b", new Date(0)), ...text }, 'state["b"]'],
+    [{ ...setting(3, true), ...object }, "state[3]"],
+    [{ ...counter, save: () => ({}), load: () => new Counter() }, "state.next"],
+    [{ ...counter, save: (it) => it.next, load: (next) => Object.assign(new Counter(), { next }) }],
+    [{ ...setting("b", { list: [1, null], note: undefined }), ...sorted }],
+  ]) {
+    const before = warned().length;
+    const service = await ended(Service.start({ name: "list", store: memory(), machine }));
+    await ended(service.write(0));
+    await pass(1_000);
+    const found = warned()
+      .slice(before)
+      .filter((it) => it.includes("does not restore"));
+    assert.deepEqual(
+      found.map((it) => it.split(": ").at(-1)),
+      part === undefined ? [] : [part],
+    );
+    await stop([service]);
+  }
+});
+
+test("a misspelled option of a machine warns, and a property that `apply` reads through `this` does not", async (t) => {
+  const warned = warnings(t);
+  const limited = {
+    initial: 0,
+    limit: 5,
+    apply(sum, more) {
+      return Math.min(sum + more, this.limit);
+    },
+  };
+  await stop([await alone(t, limited)]);
+  assert.deepEqual(warned(), []);
+  await alone(t, { ...list, rejectOnErrors: true });
+  assert.match(warned().join(), /ignores `rejectOnErrors`/);
+});

@@ -183,6 +183,56 @@ test("with `rejectOnError`, a race costs one write, whose error has the stack, a
   await stop([withoutOption]);
 });
 
+test("with `rejectOnError`, an `apply` that has changed and fails at confirmed commands stops, and erases nothing", async (t) => {
+  t.mock.method(console, "error", () => {});
+  const reading = (field) => (items, command) => [...items, command[field].trim()];
+  for (const versions of [
+    [{}, {}],
+    [{}, { version: 2 }],
+    [{ needsVersion: () => 1 }, { version: 2 }],
+  ]) {
+    // Only the last command fails, so that each digit of an index counts.
+    for (const count of [0, 1, 2, 5]) {
+      const store = memory();
+      const old = { initial: [], apply: reading("text"), rejectOnError: 1, ...versions[0] };
+      const first = await alone({ store, machine: old });
+      for (let left = count; left > 0; left -= 1) await ended(first.write({ text: "eggs", title: "eggs" }));
+      const confirmed = await ended(first.write({ text: "milk" }));
+      await stop([first]);
+      const faulty = { ...old, ...versions[1], apply: reading("title") };
+      await assert.rejects(alone({ store, machine: faulty }), /has passed where it was written/);
+      const corrected = await alone({ store, machine: { ...faulty, apply: old.apply } });
+      assert.deepEqual(corrected.state, confirmed);
+      await stop([corrected]);
+    }
+  }
+});
+
+test("with `rejectOnError`, a command that time has overtaken is rejected, and the warning says how to correct `apply`", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  const apply = (lease, verb, { timeMs }) =>
+    verb === "take" ? { until: timeMs + 1_000 } : { until: [lease].find(({ until }) => timeMs < until).until + 1_000 };
+  const service = await alone({ machine: { initial: { until: 0 }, apply, rejectOnError: true } });
+  await ended(service.write("take"));
+  await pass(5_000);
+  await assert.rejects(ended(service.write("renew")), { detail: "rejected" });
+  assert.match(warn.mock.calls[0].arguments[0], /raise `version`/);
+  await stop([service]);
+});
+
+test("with `rejectOnError`, `load` alone converts an old snapshot", async (t) => {
+  t.mock.method(console, "warn", () => {});
+  const store = memory();
+  const first = await alone({ store, machine: lenient });
+  await ended(Promise.all(Array.from({ length: 1_100 }, () => first.write({ add: "a" }))));
+  await assert.rejects(ended(first.write({ tick: "b" })), { detail: "rejected" });
+  await stop([first]);
+  const load = (all, version) => (version < 2 ? { ...all, title: "list" } : all);
+  const second = await alone({ store, machine: { ...lenient, version: 2, load } });
+  assert.deepEqual(second.state, { a: { done: false }, title: "list" });
+  await stop([second]);
+});
+
 test("the writer's option decides for all nodes, and release 0.1.5 keeps up until it stops at an exception", async (t) => {
   const [, warn] = ["error", "warn"].map((name) => t.mock.method(console, name, () => {}));
   const { services, network } = await start({ machine: lenient, nodes: [1] });
@@ -195,7 +245,7 @@ test("the writer's option decides for all nodes, and release 0.1.5 keeps up unti
   await assert.rejects(ended(services[0].write({ tick: "b" })), { detail: "rejected" });
   await until(() => released.status.role === "stopped");
   assert.deepEqual(await ended(services[1].write({ tick: "a" })), { a: { done: true } });
-  assert.equal(warn.mock.callCount(), 0);
+  for (const call of warn.mock.calls) assert.match(call.arguments[0], /an exception has rejected a command/);
   await stop([...services, released]);
 });
 

@@ -181,7 +181,7 @@ test("wrong options are refused with what to write", async () => {
     [{ transport: {} }, "transport.send must be a function: use `broadcastChannel(name)`, or your own transport"],
     [{ machine: { apply() {} } }, "machine.initial is missing: it is the state before the first command"],
     [{ machine: { initial: 0 } }, "machine.apply must be a function (state, command) => state, got undefined"],
-    [{ machine: { ...list, save() {} } }, "machine.save and machine.load must be two functions, or both missing"],
+    [{ machine: { ...list, save() {} } }, "machine.save and machine.load must be functions, and `save` needs `load`"],
     [{ machine: { ...list, version: 0.5 } }, "machine.version must be a whole number from 1, got the number 0.5"],
     [
       { machine: { ...list, needsVersion: 1 } },

@@ -1,5 +1,6 @@
 // The code that an application supplies, and the checks of its results.
 import { describe, isBytes } from "../check.js";
+import { warnOfUnknown } from "../warn.js";
 import { reason } from "./error.js";
 import { InvalidValue, checkJson, copyJson, findLoss, freezeJson } from "./json.js";
 import { checkVersions } from "./versions.js";
@@ -49,8 +50,9 @@ export interface Machine<State, Command, Saved = unknown> {
    * To add this option to a deployed application, raise {@link version}. With {@link needsVersion}, pass that version
    * instead of `true`: the option then begins when all nodes run it. Earlier commands are not affected.
    *
-   * A stack overflow or a lack of memory still stops the node, because other nodes can have enough. The option
-   * has no effect with {@link save}, because that state can be half changed.
+   * An exception still stops the node if the command has passed at its writer in the same state: `apply` has then
+   * changed, and would erase a confirmed write. So does a stack overflow or a lack of memory, because other nodes can
+   * have enough. The option has no effect with {@link save}, because that state can be half changed.
    */
   readonly rejectOnError?: boolean | number;
   /**
@@ -85,7 +87,11 @@ export interface Machine<State, Command, Saved = unknown> {
    * resolves to the object that later commands mutate.
    */
   readonly save?: (state: State) => Saved;
-  /** Returns the state that `save` was given. `version` is the version of the application that saved it. */
+  /**
+   * Returns the state that `save` was given. `version` is the version of the application that saved it.
+   *
+   * Without `save`, it gets the state as JSON, and can convert the state of an earlier version.
+   */
   readonly load?: (saved: Saved, version: number) => State;
 }
 
@@ -181,6 +187,18 @@ export class Application<State, Command> {
   }
 }
 
+// A record, so that the compiler finds an option that is missing here.
+const OPTIONS: Record<keyof Machine<unknown, unknown>, true> = {
+  initial: true,
+  apply: true,
+  rejectOnError: true,
+  version: true,
+  needsVersion: true,
+  oldestVersion: true,
+  save: true,
+  load: true,
+};
+
 /** Checks a machine. Returns a copy, so that the caller's `initial` is not frozen. */
 export function checkMachine(machine: Record<string, unknown>): CheckedMachine<unknown, unknown> {
   if (!("initial" in machine))
@@ -189,9 +207,13 @@ export function checkMachine(machine: Record<string, unknown>): CheckedMachine<u
   if (typeof apply !== "function") {
     throw new TypeError(`machine.apply must be a function (state, command) => state, got ${describe(apply)}`);
   }
-  if (typeof save !== typeof load || (save !== undefined && typeof save !== "function")) {
-    throw new TypeError("machine.save and machine.load must be two functions, or both missing");
-  }
+  const isComplete = typeof load === "function" && (save === undefined || typeof save === "function");
+  if (!isComplete && (save !== undefined || load !== undefined))
+    throw new TypeError("machine.save and machine.load must be functions, and `save` needs `load`");
+  // Any other property can be a mistake, unless the functions read it.
+  const usesThis =
+    Object.getPrototypeOf(machine) !== Object.prototype || /\bthis\b/.test(`${[apply, save, load, needsVersion]}`);
+  if (!usesThis) warnOfUnknown("a machine", machine, Object.keys(OPTIONS));
   checkVersions(machine);
   if (rejectOnError && save !== undefined)
     console.warn("raftbare: `rejectOnError` has no effect with `save`: an exception in `apply` stops every node");

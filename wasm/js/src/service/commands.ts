@@ -1,4 +1,4 @@
-// The format of a command in the log: the JSON array `[version, command, tag?]`.
+// The format of a command in the log: white space, and the JSON array `[version, command, tag?]`.
 import type { CommandTag } from "./serials.js";
 
 /** A command for the log. */
@@ -8,28 +8,40 @@ export interface Encoded {
   readonly needs: number;
 }
 
+/** What an exception at a command means. The writer decides that, so that all nodes and each replay agree. */
+export interface ErrorRule {
+  /** Whether an exception rejects the command. */
+  readonly rejectsOnError: boolean;
+  /**
+   * The writer's applied index, if the command has passed on the state at that index. If the command is the next entry
+   * of the log, no race explains an exception.
+   */
+  readonly passedAfter?: number | undefined;
+}
+
 /** The content of a log entry. */
-export interface Decoded<Command> {
+export interface Decoded<Command> extends ErrorRule {
   readonly version: number;
   readonly command: Command;
   readonly tag: CommandTag | undefined;
-  /** Whether an exception rejects this command. The writer decides that, so that all nodes and each replay agree. */
-  readonly rejectsOnError: boolean;
 }
 
 /**
- * Precedes the JSON if an exception rejects the command. Releases up to 0.1.5 skip it as white space: they apply the
- * command alike, or stop at the exception.
+ * The white space is a line feed for `rejectsOnError`, and then the binary digits of `passedAfter`. Releases up to 0.1.5
+ * skip it: they apply the command alike, or stop at the exception. They would misread any further element of the array.
  */
-const REJECTS_ON_ERROR = " ";
+const [REJECTS_ON_ERROR, ZERO, ONE] = ["\n", " ", "\t"];
 
 /** `json` is the command as JSON. */
-export function encodeCommand(version: number, json: string, rejectsOnError: boolean): Uint8Array {
-  return new TextEncoder().encode(`${rejectsOnError ? REJECTS_ON_ERROR : ""}[${version},${json}]`);
+export function encodeCommand(version: number, json: string, { rejectsOnError, passedAfter }: ErrorRule): Uint8Array {
+  const digits = passedAfter?.toString(2).replaceAll("0", ZERO).replaceAll("1", ONE) ?? "";
+  return new TextEncoder().encode(`${rejectsOnError ? REJECTS_ON_ERROR + digits : ""}[${version},${json}]`);
 }
 
 export function decodeCommand<Command>(bytes: Uint8Array): Decoded<Command> {
   const text = new TextDecoder().decode(bytes);
   const [version, command, tag] = JSON.parse(text) as [number, Command, CommandTag?];
-  return { version, command, tag, rejectsOnError: text.startsWith(REJECTS_ON_ERROR) };
+  const digits = text.slice(0, text.indexOf("[")).slice(1).replaceAll(ZERO, "0").replaceAll(ONE, "1");
+  const passedAfter = digits === "" ? undefined : Number.parseInt(digits, 2);
+  return { version, command, tag, rejectsOnError: text.startsWith(REJECTS_ON_ERROR), passedAfter };
 }

@@ -54,7 +54,6 @@ export class EventLoop<State, Command> {
   readonly #requests = new Map<number, Waiter>();
   /** The requests that have succeeded, by the index that must be applied before they resolve. */
   readonly #awaitingApply = new Map<number, Waiter[]>();
-  #applied = 0;
   /** The end of the queue of writes to the store. */
   #lastWrite: Promise<void> = Promise.resolve();
   #unlisten = (): void => {};
@@ -95,7 +94,7 @@ export class EventLoop<State, Command> {
 
   /** The applied index. */
   get applied(): number {
-    return this.#applied;
+    return this.#machine.appliedIndex;
   }
 
   /** Connects the node, and applies the log up to the stored commit index. */
@@ -141,7 +140,7 @@ export class EventLoop<State, Command> {
         now = this.#now();
         if (this.#engine.deadline(now) > now) break;
       }
-      this.#consistency.step(this.#applied, this.#status, now);
+      this.#consistency.step(this.applied, this.#status, now);
       this.#status = this.#statusAt(now);
       // An outdated node applies nothing more, so its requests would never resolve.
       if (this.#status.isOutdated) this.#rejectAll(() => callError("outdated"));
@@ -214,14 +213,14 @@ export class EventLoop<State, Command> {
     this.#requests.delete(id);
     if (waiter === undefined) return;
     if (outcome !== "done") return waiter.reject(callError(outcome, this.#statusAt(this.#now()).problems));
-    if (index <= this.#applied) return waiter.complete(index);
+    if (index <= this.applied) return waiter.complete(index);
     const others = this.#awaitingApply.get(index) ?? [];
     this.#awaitingApply.set(index, [...others, waiter]);
   }
 
   /** Advances the applied index, and resolves the requests that have waited for it. */
   #onApplied(applied: number): void {
-    this.#applied = applied;
+    this.#machine.appliedIndex = applied;
     for (const [index, waiters] of this.#awaitingApply) {
       if (index > applied) continue;
       this.#awaitingApply.delete(index);

@@ -92,12 +92,22 @@ export function rejectionMessage(error: unknown): string {
   return `\`apply\` has failed: ${reason(error)}${applyAdvice(error, "")}`;
 }
 
+/** The advice for an exception at a command that has passed at its writer. */
+export const CHANGED_APPLY =
+  ". The command has passed where it was written, so `apply` has changed, or is not deterministic. " +
+  "It must treat old commands as before";
+
+/** The warning for an exception that has rejected a command. */
+export const KEEP_REJECTING =
+  "an exception has rejected a command. When you correct `apply`, raise `version` and keep rejecting such commands of " +
+  "earlier versions, or a replay applies them";
+
 /** Returns the error with which a node stops when `apply` has thrown at a committed command. */
-export function applyError(index: number, command: unknown, error: unknown): ServiceError {
+export function applyError(index: number, command: unknown, error: unknown, advice = applyAdvice(error)): ServiceError {
   const text = JSON.stringify(command);
   const shown = text.length > MAX_SHOWN_LENGTH ? `${text.slice(0, MAX_SHOWN_LENGTH)}…` : text;
   const message =
-    `\`apply\` has failed at command ${index}: ${reason(error)}${applyAdvice(error)}. ` +
+    `\`apply\` has failed at command ${index}: ${reason(error)}${advice}. ` +
     `Correct it, then start this node again with its data. The command is ${shown}`;
   return new ServiceError("stopped", message, error);
 }

@@ -3,7 +3,7 @@ import { type Checksum, checksumOf } from "./checksum.js";
 import { type Decoded, type Encoded, decodeCommand, encodeCommand } from "./commands.js";
 import { type Applied, DryRun } from "./dry-run.js";
 import { ServiceError, isRejection, reason } from "./error.js";
-import { applyError, rejectionMessage, rejectsCommand } from "./failures.js";
+import { CHANGED_APPLY, KEEP_REJECTING, applyError, rejectionMessage, rejectsCommand } from "./failures.js";
 import { copyJson } from "./json.js";
 import { LiveState } from "./live-state.js";
 import { Rejections } from "./rejections.js";
@@ -33,6 +33,8 @@ export class MachineState<State, Command> {
   #serials = new Serials();
   readonly #onApplied: (writer: number) => void;
   #last: Applied = { index: 0, timeMs: 0 };
+  /** The state includes all entries up to this index, also those that are no commands. */
+  appliedIndex = 0;
 
   /** `onApplied` is called after each command that has a serial. */
   constructor(machine: Machine<State, Command>, onApplied: (writer: number) => void = () => {}) {
@@ -73,7 +75,12 @@ export class MachineState<State, Command> {
         : versionUpTo(own, needsVersion(JSON.parse(json) as Command), "the result of `needsVersion`");
     const version = needsVersion === undefined ? Math.min(written, own) : Math.max(current, needs);
     const rejectsOnError = !this.#application.isMutable && version >= Number(rejectOnError || Infinity);
-    const encoded = { bytes: encodeCommand(version, json, rejectsOnError), needs: needs > current ? needs : 0 };
+    const hasPassed = rejectsOnError && this.#passes(JSON.parse(json) as Command, this.appliedIndex + 1, version);
+    const bytes = encodeCommand(version, json, {
+      rejectsOnError,
+      passedAfter: hasPassed ? this.appliedIndex : undefined,
+    });
+    const encoded = { bytes, needs: needs > current ? needs : 0 };
     this.#dryRun.check(this.#live, this.#last, encoded, earlier);
     return encoded;
   }
@@ -87,13 +94,33 @@ export class MachineState<State, Command> {
     this.#last = { index, timeMs };
     this.#dryRun.onCommitted(bytes, context);
     this.#replayCheck.record(this.#live, bytes, context);
-    this.#run(decoded, context);
+    this.#run(bytes, decoded, context);
     if (tag === undefined) return;
     this.#serials.record(tag);
     this.#onApplied(tag[0]);
   }
 
-  #run({ command, tag, rejectsOnError }: Decoded<Command>, context: Context): void {
+  /** Returns whether a command passes on the frozen state. The time is fixed, so that all nodes get the same result. */
+  #passes(command: Command, index: number, version: number): boolean {
+    try {
+      this.#application.apply(this.#live.value, command, { index, timeMs: 0, version });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /**
+   * Returns whether the next command has passed at its writer, and fails here in the same state and context. This node
+   * then has other code, and a rejection would erase a confirmed write.
+   */
+  #contradictsWriter(bytes: Uint8Array, context: Context): boolean {
+    const { command, version, passedAfter } = decodeCommand<Command>(bytes);
+    const isSameCase = passedAfter === context.index - 1 && version === context.version;
+    return isSameCase && !this.#passes(command, context.index, version);
+  }
+
+  #run(bytes: Uint8Array, { command, tag, rejectsOnError }: Decoded<Command>, context: Context): void {
     const [application, live] = [this.#application, this.#live];
     const { value: before, lastSaved } = live;
     try {
@@ -101,6 +128,10 @@ export class MachineState<State, Command> {
     } catch (error) {
       if (!rejectsCommand(error, rejectsOnError && !application.isMutable))
         throw applyError(context.index, command, error);
+      if (!isRejection(error)) {
+        if (this.#contradictsWriter(bytes, context)) throw applyError(context.index, command, error, CHANGED_APPLY);
+        application.warn(KEEP_REJECTING, error);
+      }
       this.rejections.record(context.index, tag, rejectionMessage(error), isRejection(error) ? undefined : error);
       live.set(before);
       // Earlier releases keep such a change, so it cannot be undone.
