@@ -1,6 +1,6 @@
 //! The first answer to a request: a ticket or a refusal. Proposals then wait by position, and reads by their tokens.
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BinaryHeap, VecDeque};
 use alloc::vec::Vec;
 use core::fmt;
 use core::hash::{BuildHasherDefault, Hasher};
@@ -117,21 +117,20 @@ impl Proposals {
     }
 
     fn take_if(&mut self, is_taken: &dyn Fn(LogPosition) -> bool) -> Vec<Ticket> {
-        let mut taken = Vec::new();
+        // The table has no order of its own. A heap sorts with 3 kB less code than `sort_unstable`.
+        let mut taken = BinaryHeap::new();
         self.waiting.retain(|&index, terms| {
             terms.retain(|&term| {
-                let position = LogPosition { term, index };
-                let stays = !is_taken(position);
+                let stays = !is_taken(LogPosition { term, index });
                 if !stays {
-                    taken.push(Ticket(position));
+                    taken.push((index, term));
                 }
                 stays
             });
             !terms.is_empty()
         });
-        // The table has no order of its own.
-        taken.sort_unstable_by_key(|ticket| (ticket.0.index, ticket.0.term));
-        taken
+        let ticket = |&(index, term)| Ticket(LogPosition { term, index });
+        taken.into_sorted_vec().iter().map(ticket).collect()
     }
 }
 
