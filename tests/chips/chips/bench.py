@@ -23,11 +23,16 @@ class Terminal(Port):
 
 
 class Bench:
-    def __init__(self, chip: type[Board], variant: str = "", count: int = 1, seed: int = 0) -> None:
-        firmware = image.load(chip.name + variant)
+    def __init__(self, chip: type[Board], variant: str = "", count: int = 1, seed: int = 0, program: str = "") -> None:
+        """Runs `program`, or else the chip's own firmware with the suffix `variant`."""
+        firmware = image.load(program or chip.name + variant)
         self.now = 0
         self.boards = [chip(firmware, it, Random(f"{seed} {it}")) for it in range(1, count + 1)]
         self.terminals = {it: Terminal(it) for it in self.boards}
+
+    def wire_ring(self) -> None:
+        for index, board in enumerate(self.boards):
+            board.links[0].connect(self.boards[index - 1].links[1])
 
     def run(self, seconds: float, until: Callable[[], object] = lambda: False) -> bool:
         """Returns whether `until` has ended the run."""

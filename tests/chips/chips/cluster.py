@@ -11,8 +11,7 @@ ROLE = re.compile(r"^\* (leader|candidate|follower) .*term (\d+)\r$", re.MULTILI
 class Cluster(Bench):
     def __init__(self, chip: type[Board], variant: str = "", seed: int = 0) -> None:
         super().__init__(chip, variant, 3, seed)
-        for index, board in enumerate(self.boards):
-            board.links[0].connect(self.boards[index - 1].links[1])
+        self.wire_ring()
         self.power_on(*self.boards)
         for board in reversed(self.boards):
             self.require(board, "format 1 2 3" if board.node_id == 1 else "format")

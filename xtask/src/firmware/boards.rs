@@ -62,7 +62,7 @@ const PICO: Board = Board {
     chip: Some("RP2040"),
     code: (0x1000_0000, 0x2010_0000),
     form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(206_700, 73_800),
+    most: Sizes::new(185_000, 73_800),
 };
 
 const PICO_2: Board = Board {
@@ -71,7 +71,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(203_400, 73_800),
+    most: Sizes::new(177_400, 73_800),
     ..PICO
 };
 
@@ -85,7 +85,7 @@ const QEMU: Board = Board {
     chip: None,
     code: (0, 0x40_0000),
     form: None,
-    most: Sizes::new(186_500, 75_300),
+    most: Sizes::new(162_700, 75_300),
 };
 
 const ESP: Board = Board {
@@ -98,7 +98,7 @@ const ESP: Board = Board {
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
     form: Some(Form::Elf),
-    most: Sizes::new(270_900, 70_800),
+    most: Sizes::new(244_700, 70_800),
 };
 
 const NRF: Board = Board {
@@ -111,7 +111,7 @@ const NRF: Board = Board {
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(203_600, 76_900),
+    most: Sizes::new(177_400, 76_900),
 };
 
 const NUCLEO: Board = Board {
@@ -124,40 +124,40 @@ const NUCLEO: Board = Board {
     chip: Some("STM32G474RETx"),
     code: (0x0800_0000, 0x0808_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(190_100, 71_600),
+    most: Sizes::new(166_000, 71_600),
 };
 
-const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(108_900, 68_800));
-const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(107_400, 68_800));
+const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(101_700, 68_800));
+const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(98_000, 68_800));
 
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
 
 /// Adjacent entries with the same chip and features are built together.
-static BOARDS: [Board; 20] = [
+static BOARDS: [Board; 21] = [
     QEMU,
-    QEMU.witness("qemu-witness", Sizes::new(93_000, 68_600)),
+    QEMU.witness("qemu-witness", Sizes::new(83_600, 68_600)),
     PICO,
     PICO_WITNESS,
     Board {
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(284_300, 75_800),
+        most: Sizes::new(246_700, 75_800),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(236_000, 67_500),
+        most: Sizes::new(201_700, 67_500),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        most: Sizes::new(234_500, 67_300),
+        most: Sizes::new(200_900, 67_300),
         ..PICO
     },
     Board {
@@ -165,7 +165,7 @@ static BOARDS: [Board; 20] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        most: Sizes::new(248_200, 68_400),
+        most: Sizes::new(217_400, 68_400),
         ..PICO
     },
     Board {
@@ -191,11 +191,17 @@ static BOARDS: [Board; 20] = [
         ..PICO_2_WITNESS
     },
     ESP,
-    ESP.witness("esp32-c3-witness", Sizes::new(157_900, 65_400)),
+    ESP.witness("esp32-c3-witness", Sizes::new(149_100, 65_400)),
     NRF,
-    NRF.witness("nrf52840-dk-witness", Sizes::new(107_600, 71_700)),
+    NRF.witness("nrf52840-dk-witness", Sizes::new(97_300, 71_700)),
     NUCLEO,
-    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(97_000, 66_500)),
+    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(86_900, 66_500)),
+    Board {
+        name: "nucleo-pump",
+        package: "nucleo-pump",
+        most: Sizes::new(225_000, 74_100),
+        ..NUCLEO
+    },
 ];
 
 #[derive(Debug, Clone, Copy)]

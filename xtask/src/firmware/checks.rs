@@ -28,13 +28,11 @@ pub(crate) fn compile() -> Result<PathBuf> {
     Ok(programs)
 }
 
-/// Replaces the binary `durable` by one for 128 kB of flash, into which it fits only if all crates are optimized for size.
+/// Replaces the binary `durable` by one for 128 kB of flash.
 fn link_for_smallest_chip() -> Result<()> {
     let (mut cargo, _) =
         build::cargo_for_packages("build", &["qemu-small"], TARGET, &["smallest-chip"])?;
-    run(cargo
-        .args(["--bin", "durable"])
-        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "z"))
+    run(cargo.args(["--bin", "durable"]))
 }
 
 /// Runs all checks.

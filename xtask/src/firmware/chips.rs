@@ -9,7 +9,13 @@ use anyhow::Result;
 use std::{fs, process::Command};
 
 /// The packages of the boards that have a model.
-const MODELLED: [&str; 4] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re", "pico2"];
+const MODELLED: [&str; 5] = [
+    "esp32-c3",
+    "nrf52840-dk",
+    "nucleo-g474re",
+    "nucleo-pump",
+    "pico2",
+];
 
 /// The tests of each chip, as pytest's `-k` selects them by name. The last selection has all that the others lack.
 pub(crate) const ESP32: &str = "esp32";

@@ -47,6 +47,8 @@ class Rom:
             "memcmp": (3, self._compare),
             "__udivdi3": (4, lambda a0, a1, a2, a3: (a1 << 32 | a0) // (a3 << 32 | a2)),
             "__umoddi3": (4, lambda a0, a1, a2, a3: (a1 << 32 | a0) % (a3 << 32 | a2)),
+            "__ashldi3": (3, lambda a0, a1, bits: (a1 << 32 | a0) << bits),
+            "__lshrdi3": (3, lambda a0, a1, bits: (a1 << 32 | a0) >> bits),
             "esp_rom_md5_init": (0, self._hashed.clear),
             "esp_rom_md5_update": (3, lambda _, address, size: self._hashed.extend(self._read(address, size))),
             "esp_rom_md5_final": (1, lambda to: self._write(to, hashlib.md5(self._hashed).digest())),

@@ -33,6 +33,7 @@ class Nucleo(Board):
     def peripherals(self, reset: Reset) -> dict[int, Peripheral]:
         self.rcc: Rcc = Rcc({Rcc.CFGR: 1, Rcc.CSR: Rcc.IWDGRSTF if reset == "watchdog" else 0})
         self.controller: FlashController = FlashController(self)
+        self.port_a: Gpio = self._gpio(strap=0, pin=8)
         return {
             0x4000_3000: Watchdog(self),
             0x4000_4800: Usart(self, 39, self.links[1]),
@@ -41,14 +42,27 @@ class Nucleo(Board):
             0x4001_4000: Tim15(self),
             0x4002_1000: self.rcc,
             0x4002_2000: self.controller,
-            0x4800_0000: self._gpio(strap=0, pin=8),
+            0x4800_0000: self.port_a,
             0x4800_0400: self._gpio(strap=2, pin=6),
             0x4800_0800: self._gpio(strap=1, pin=7),
             0x5006_0800: Rng(self.random),
         }
 
-    def _gpio(self, strap: int, pin: int) -> Peripheral:
-        return Peripheral({0x10: 0xFFFF ^ self.is_grounded(strap) << pin})
+    def _gpio(self, strap: int, pin: int) -> "Gpio":
+        return Gpio({Gpio.IDR: 0xFFFF ^ self.is_grounded(strap) << pin})
+
+
+class Gpio(Peripheral):
+    MODER, IDR, ODR, BSRR = 0x00, 0x10, 0x14, 0x18
+    OUTPUT = 1
+
+    def write(self, offset: int, value: int) -> None:
+        if offset == self.BSRR:
+            offset, value = self.ODR, self.registers[self.ODR] & ~(value >> 16) | value & 0xFFFF
+        super().write(offset, value)
+
+    def drives_high(self, pin: int) -> bool:
+        return self.registers[self.MODER] >> 2 * pin & 3 == self.OUTPUT and bool(self.registers[self.ODR] >> pin & 1)
 
 
 class Rcc(Peripheral):

@@ -32,7 +32,7 @@ use locks::{Command, Locks};
 const LIMITS: Limits = Limits {
     statics: 14_450,
     heap: 16_000,
-    stack: 12_700,
+    stack: 13_600,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.
