@@ -37,3 +37,18 @@ pub(crate) async fn back_off(crash: Option<Crash>) {
         Timer::after_millis(BACKOFF_MS).await;
     }
 }
+
+/// Logs a panic with `defmt`, and waits until an attached debug probe has read the log. Without the feature `defmt`, this
+/// does nothing.
+///
+/// The panic handlers of the board crates pass their `PanicInfo`. If the probe was unplugged, only the watchdog ends the wait.
+#[inline]
+pub fn log_panic(message: &impl fmt::Display) {
+    #[cfg(feature = "defmt")]
+    {
+        defmt::error!("{}", defmt::Display2Format(message));
+        defmt::flush();
+    }
+    #[cfg(not(feature = "defmt"))]
+    let _ = message;
+}

@@ -35,6 +35,7 @@ pub mod watchdog;
 pub mod witness;
 
 pub use board::{Board, Light};
+pub use crash::log_panic;
 pub use note::Note;
 pub use raftbare_service::{Context, Difference, StateMachine, check, decode};
 

@@ -14,3 +14,7 @@ SECTIONS
 
 PROVIDE(_stack_start = ADDR(.statics_start));
 PROVIDE(_stack_end = ORIGIN(RAM));
+
+/* Only for programs that use `heap!`: the others choose their statics, and so their stack, by themselves. */
+ASSERT(!DEFINED(board_custom_heap) || SIZEOF(.data) + SIZEOF(.bss) + SIZEOF(.uninit) + 32K <= LENGTH(RAM),
+  "the heap leaves less than 32 KiB of RAM for the stack: pass a smaller size to heap!");

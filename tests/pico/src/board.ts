@@ -1,4 +1,4 @@
-import { Chip, type Remains, type Restart } from "./chip.js";
+import { AFTER_LOADER, Chip, type Remains, type Restart } from "./chip.js";
 import { Console } from "./console.js";
 import { FLASH_LENGTH, type Kind, PAGE } from "./flash.js";
 import { Pins } from "./pins.js";
@@ -96,7 +96,7 @@ export class Board {
   /** Its first life begins when the boot loader has taken the firmware, each further one with the power. */
   powerOn(now: number): void {
     if (!this.hasFirmware) return;
-    if (this.chip === undefined) this.begin(now, this.isNew ? { restart: "loader" } : {});
+    if (this.chip === undefined) this.begin(now, this.isNew ? AFTER_LOADER : {});
     this.isNew = false;
   }
 
@@ -122,7 +122,7 @@ export class Board {
     if (chip.restart !== undefined) {
       this.restarts.push(chip.restart);
       this.onRestart(chip.restart);
-      this.pins.disconnect();
+      if (chip.restart !== "core reset") this.pins.disconnect();
       this.flash = chip.rp.flash.slice(0, FLASH_LENGTH);
       this.begin(this.start + chip.clock.nanos, chip.remains);
     }

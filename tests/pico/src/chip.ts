@@ -1,10 +1,11 @@
 import { type Logger, type Peripheral, RP2040 } from "rp2040js";
 import { Clock } from "./clock.js";
+import { restoreRunning, type Running, saveRunning } from "./core-reset.js";
 import { Flash } from "./flash.js";
 import { complain, guard } from "./limits.js";
 import type { Random } from "./random.js";
 import { addDormantWake, flashCache, regulator, RingOscillator } from "./registers.js";
-import { Rom } from "./rom.js";
+import { isInFlash, Rom } from "./rom.js";
 import { Uart } from "./uart.js";
 
 /** Addresses of peripherals, in the emulator's numbering. */
@@ -13,25 +14,34 @@ const [UART0_IRQ, UART1_IRQ] = [20, 21];
 const HARD_FAULT = 3;
 /** The warning of rp2040js for an access to the 16 MiB below RAM, where a stack overflow ends. */
 const BELOW_RAM = /^(Write to undefined|Read from invalid memory) address: 1f\w{6}$/;
-const WATCHDOG_REASON = 0x08;
-/** A register of the core, and its bit for a reset that the firmware asks for. */
+/** The upper byte of the instruction `udf`. */
+const UDF = 0xde;
+/** A register of the watchdog, and its bits. */
+const [WATCHDOG_REASON, TIMER, FORCE] = [0x08, 1 << 0, 1 << 1];
+/** A register of the core, and its bit that resets the core. */
 const [AIRCR, SYSRESETREQ] = [0xd0c, 1 << 2];
 /** The upper half of that register: a write must have the first value, a read returns the second. */
 const [VECTKEY, VECTKEYSTAT] = [0x05fa, 0xfa05];
 
 /**
- * Why a chip starts again: its watchdog, or the firmware asks for it, or the boot loader has taken new firmware, and
- * uses the watchdog to start it.
+ * Why a chip starts again: its watchdog has timed out, or the firmware has triggered the watchdog, or the firmware has
+ * reset only the core, or the boot loader has taken new firmware, and lets the watchdog time out to start it.
  */
-export type Restart = "watchdog" | "request" | "loader";
+export type Restart = "watchdog" | "request" | "core reset" | "loader";
 
 /** The state that survives a restart. After a power cut, the memory contains only noise. */
 export interface Remains {
   readonly memory?: Uint8Array;
   /** Registers of the watchdog that it does not clear. */
   readonly scratch?: Uint32Array;
-  readonly restart?: Restart | undefined;
+  /** The watchdog's register REASON. */
+  readonly reason?: number;
+  /** Present after a reset of only the core. */
+  readonly running?: Running | undefined;
 }
+
+/** What the boot loader leaves when it has taken new firmware. */
+export const AFTER_LOADER: Remains = { reason: TIMER };
 
 /** The state at the start of a chip. */
 export interface Life extends Remains {
@@ -53,9 +63,12 @@ export class Chip {
 
   /** Nanoseconds. */
   private cycle: number;
-  private hasBusError = false;
+  private hasFault = false;
+  /** The watchdog's register REASON, which only the watchdog and a power cut change. */
+  private reason: number;
 
-  constructor({ flash, memory, scratch, restart, random }: Life) {
+  constructor({ flash, memory, scratch, reason = 0, running, random }: Life) {
+    this.reason = reason;
     const rp = new RP2040(this.clock);
     this.rp = rp;
     rp.logger = this.logger();
@@ -72,7 +85,9 @@ export class Chip {
     rp.peripherals[ROSC] = new RingOscillator(rp, random);
     addDormantWake(rp);
     guard(rp);
-    this.connectResets(restart);
+    this.connectResets();
+    this.connectUdf();
+    if (running !== undefined) restoreRunning(rp, running);
     if (scratch !== undefined) this.watchdog.scratchData.set(scratch);
     this.cycle = 1e9 / rp.clkSys;
     rp.addClockListener((frequency) => (this.cycle = 1e9 / frequency));
@@ -93,7 +108,7 @@ export class Chip {
         clock.advance(Math.min(clock.next, until));
       } else {
         clock.advance(clock.nanos + core.executeInstruction() * this.cycle);
-        if (this.hasBusError) this.fault();
+        if (this.hasFault) this.fault();
       }
     }
   }
@@ -103,11 +118,12 @@ export class Chip {
     this.rp.core.waiting = false;
     this.rp.core.exceptionEntry(HARD_FAULT);
     // The handler also runs if its exception frame could not be written.
-    this.hasBusError = false;
+    this.hasFault = false;
   }
 
   get remains(): Remains {
-    return { memory: this.rp.sram, scratch: this.watchdog.scratchData, restart: this.restart };
+    const running = this.restart === "core reset" ? saveRunning(this.rp) : undefined;
+    return { memory: this.rp.sram, scratch: this.watchdog.scratchData, reason: this.reason, running };
   }
 
   /** When it does something next, by its clock. */
@@ -121,26 +137,36 @@ export class Chip {
     return this.rp.peripherals[WATCHDOG] as Watchdog;
   }
 
-  private connectResets(restart: Restart | undefined): void {
+  /** rp2040js takes `udf` for a breakpoint. Panic handlers use it to raise a HardFault. */
+  private connectUdf(): void {
+    const { rp } = this;
+    const { onBreak } = rp;
+    rp.onBreak = (code) => {
+      const address = rp.core.PC - 2;
+      if (!isInFlash(address) || rp.readUint16(address) >> 8 !== UDF) return onBreak(code);
+      rp.core.PC = address;
+      this.hasFault = true;
+    };
+  }
+
+  private connectResets(): void {
     const { ppb } = this.rp;
     const readCore = ppb.readUint32.bind(ppb);
     ppb.readUint32 = (offset) => (offset === AIRCR ? (VECTKEYSTAT << 16) >>> 0 : readCore(offset));
     const write = ppb.writeUint32.bind(ppb);
     ppb.writeUint32 = (offset, value) => {
       if (offset !== AIRCR) write(offset, value);
-      else if (value >>> 16 === VECTKEY && (value & SYSRESETREQ) !== 0) this.restart = "request";
+      else if (value >>> 16 === VECTKEY && (value & SYSRESETREQ) !== 0) this.restart = "core reset";
     };
     const { watchdog } = this;
+    const read = watchdog.readUint32.bind(watchdog);
     watchdog.onWatchdogTrigger = () => {
-      this.restart = "watchdog";
+      this.reason = read(WATCHDOG_REASON);
+      this.restart = this.reason === FORCE ? "request" : "watchdog";
       // Else it would ring at this moment for ever.
       watchdog.alarm.enable = false;
     };
-    const read = watchdog.readUint32.bind(watchdog);
-    watchdog.readUint32 = (offset) => {
-      if (offset !== WATCHDOG_REASON) return read(offset);
-      return restart === "watchdog" || restart === "loader" ? 1 : 0;
-    };
+    watchdog.readUint32 = (offset) => (offset === WATCHDOG_REASON ? this.reason : read(offset));
   }
 
   private logger(): Logger {
@@ -151,7 +177,7 @@ export class Chip {
         if (message === "SEV") this.rp.core.eventRegistered = true;
       },
       warn: (part, message) => {
-        if (BELOW_RAM.test(message)) this.hasBusError = true;
+        if (BELOW_RAM.test(message)) this.hasFault = true;
         else complain(part, message);
       },
       error: complain,

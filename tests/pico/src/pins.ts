@@ -20,6 +20,7 @@ export class Pins {
 
   connect(chip: RP2040): void {
     this.chip = chip;
+    this.highInputs.clear();
     chip.adc.channelValues[THERMOMETER] = sample(ROOM);
     chip.gpio.forEach((gpio, pin) => {
       gpio.addListener(() => this.update(pin));
@@ -29,7 +30,6 @@ export class Pins {
 
   disconnect(): void {
     this.chip = undefined;
-    this.highInputs.clear();
     for (const pin of this.highOutputs) this.onOutput(pin, false);
     this.highOutputs.clear();
   }

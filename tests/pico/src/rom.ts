@@ -109,7 +109,7 @@ export function canBoot(page: Uint8Array): boolean {
   return checksum(page.subarray(0, PAGE - 4)) === Buffer.from(page).readUInt32LE(PAGE - 4);
 }
 
-function isInFlash(address: number): boolean {
+export function isInFlash(address: number): boolean {
   return address >= FLASH_START && address < 2 * FLASH_START;
 }
 

@@ -117,3 +117,14 @@ test("a board that hangs with green is reset before the other road gets green", 
   cluster.until("green at board 1", () => one.isHigh(OUTPUT));
   assert.deepEqual(two.restarts, ["watchdog"]);
 });
+
+test("a state that is too large for the default heap fits into a chosen one, and survives a power cycle", () => {
+  const cluster = new Cluster(image("RAFTBARE_ROOMY_UF2"), 3, 46);
+  const isComplete = (): boolean => cluster.boards.every((board) => board.isHigh(OUTPUT));
+  cluster.board(2).press(true, 10);
+  cluster.until("the complete state", isComplete);
+  cluster.board(2).press(false, 10);
+  for (const board of cluster.boards) cluster.powerOff(board);
+  for (const board of cluster.boards) cluster.powerOn(board);
+  cluster.until("the stored state", isComplete);
+});

@@ -6,10 +6,9 @@ import type { Chip } from "../src/chip.js";
 import { Cluster } from "../src/cluster.js";
 import { symbols } from "./elf.js";
 import { image, imageFile } from "./image.js";
+import { Rtt } from "./rtt.js";
 
-const SYMBOLS = symbols(imageFile("RAFTBARE_DEFMT_UF2").replace(/uf2$/, "elf"));
-/** Offsets in the control block of RTT. */
-const [BUFFER, WRITTEN] = [28, 36];
+const RTT = new Rtt(imageFile("RAFTBARE_DEFMT_UF2").replace(/uf2$/, "elf"));
 
 /** Restarts a board. The result returns the format strings of all lines that the board has logged since then. */
 function attach(cluster: Cluster, board: Board): () => string[] {
@@ -17,24 +16,7 @@ function attach(cluster: Cluster, board: Board): () => string[] {
   board.onBoot = (booted) => (chip = booted);
   cluster.powerOff(board);
   cluster.powerOn(board);
-  const block = SYMBOLS.find(({ name }) => name === "_SEGGER_RTT")?.value ?? 0;
-  return () => {
-    const start = chip.rp.readUint32(block + BUFFER);
-    const bytes = Array.from({ length: chip.rp.readUint32(block + WRITTEN) }, (_, at) => chip.rp.readUint8(start + at));
-    const frames = String.fromCharCode(...bytes).split("\0");
-    return frames.filter((frame) => frame !== "").map(formatString);
-  };
-}
-
-/** A frame begins with the index of its format string. Its encoding, rzCOBS, is read from the end. */
-function formatString(frame: string): string {
-  const [encoded, bytes] = [[...Buffer.from(frame, "latin1")], [] as number[]];
-  for (let code = encoded.pop(); code !== undefined; code = encoded.pop()) {
-    if (code >= 0x80) bytes.unshift(...encoded.splice(0x80 - 7 - code), ...(code === 0xff ? [] : [0]));
-    else for (let bit = 0x40; bit > 0; bit >>= 1) bytes.unshift(code & bit ? 0 : (encoded.pop() ?? 0));
-  }
-  const index = Buffer.from(bytes).readUInt16LE();
-  return JSON.parse(SYMBOLS.find(({ name, value }) => value === index && name.startsWith("{"))?.name ?? "{}").data;
+  return () => RTT.lines(chip).map(({ format }) => format);
 }
 
 test("the log has starts, elections, members and stops, and is silent in between", () => {
@@ -61,7 +43,7 @@ test("the log has starts, elections, members and stops, and is silent in between
 test("firmware without the feature has nothing of defmt", () => {
   const plain = symbols(imageFile().replace(/uf2$/, "elf"));
   assert.deepEqual(
-    [plain, SYMBOLS].map((all) => all.some(({ name }) => name.includes("defmt"))),
+    [plain, RTT.symbols].map((all) => all.some(({ name }) => name.includes("defmt"))),
     [false, true],
   );
 });

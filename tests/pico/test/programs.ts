@@ -19,7 +19,7 @@ const store = (address: number): Code => [...constant(0, address), STR_R1_R0, NO
 export const load = (address: number): Code => [...constant(0, address), LDR_R1_R0, NOP];
 export const write = (address: number, value: number): Code => [...constant(1, value), ...store(address)];
 
-/** `SCB::sys_reset`, with which the panic handler ends. */
+/** `SCB::sys_reset`, which resets only the core. */
 export const RESET: Code = [...load(AIRCR), ...write(AIRCR, 0x05fa0004)];
 /** Counts r1 down for some 50 µs. */
 export const DELAY: Code = [...constant(1, 2000), 0x3901, 0xd1fd];

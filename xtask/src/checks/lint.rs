@@ -12,9 +12,13 @@ use anyhow::{Context, Result};
 use std::{path::Path, process::Command};
 
 /// Sources that belong to no package of the repository: other steps make packages for them.
-const LOOSE_SOURCES: [&str; 6] = [
+const LOOSE_SOURCES: [&str; 10] = [
     "tests/pico/firmware/faulty.rs",
     "tests/pico/firmware/handler.rs",
+    "tests/pico/firmware/logged.rs",
+    "tests/pico/firmware/probed.rs",
+    "tests/pico/firmware/roomy.rs",
+    "tests/pico/firmware/stackless.rs",
     "xtask/consumer/sim/src/main.rs",
     "xtask/consumer/std/src/main.rs",
     "xtask/consumer/no_std/src/lib.rs",

@@ -5,7 +5,7 @@ use crate::util::{
     process::{root, run},
     readme::blocks,
 };
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use std::{
     env,
     ffi::OsStr,
@@ -25,8 +25,13 @@ const MODEL: &str = "pico-pump";
 const LIGHTS: &str = "lights";
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
-/// Firmware in `tests/pico/firmware`: one with its own HardFault handler, and one with deliberate faults.
-const TEST_FIRMWARE: [&str; 2] = ["handler", "faulty"];
+/// The programs in `tests/pico/firmware`. A `.toml` file of the same name is appended to the manifest.
+const TEST_FIRMWARE: [&str; 5] = ["handler", "faulty", "logged", "probed", "roomy"];
+/// The program in that directory whose heap leaves too little stack, and a part of the linker's message.
+const TOO_ROOMY: &str = "stackless";
+const TOO_ROOMY_ERROR: &str = "pass a smaller size to heap!";
+/// The board package whose files a package with defmt begins with.
+const DEFMT_MODEL: &str = "pico-defmt";
 
 /// The name of an example in the table of boards.
 fn board_name(example: &str) -> String {
@@ -53,6 +58,17 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         Ok((name, build::convert(BOARD, &built)?))
     };
     names.into_iter().map(build).collect()
+}
+
+/// Checks that the linker rejects a heap that leaves too little stack.
+pub(super) fn check_heap_limit() -> Result<()> {
+    let output = cargo_for("build", TOO_ROOMY)?.0.output()?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(
+        !output.status.success() && errors.contains(TOO_ROOMY_ERROR),
+        "the build of `{TOO_ROOMY}` should fail with {TOO_ROOMY_ERROR:?}, but says:\n{errors}"
+    );
+    Ok(())
 }
 
 /// The commands that lint the applications which are not in the workspace of the boards.
@@ -103,7 +119,12 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
         example(&root().join(format!("tests/pico/firmware/{name}.rs")))?
     };
     let manifest = block("toml").context("the tutorial has no manifest")?;
-    let manifest = write_package(name, &program, manifest)?;
+    let additions = root().join(format!("tests/pico/firmware/{name}.toml"));
+    let manifest = match additions.exists() {
+        true => format!("{manifest}\n{}", fs::read_to_string(additions)?),
+        false => manifest.to_owned(),
+    };
+    let manifest = write_package(name, &program, &manifest)?;
     let (mut cargo, binaries) = build::cargo_for(subcommand, find(BOARD)?.target)?;
     cargo.arg("--manifest-path").arg(manifest);
     Ok((cargo, binaries))
@@ -129,7 +150,8 @@ fn example(source: &Path) -> Result<Program> {
 /// Returns the path of the manifest.
 fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
     let package = directory().join(name);
-    let model = boards().join(MODEL);
+    let has_defmt = manifest.contains("[dependencies.defmt]");
+    let model = boards().join(if has_defmt { DEFMT_MODEL } else { MODEL });
     for file in ["build.rs", ".cargo/config.toml"] {
         write(&package.join(file), &fs::read_to_string(model.join(file))?)?;
     }

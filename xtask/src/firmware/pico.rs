@@ -1,6 +1,6 @@
 //! `cargo xtask pico`: runs the exact image that users copy to a Raspberry Pi Pico, on chips emulated in Node.js.
 
-use super::{build::erasing_image, uf2::Family};
+use super::{applications::check_heap_limit, build::erasing_image, uf2::Family};
 use crate::{
     firmware,
     util::process::{program, run},
@@ -15,6 +15,7 @@ use std::{
 pub(crate) fn tests() -> Result<()> {
     let image = firmware::image("pico")?;
     let applications = firmware::applications()?.into_iter();
+    check_heap_limit()?;
     let directory = firmware::pico_emulator()?;
     run(program("node")
         .current_dir(&directory)

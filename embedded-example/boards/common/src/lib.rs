@@ -2,17 +2,19 @@
 //! HardFaults that reset the board and record the reason.
 #![no_std]
 
+mod allocator;
 mod heap;
+mod panic;
 mod reset;
 mod rest;
 
-use core::mem::MaybeUninit;
 use core::ops::Range;
 use core::ptr;
 
-use embedded_alloc::LlffHeap;
+use cortex_m::peripheral::SCB;
 use raftbare_embedded::store::Layout;
 
+pub use allocator::{Heap, heap_free};
 pub use heap::HEAP_LEN;
 pub use reset::restart;
 pub use rest::{Rest, Watchdog};
@@ -25,18 +27,19 @@ pub const BAUD: u32 = if cfg!(feature = "fast-links") {
     115_200
 };
 
-#[global_allocator]
-static HEAP: LlffHeap = LlffHeap::empty();
-
 /// Initializes the heap, and returns the reset reason. Call this once, before anything else.
 ///
 /// # Panics
 ///
 /// If it is called again.
 pub fn start() -> &'static str {
-    static mut MEMORY: [MaybeUninit<u8>; HEAP_LEN] = [const { MaybeUninit::uninit() }; HEAP_LEN];
-    // SAFETY: nothing else uses this memory, and a second call panics.
-    unsafe { HEAP.init((&raw mut MEMORY).expose_provenance(), HEAP_LEN) };
+    start_with(Heap::default(), SCB::sys_reset)
+}
+
+/// Like [`start`], with this heap, and with the function that resets the whole chip after a crash. Call only one of the two.
+pub fn start_with(heap: Heap, reset_chip: fn() -> !) -> &'static str {
+    reset::set_chip_reset(reset_chip);
+    heap.install();
     reset::take_reason()
 }
 
@@ -115,11 +118,6 @@ pub fn store_ring(flash_start: usize) -> Range<u32> {
     }
     let address = |symbol: *const u8| (symbol.addr() - flash_start) as u32;
     address(&raw const _store_ring_start)..address(&raw const _store_ring_end)
-}
-
-/// Returns the number of free bytes in the heap.
-pub fn heap_free() -> usize {
-    HEAP.free()
 }
 
 /// Returns the number of stack bytes that were never used, and so still have the paint pattern from boot.

@@ -1,9 +1,8 @@
-//! Handlers for panics and HardFaults. They reset the board, and leave the reason for the next boot.
+//! Resets the board, also after a HardFault, and leaves the reason for the next boot.
 
 use core::arch::naked_asm;
 use core::fmt::{self, Write as _};
 use core::mem::MaybeUninit;
-use core::panic::PanicInfo;
 
 use cortex_m::peripheral::SCB;
 use cortex_m_rt::ExceptionFrame;
@@ -21,6 +20,14 @@ static mut RESET_RECORD: MaybeUninit<ResetRecord> = MaybeUninit::uninit();
 /// The value of `mark` while the record is valid.
 const VALID: u32 = 0x7061_6e21;
 
+/// Resets the whole chip, which releases its outputs.
+static mut RESET_CHIP: fn() -> ! = SCB::sys_reset;
+
+pub(crate) fn set_chip_reset(reset_chip: fn() -> !) {
+    // SAFETY: this runs at boot, on one core, and a word is written atomically.
+    unsafe { RESET_CHIP = reset_chip };
+}
+
 /// Returns the reason that [`restart`] has recorded, or `power`.
 pub(crate) fn take_reason() -> &'static str {
     let record: *mut ResetRecord = (&raw mut RESET_RECORD).cast();
@@ -35,6 +42,12 @@ pub(crate) fn take_reason() -> &'static str {
 
 /// Resets the board. The next boot reports `reason`.
 pub fn restart(reason: fmt::Arguments<'_>) -> ! {
+    record(reason);
+    reset_chip()
+}
+
+/// Turns interrupts off for good, and records `reason` for the next boot.
+pub(crate) fn record(reason: fmt::Arguments<'_>) {
     cortex_m::interrupt::disable();
     // SAFETY: interrupts are off, so nothing else runs.
     let record = unsafe { &mut *(&raw mut RESET_RECORD).cast::<ResetRecord>() };
@@ -42,7 +55,12 @@ pub fn restart(reason: fmt::Arguments<'_>) -> ! {
     record.len = 0;
     // A text that is too long is truncated.
     let _ = record.write_fmt(reason);
-    SCB::sys_reset()
+}
+
+pub(crate) fn reset_chip() -> ! {
+    // SAFETY: the value changes only at boot.
+    let reset_chip = unsafe { RESET_CHIP };
+    reset_chip()
 }
 
 /// The stack that [`report_fault`] needs, in bytes. With less, a fault counts as a stack overflow.
@@ -89,23 +107,6 @@ extern "C" fn report_fault(frame: &ExceptionFrame) -> ! {
         }
     }
     restart(format_args!("hardfault:{:#010x}", frame.pc()))
-}
-
-#[panic_handler]
-fn panic(info: &PanicInfo<'_>) -> ! {
-    match info.location() {
-        Some(location) => restart(format_args!(
-            "panic:{}:{}",
-            file_name(location.file()),
-            location.line()
-        )),
-        None => restart(format_args!("panic")),
-    }
-}
-
-/// Returns the last component of a path.
-fn file_name(path: &str) -> &str {
-    path.rsplit(['/', '\\']).next().unwrap_or(path)
 }
 
 impl fmt::Write for ResetRecord {

@@ -1,7 +1,6 @@
 //! Resets the chip after a panic, a CPU exception or a stack overflow, and tells the next boot why.
 
 use core::fmt::{self, Write as _};
-use core::panic::PanicInfo;
 
 use esp_hal::rtc_cntl::SocResetReason;
 use esp_hal::system::{reset_reason, software_reset};
@@ -31,7 +30,7 @@ const VALID: u32 = 0x7061_6e21;
 /// Returns the reason for the last reset. Call this once.
 pub(crate) fn take_reason() -> &'static str {
     let record = &raw mut RECORD;
-    // SAFETY: only this function and `restart`, which runs alone and never returns, use the record.
+    // SAFETY: only this function and `record`, which runs alone before a reset, use the record.
     let record = unsafe { &mut *record };
     let is_valid = core::mem::take(&mut record.mark) == VALID;
     match reset_reason() {
@@ -47,6 +46,12 @@ pub(crate) fn take_reason() -> &'static str {
 
 /// Resets the chip. The next boot reports `reason`.
 fn restart(reason: fmt::Arguments<'_>) -> ! {
+    record(reason);
+    software_reset()
+}
+
+/// Turns interrupts off for good, and records `reason` for the next boot.
+fn record(reason: fmt::Arguments<'_>) {
     let record = &raw mut RECORD;
     // SAFETY: the instruction turns interrupts off, so nothing else runs.
     let record = unsafe {
@@ -57,7 +62,6 @@ fn restart(reason: fmt::Arguments<'_>) -> ! {
     record.len = 0;
     // A text that is too long is truncated.
     let _ = record.write_fmt(reason);
-    software_reset()
 }
 
 /// The entry of all CPU exceptions. It replaces that of esp-hal, which panics and so loses the address.
@@ -81,13 +85,25 @@ pub(crate) extern "C" fn on_stack_overflow() {
     restart(format_args!("stack-overflow"))
 }
 
+#[cfg(not(feature = "custom-panic-handler"))]
 #[panic_handler]
-fn panic(info: &PanicInfo<'_>) -> ! {
-    let Some(location) = info.location() else {
-        restart(format_args!("panic"))
-    };
-    let file = location.file().rsplit(['/', '\\']).next().unwrap_or("");
-    restart(format_args!("panic:{file}:{}", location.line()))
+fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
+    use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+    static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
+    // Logging panics too if the first panic has interrupted the logger. The first reason is the one to keep.
+    if !HAS_PANICKED.load(Relaxed) {
+        HAS_PANICKED.store(true, Relaxed);
+        match info.location() {
+            Some(location) => {
+                let file = location.file().rsplit(['/', '\\']).next().unwrap_or("");
+                record(format_args!("panic:{file}:{}", location.line()));
+            }
+            None => record(format_args!("panic")),
+        }
+        raftbare_embedded::log_panic(info);
+    }
+    software_reset()
 }
 
 impl fmt::Write for Record {

@@ -12,6 +12,7 @@
 
 #[macro_use]
 mod free;
+mod reset;
 
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_rp::clocks::RoscRng;
@@ -33,6 +34,7 @@ const FLASH_LEN: usize = 2 * 1024 * 1024;
 #[cfg(feature = "pico2")]
 const FLASH_LEN: usize = 4 * 1024 * 1024;
 
+pub use board_common::{Heap, heap};
 pub use free::FreePeripherals;
 
 /// The address of the flash.
@@ -40,10 +42,6 @@ const FLASH_START: usize = 0x1000_0000;
 
 /// The RX pins of the serial links.
 const LINK_INPUTS: [usize; 2] = [1, 5];
-
-/// Marks a watchdog reset as a hang. It is kept in a scratch register that survives a reset. The boot ROM also uses the
-/// watchdog, to start new firmware, and clears that register.
-const HANG_MARKER: u32 = 0x7261_6674;
 
 bind_interrupts!(struct Interrupts {
     UART0_IRQ => BufferedInterruptHandler<UART0>;
@@ -125,15 +123,19 @@ impl Pico {
     ///
     /// See [`raftbare_embedded::watchdog`] for how to choose it.
     pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
-        let panic = board_common::start();
+        Self::take_with_heap::<MS>(Heap::default()).await
+    }
+
+    /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
+    /// `Pico::take_with_heap::<8_000>(pico::heap!(128 * 1024))`.
+    pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
+        let start_reason = match board_common::start_with(heap, reset::reset_chip) {
+            "power" if reset::has_hung() => "watchdog",
+            reason => reason,
+        };
         let parts = embassy_rp::init(embassy_rp::config::Config::default());
         let mut watchdog = watchdog::Watchdog::new(parts.WATCHDOG);
-        let has_hung = watchdog.reset_reason().is_some() && watchdog.get_scratch(4) == HANG_MARKER;
-        let start_reason = match has_hung {
-            true if panic == "power" => "watchdog",
-            _ => panic,
-        };
-        watchdog.set_scratch(4, HANG_MARKER);
+        reset::set_hang_marker();
         let period = Duration::from_millis(checked_ms::<MS>().into());
         watchdog.start(period);
         let straps = [

@@ -14,6 +14,7 @@ from ..bus import Bus, Peripheral
 from ..cortex_m import CortexM
 from ..flash import Flash
 from ..image import Image
+from ..processor import SystemReset
 from ..serial import FRAMING_ERROR, Port
 from .pico2_rom import BOOT_RAM, XIP, Rom
 
@@ -50,7 +51,11 @@ class Pico2(Board):
         if reset == "power":
             self._watchdog: Watchdog = Watchdog(self)
         elif reset == "watchdog":
-            self._watchdog.registers.update({Watchdog.CTRL: 0, Watchdog.REASON: 1})
+            self._watchdog.registers.update({Watchdog.CTRL: 0, Watchdog.REASON: Watchdog.TIMER})
+        else:
+            # On the chip, SYSRESETREQ would leave all peripherals running, and their pins driven.
+            assert self._watchdog.registers[Watchdog.CTRL] & Watchdog.TRIGGER, "the firmware resets only its core"
+            self._watchdog.registers.update({Watchdog.CTRL: 0, Watchdog.REASON: Watchdog.FORCE})
         grounded = sum(self.is_grounded(strap) << pin for strap, pin in enumerate(STRAPS))
         return {
             0x4001_0000: Clocks(),
@@ -168,10 +173,13 @@ class Watchdog(Block):
     """Keeps its reason and its scratch registers until the power fails."""
 
     CTRL, LOAD, REASON = 0x0, 0x4, 0x8
-    ENABLE = 1 << 30
+    ENABLE, TRIGGER = 1 << 30, 1 << 31
+    TIMER, FORCE = 1 << 0, 1 << 1
 
     def write(self, offset: int, value: int) -> None:
         super().write(offset, value)
+        if offset == self.CTRL and value & self.TRIGGER:
+            raise SystemReset
         if offset in (self.CTRL, self.LOAD):
             self.board.check_ticks(WATCHDOG_TICKS)
             deadline = self.board.now + (self.registers[self.LOAD] & 0xFF_FFFF)
