@@ -11,7 +11,10 @@ fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
     let Some(location) = info.location() else {
         report(format_args!("panic"), info)
     };
-    let file = location.file().rsplit(['/', '\\']).next().unwrap_or("");
+    // A search by bytes takes less code than one by characters.
+    let path = location.file();
+    let separator = path.bytes().rposition(|it| matches!(it, b'/' | b'\\'));
+    let file = separator.and_then(|at| path.get(at + 1..)).unwrap_or(path);
     report(format_args!("panic:{file}:{}", location.line()), info)
 }
 
