@@ -143,6 +143,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             .min(now_ms.saturating_add(FEED_MS))
     }
 
+    // Not inlined: the event loop's large stack frame would make this code longer.
+    #[inline(never)]
     fn on_frame(&mut self, frame: &Frame) {
         if let Ok(driver) = &mut self.driver {
             // Invalid envelopes are dropped.
@@ -151,6 +153,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     }
 
     /// Handles the result of a flash job.
+    // Not inlined: the event loop's large stack frame would make this code longer.
+    #[inline(never)]
     fn on_flash_done(&mut self, done: Done<Payload>) {
         self.is_busy = false;
         let done = match done {

@@ -13,6 +13,8 @@ use crate::console::{HELP, Request, Usage};
 use crate::options::HEAP_RESERVE;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
+    // Not inlined: the event loop's large stack frame would make this code longer.
+    #[inline(never)]
     pub(super) fn on_request(&mut self, request: Result<Request, Usage>) {
         let request = match request {
             Ok(request) => request,
