@@ -4,12 +4,15 @@
 //! |---|---|
 //! | 2 | nonce, little-endian |
 //! | 2 | label, little-endian |
-//! | 1 | address of the neighbour that the source hears on this link, or 0 |
+//! | 1 | address of the neighbour that the source hears on this link; 0 for none; 255 in the first second after a boot |
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 
 /// The destination of a hello. It is no node's address, so releases up to 0.1.5 drop the frame before they route or count it.
 const EVERYBODY: u8 = 0xff;
+
+/// Stands for the neighbour in the hellos of a board that has not listened for long enough.
+pub(super) const NOT_KNOWN_YET: u8 = 0xff;
 
 /// Boards forward hellos, but learn no routes from them: a hello does not prove that the opposite direction works.
 #[derive(Debug, Clone, Copy)]

@@ -2,6 +2,7 @@
 //!
 //! Time is counted in ticks of this board, so a board that was stalled by its flash does not blame its links.
 
+use super::hello::NOT_KNOWN_YET;
 use super::wiring::LinkState;
 
 /// Number of ticks without a frame after which a link or a node counts as silent. A neighbour that sends no hellos still
@@ -86,6 +87,12 @@ impl PortMonitor {
         noise: 0,
         ticks: 0,
     };
+
+    /// Returns the neighbour for a hello. A board that keeps restarting must not seem to have a broken input.
+    pub(super) fn heard(&self) -> Option<u8> {
+        self.neighbour
+            .or((self.ticks == 0).then_some(NOT_KNOWN_YET))
+    }
 
     pub(super) fn on_valid_frame(&mut self) {
         self.valid.record();

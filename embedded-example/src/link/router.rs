@@ -132,6 +132,10 @@ impl<const PORTS: usize> Router<PORTS> {
             payload,
         };
         let route = self.way_to(to, now);
+        if route.is_none() && self.hellos.label != 0 {
+            // If the node is reachable again, it must know this node's label before it acts on the frame.
+            self.send_hellos();
+        }
         let peer = &mut self.peers[usize::from(to)];
         peer.since_flood = (peer.since_flood + 1) % FLOOD_EVERY;
         let is_flood = peer.since_flood == 0 && kind == Kind::Raft;

@@ -4,11 +4,14 @@
 //! nothing. Any other store needs `format yes`.
 //!
 //! All nodes that bootstrap must have the same list. So each node announces its voters as the label of its link, and
-//! refuses a list that differs from one that it hears. That is best effort: a board that is off is not heard.
+//! refuses a list that differs from one that it hears. A board that is off or unwired is not heard, so two clusters can
+//! still arise. Their logs differ in the first entry, which Raft never compares. So a node ignores the messages of a node
+//! that announces another initial cluster. That is best effort: after a compaction or a change of the voters, a node no
+//! longer announces its initial cluster.
 
 use core::fmt;
 
-use raftbare::{LogPosition, Node, NodeId, Term};
+use raftbare::{LogIndex, LogPosition, Node, NodeId, Term};
 
 use super::event_loop::{EventLoop, OPENING};
 use crate::board::Board;
@@ -16,14 +19,39 @@ use crate::link::{MAX_ADDRESS, NodeSet};
 use crate::options::address;
 use crate::store::OpenError;
 
-/// Another node, and the voters that it announces.
-#[derive(Clone, Copy)]
+/// A node, and what it announces about its cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Member {
     pub(super) id: u8,
     voters: NodeSet,
+    /// Whether the cluster is known to have begun with these voters.
+    is_initial: bool,
 }
 
-/// Why a node knows of no leader, and what to do.
+impl Member {
+    /// The bit of a label for `is_initial`. No node has the ID 0.
+    const INITIAL: u16 = 1;
+
+    fn from_label(id: u8, label: u16) -> Self {
+        Self {
+            id,
+            voters: NodeSet(label & !Self::INITIAL),
+            is_initial: label & Self::INITIAL != 0,
+        }
+    }
+
+    pub(super) fn label(self) -> u16 {
+        self.voters.0 | if self.is_initial { Self::INITIAL } else { 0 }
+    }
+
+    /// Returns whether two nodes certainly belong to different clusters.
+    fn began_apart_from(self, other: Self) -> bool {
+        self.is_initial && other.is_initial && self.voters != other.voters
+    }
+}
+
+/// What is wrong with the cluster of a node, and what to do.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Advice {
     /// The node with this ID has an empty store.
     Bootstrap(u8),
@@ -35,6 +63,8 @@ pub(super) enum Advice {
     StartVoters(NodeSet),
     /// The node belongs to another cluster than this member.
     TwoClusters(Member),
+    /// The node leads, and does not hear these voters.
+    CheckVoters(NodeSet),
 }
 
 impl fmt::Display for Advice {
@@ -59,10 +89,15 @@ impl fmt::Display for Advice {
                 "this node does not hear the voters {voters}: check their power, node IDs and wires. Only if these boards \
                  do not exist, erase this store, which has no settings yet: `format yes`"
             ),
-            Self::TwoClusters(Member { id, voters }) => write!(
+            Self::TwoClusters(Member { id, voters, .. }) => write!(
                 f,
                 "node {id} belongs to another cluster, with the voters {voters}: two clusters cannot merge, so one must \
                  be given up"
+            ),
+            Self::CheckVoters(voters) => write!(
+                f,
+                "the leader does not hear the voters {voters}: check their power, node IDs and wires, or `remove` a node that \
+                 does not exist"
             ),
         }
     }
@@ -79,6 +114,11 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         if !list.is_empty() && !list.contains(own) {
             return self.handler.error(format_args!(
                 "this board is node {own}, which is not in the list: list all nodes of the cluster, or check the node ID pins"
+            ));
+        }
+        if !is_certain && self.handler.link.wiring().has_duplicate_id {
+            return self.handler.error(format_args!(
+                "another board is also node {own}: first give each board its own node ID, and restart it"
             ));
         }
         let is_blank = matches!(self.driver, Err(OpenError::Blank));
@@ -112,7 +152,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
-    fn refuse_second_cluster(&self, Member { id, voters }: Member) {
+    fn refuse_second_cluster(&self, Member { id, voters, .. }: Member) {
         let own = self.config.address();
         let add = format_args!(", then `add {own}` at the leader");
         let rest = match voters.contains(own) {
@@ -124,6 +164,18 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         ));
     }
 
+    /// Prints a second cluster, or voters that are missing, once. A node that seems healthy would not be asked.
+    pub(super) fn report_advice(&mut self) {
+        let is_unexpected =
+            |it: &Advice| matches!(it, Advice::TwoClusters(_) | Advice::CheckVoters(_));
+        let advice = self.advice().filter(is_unexpected);
+        if core::mem::replace(&mut self.reported_advice, advice) != advice
+            && let Some(advice) = advice
+        {
+            self.handler.console.say(format_args!("* {advice}"));
+        }
+    }
+
     /// Prints the next step, if the store is empty.
     pub(super) fn advise_if_empty(&self) {
         if let Some(advice @ Advice::Bootstrap(_)) = self.advice() {
@@ -131,22 +183,28 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
-    /// Returns what keeps this node from being part of the one cluster, apart from faults.
+    /// Returns what keeps this node, or another voter, from being part of the one cluster.
     pub(super) fn advice(&self) -> Option<Advice> {
         let node = self.node()?;
         let own = self.config.address();
         if is_empty(node) {
-            return Some(Advice::Bootstrap(own));
+            let inviter = self.find_member(|it| it.voters.contains(own));
+            return Some(
+                inviter.map_or(Advice::Bootstrap(own), |it| Advice::FormatVoters(it.voters)),
+            );
         }
         if let Some(stranger) = self.find_stranger(|_| true) {
             return Some(Advice::TwoClusters(stranger));
         }
-        if self.has_had_leader() || node.leader_id().is_some() {
-            return None;
-        }
-        let voters = self.voters();
-        let is_unheard = |&id: &u8| id != own && self.handler.link.label_of(id).is_none();
+        let (link, voters) = (self.handler.link, self.voters());
+        // Releases up to 0.1.5 send no labels.
+        let is_unheard =
+            |&id: &u8| id != own && link.label_of(id).is_none() && link.way_to(id).is_none();
         let unheard: NodeSet = voters.iter().filter(is_unheard).collect();
+        if self.has_had_leader() || node.leader_id().is_some() {
+            let misses_voters = node.role().is_leader() && !unheard.is_empty();
+            return misses_voters.then_some(Advice::CheckVoters(unheard));
+        }
         Some(match voters.iter().count() {
             0 => Advice::Join(own),
             // With a majority, a leader may count on this node at any moment, so it must not be erased.
@@ -161,26 +219,46 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             .is_some_and(|node| node.log().last_position().term > Term::ZERO)
     }
 
-    pub(super) fn voters(&self) -> NodeSet {
+    /// Returns what this node announces.
+    pub(super) fn announced(&self) -> Member {
+        let is_initial = self.node().is_some_and(|node| {
+            let first = node.log().get_position_and_config(LogIndex::new(1));
+            first.is_some_and(|(_, config)| config.voters.iter().eq(&node.config().voters))
+        });
+        Member {
+            id: self.config.address(),
+            voters: self.voters(),
+            is_initial,
+        }
+    }
+
+    /// Returns whether the messages of a node must be ignored, because they could overwrite this node's committed entries.
+    pub(super) fn is_foreign(&self, id: u8) -> bool {
+        self.member(id)
+            .is_some_and(|it| it.began_apart_from(self.announced()))
+    }
+
+    fn voters(&self) -> NodeSet {
         self.node().map_or(NodeSet(0), |node| {
             node.config().voters.iter().copied().map(address).collect()
         })
     }
 
-    /// Finds a node whose cluster has no voter in common with this node's.
+    /// Finds a node whose cluster has begun with other voters than this node's, or has no voter in common with it.
     pub(super) fn find_stranger(&self, matches: impl Fn(u8) -> bool) -> Option<Member> {
-        let own = self.voters();
-        self.find_member(|it| matches(it.id) && it.voters.0 & own.0 == 0)
-            .filter(|_| !own.is_empty())
+        let own = self.announced();
+        let is_disjoint = |it: &Member| !own.voters.is_empty() && it.voters.0 & own.voters.0 == 0;
+        self.find_member(|it| matches(it.id) && (it.began_apart_from(own) || is_disjoint(it)))
     }
 
     /// Finds a node that was heard in the last seconds, and belongs to a cluster.
     fn find_member(&self, matches: impl Fn(&Member) -> bool) -> Option<Member> {
-        let member = |id| {
-            let voters = NodeSet(self.handler.link.label_of(id)?);
-            Some(Member { id, voters }).filter(|it| !voters.is_empty() && matches(it))
-        };
-        (1..MAX_ADDRESS + 1).find_map(member)
+        (1..MAX_ADDRESS + 1).find_map(|id| self.member(id).filter(&matches))
+    }
+
+    fn member(&self, id: u8) -> Option<Member> {
+        let member = Member::from_label(id, self.handler.link.label_of(id)?);
+        (!member.voters.is_empty()).then_some(member)
     }
 
     fn node(&self) -> Option<&Node> {

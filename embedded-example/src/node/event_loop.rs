@@ -10,6 +10,7 @@ use raftbare::replica::Stored;
 use raftbare::{NodeId, Role, Term};
 use raftbare_service::driver::{self, Driver, Stop};
 
+use super::bootstrap::Advice;
 use super::config::Config;
 use super::events::EventHandler;
 use super::pending::PendingRequest;
@@ -24,6 +25,9 @@ use crate::store::{OpenError, StoreError};
 
 /// The error that a node reports while its store is being opened. Until then, the content of the flash is unknown.
 pub(super) const OPENING: OpenError = OpenError::Store(StoreError::NotOpen);
+
+/// The interval at which a node looks for a second cluster, and a leader for missing voters.
+const ADVICE_MS: u64 = 2_000;
 
 /// Maximum number of extra frames that are handled in one turn.
 const FRAMES_PER_TURN: usize = 8;
@@ -51,6 +55,9 @@ pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     /// The role, term and leader that the console has last reported.
     reported: (Role, Term, Option<NodeId>),
     wiring: WiringReporter,
+    pub(super) reported_advice: Option<Advice>,
+    /// When to look for advice again. Doing that in each turn would slow commits.
+    next_advice_ms: u64,
     changes: ChangeLog,
 }
 
@@ -82,6 +89,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             board,
             reported: (Role::Follower, Term::ZERO, None),
             wiring: WiringReporter::default(),
+            reported_advice: None,
+            next_advice_ms: ADVICE_MS,
             changes: ChangeLog::default(),
         }
     }
@@ -146,6 +155,9 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     // Not inlined: the event loop's large stack frame would make this code longer.
     #[inline(never)]
     fn on_frame(&mut self, frame: &Frame) {
+        if self.is_foreign(frame.from) {
+            return;
+        }
         if let Ok(driver) = &mut self.driver {
             // Invalid envelopes are dropped.
             let _ = driver.replica_mut().receive(&frame.payload);
@@ -264,13 +276,17 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         }
     }
 
-    /// Announces the voters to the other boards, and reports changes of the wiring at the console.
+    /// Announces the voters to the other boards, and reports changes of the wiring and of the advice at the console.
     fn report_links(&mut self) {
         let (link, console) = (self.handler.link, self.handler.console);
-        link.set_label(self.voters().0);
+        link.set_label(self.announced().label());
         let (id, misses_nodes) = (self.config.address(), !self.has_had_leader());
         self.wiring
             .report(console, id, &link.wiring(), misses_nodes);
+        if now_ms() >= self.next_advice_ms {
+            self.next_advice_ms = now_ms() + ADVICE_MS;
+            self.report_advice();
+        }
     }
 
     /// Updates the LED, and reports a new role, term or leader at the console.

@@ -62,7 +62,7 @@ const PICO: Board = Board {
     chip: Some("RP2040"),
     code: (0x1000_0000, 0x2010_0000),
     form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(185_000, 73_800),
+    most: Sizes::new(188_500, 73_800),
 };
 
 const PICO_2: Board = Board {

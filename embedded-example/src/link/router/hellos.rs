@@ -4,7 +4,7 @@
 use super::{HOPS, Router};
 use crate::link::MAX_ADDRESS;
 use crate::link::frame::Frame;
-use crate::link::hello::{Hello, LastHello};
+use crate::link::hello::{Hello, LastHello, NOT_KNOWN_YET};
 use crate::link::monitor::{History, PATIENCE};
 use crate::link::wiring::{MAX_LINKS, Wiring};
 
@@ -21,7 +21,7 @@ impl<const PORTS: usize> Router<PORTS> {
             let hello = Hello {
                 nonce: self.hellos.nonce,
                 label: self.hellos.label,
-                hears: self.monitors[port].neighbour,
+                hears: self.monitors[port].heard(),
             };
             let frame = hello.frame(self.own, self.hellos.number, HOPS);
             self.enqueue(&frame, Some(port), None);
@@ -82,6 +82,7 @@ impl<const PORTS: usize> Router<PORTS> {
         };
         if is_direct {
             match hello.hears {
+                Some(NOT_KNOWN_YET) => {}
                 Some(id) if id == self.own || Self::MAY_BE_BUS => monitor.unheard = History::NEVER,
                 _ => monitor.unheard.record(),
             }

@@ -37,17 +37,19 @@ impl Cluster {
     }
 
     pub(crate) fn power_on(&mut self, id: usize) {
+        self.power_on_as(id, id as u64);
+    }
+
+    /// Starts a board whose straps select any node ID.
+    pub(crate) fn power_on_as(&mut self, id: usize, node_id: u64) {
         let console = &self.consoles[id - 1];
         let console = (console.typed.clone(), console.said.clone());
         self.boards.power_on(id, |parts| {
             let Parts {
-                id,
-                seed,
-                ports,
-                store,
+                seed, ports, store, ..
             } = parts;
             let config = Config {
-                id: NodeId::new(u64::from(id)),
+                id: NodeId::new(node_id),
                 seed,
                 timing: Timing::default(),
             };

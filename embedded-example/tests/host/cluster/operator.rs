@@ -240,3 +240,56 @@ fn the_settings_firmware_shows_its_links_and_reports_a_cut() {
     cluster.set_cut(2, 3, true);
     cluster.wait_from(2, 0, "* link 1: nothing arrives", 6_000);
 }
+
+#[test]
+fn overlapping_clusters_that_were_created_apart_say_so_and_keep_their_writes() {
+    for mend_ms in (0..1_000).step_by(67) {
+        let mut cluster = Cluster::new(3, mend_ms);
+        let isolate =
+            |cluster: &mut Cluster, is_cut| [2, 3].map(|id| cluster.set_cut(1, id, is_cut));
+        isolate(&mut cluster, true);
+        for (id, line) in [(1, "format 1"), (2, "format 1 2 3"), (3, "format")] {
+            assert_eq!(cluster.ask(id, line), "ok formatting");
+        }
+        // After a restart, the larger cluster has the higher term.
+        cluster.run(2_000);
+        cluster.power_off(2);
+        cluster.power_on(2);
+        cluster.run(3_000 + mend_ms);
+        assert!(cluster.ask(1, "put k alone").starts_with("ok "));
+        isolate(&mut cluster, false);
+        cluster.wait_from(
+            1,
+            0,
+            "belongs to another cluster, with the voters 1 2 3",
+            4_000,
+        );
+        cluster.wait_from(2, 0, "* node 1 belongs to another cluster", 4_000);
+        assert!(cluster.ask(1, "get k").contains("k = alone"), "{mend_ms}");
+    }
+}
+
+#[test]
+fn a_leader_names_a_voter_that_does_not_exist() {
+    let mut cluster = Cluster::new(3, 5);
+    for (id, line) in [(2, "format"), (1, "format 1 2 4")] {
+        assert_eq!(cluster.ask(id, line), "ok formatting");
+    }
+    cluster.wait_from(1, 0, "* the leader does not hear the voters 4:", 5_000);
+    assert!(cluster.ask(1, "remove 4").starts_with("ok "));
+}
+
+#[test]
+fn a_board_with_a_duplicate_id_is_not_formatted() {
+    let mut cluster = Cluster::new(3, 6);
+    cluster.power_off(3);
+    cluster.power_on_as(3, 1);
+    cluster.run(3_000);
+    for (id, line) in [(3, "format"), (1, "format 1 2 3")] {
+        let answer = cluster.ask(id, line);
+        assert!(
+            answer.starts_with("error another board is also node 1"),
+            "{answer}"
+        );
+    }
+}

@@ -336,3 +336,14 @@ fn a_member_names_the_neighbours_that_are_off() {
     assert_eq!(bench.status(2).waiting, nodes(&[1, 3]));
     assert!(bench.said(2).contains("* node 2 waits for nodes 1 3:"));
 }
+
+#[test]
+fn a_board_that_keeps_restarting_is_not_blamed_on_its_wires() {
+    let mut bench = Bench::new(&[1, 2, 3]);
+    bench.settle();
+    for _ in 0..40 {
+        bench.start(3, 3);
+        bench.run(300);
+    }
+    assert_eq!(bench.links(2), [Up(Some(1)), Up(Some(3))]);
+}
