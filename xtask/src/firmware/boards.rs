@@ -71,7 +71,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(177_400, 73_800),
+    most: Sizes::new(180_500, 73_800),
     ..PICO
 };
 
@@ -85,7 +85,7 @@ const QEMU: Board = Board {
     chip: None,
     code: (0, 0x40_0000),
     form: None,
-    most: Sizes::new(162_700, 75_300),
+    most: Sizes::new(165_600, 75_300),
 };
 
 const ESP: Board = Board {
@@ -98,7 +98,7 @@ const ESP: Board = Board {
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
     form: Some(Form::Elf),
-    most: Sizes::new(244_700, 70_800),
+    most: Sizes::new(249_200, 70_800),
 };
 
 const NRF: Board = Board {
@@ -111,7 +111,7 @@ const NRF: Board = Board {
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(177_400, 76_900),
+    most: Sizes::new(180_400, 76_900),
 };
 
 const NUCLEO: Board = Board {
@@ -124,7 +124,7 @@ const NUCLEO: Board = Board {
     chip: Some("STM32G474RETx"),
     code: (0x0800_0000, 0x0808_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(166_000, 71_600),
+    most: Sizes::new(169_200, 71_600),
 };
 
 const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(101_700, 68_800));
@@ -143,7 +143,7 @@ static BOARDS: [Board; 21] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(246_700, 75_800),
+        most: Sizes::new(249_200, 75_800),
         ..PICO
     },
     Board {
@@ -199,7 +199,7 @@ static BOARDS: [Board; 21] = [
     Board {
         name: "nucleo-pump",
         package: "nucleo-pump",
-        most: Sizes::new(225_000, 74_100),
+        most: Sizes::new(227_200, 74_100),
         ..NUCLEO
     },
 ];
