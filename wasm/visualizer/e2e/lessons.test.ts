@@ -48,6 +48,10 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
   },
   replication: switchOn(3),
   "log-repair": switchOn(7),
+  async "election-restriction"(page) {
+    await select(page, 5);
+    await button(page, "Time out now").click();
+  },
   async "figure-8"(page) {
     const flights = page.getByRole("region", { name: "Messages in flight" });
     const calls = flights.getByRole("listitem").filter({ hasText: "AppendEntriesCall" });
@@ -107,7 +111,7 @@ async function finish(page: Page, name: string): Promise<void> {
   if ((await opener.count()) > 0) await opener.click();
   expect(await panel.getByText("Done!").count()).toBe(0);
   await SOLUTIONS[name]!(page);
-  await page.getByLabel("Speed").selectOption("0.5");
+  if (name !== "agreement") await page.getByLabel("Speed").selectOption("0.5");
   if ((await button(page, "Play").count()) > 0) await button(page, "Play").click();
   await panel.getByText("Done!").waitFor();
   expect(await panel.innerText()).toContain(exercise.done);

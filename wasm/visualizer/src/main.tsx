@@ -1,6 +1,7 @@
 import { render } from "preact";
 import { App } from "./view/app.js";
 import { startClock } from "./view/clock.js";
+import { startFocus } from "./view/focus.js";
 import { startKeys } from "./view/keys.js";
 import { startLectures } from "./view/lecture.js";
 import { startLessons } from "./view/lesson-state.js";
@@ -21,11 +22,13 @@ import "./style/space-time.css";
 import "./style/lesson.css";
 import "./style/phone.css";
 
-welcome();
+// An address that is wrong, or slow to open, still needs a run to show.
+if (location.hash !== "") welcome();
 await openHash();
 render(<App />, document.getElementById("app")!);
 startClock();
 startKeys();
+startFocus();
 startDropping();
 startLectures();
 startLessons();

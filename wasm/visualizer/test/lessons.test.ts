@@ -15,8 +15,11 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
   const { run, marks } = playLesson(lesson);
   const steps = stepsOf(lesson);
 
-  test("plays without breaking anything, and the simulator plays its text", () => {
-    expect(run.moment.broken).toEqual([]);
+  test("breaks nothing before it plants a bug, and the simulator plays its text", () => {
+    const lines = Array.from({ length: run.length }, (_, at) => run.history.line(at));
+    const planted = lines.findIndex((line) => line.startsWith("flaw"));
+    expect(planted >= 0).toBe(lesson.name === "election-restriction");
+    expect(run.moment.broken.filter(({ line }) => planted < 0 || line < planted)).toEqual([]);
     expect(ScriptWorld.play(scenarioText(run)).failure).toBeUndefined();
   });
 

@@ -225,3 +225,12 @@ test("the sentence leads a newcomer from the first value through a crash to the 
   run.cluster.crash(next);
   expect(told()).toEqual(["With 2 of 5 nodes there is no majority: nothing changes until more are back. restart"]);
 });
+
+test("the sentence says at once that the leader is cut off from the majority", () => {
+  const run = started(5, 500_000, { seed: 11 });
+  const says = () => situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to)).says;
+  run.cluster.partition([1, 2], [3, 4, 5]);
+  expect(says()).not.toContain("cut off");
+  run.cluster.partition([1, 2, 3], [4, 5]);
+  expect(says()).toMatch(/^Node 5 .*cut off/);
+});

@@ -34,6 +34,16 @@ export function fromDisks(disks: readonly Disk[]): Cue {
   return (run) => run.act([`manual ${ids}`, ...lines]);
 }
 
+/** Gives a text to the command at a position of {@link fromDisks}. */
+export function named(position: `${number}/${number}`, command: string): Cue {
+  return (run) => run.act([`#: command ${position} ${encodeURIComponent(command)}`]);
+}
+
+/** Plants one of the simulator's bugs in these nodes. */
+export function flaw(name: string, ...ids: number[]): Cue {
+  return (run) => run.act([`flaw ${ids.join()} ${name}`]);
+}
+
 export function settings(changed: Partial<Settings>): Cue {
   return ({ cluster }) => cluster.setSettings(changed);
 }

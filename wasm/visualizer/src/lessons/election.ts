@@ -21,6 +21,7 @@ export const election: Lesson = {
     {
       says: "The timer of node 5 runs out first, so it becomes a [[candidate]].",
       more: "It has heard no leader in time, and now tries to become the leader itself.",
+      counts: [{ votesFor: 5 }],
       plot: [until(has("candidate", 5))],
       nodes: [5],
       speed: 0.05,
@@ -29,14 +30,16 @@ export const election: Lesson = {
     {
       says: "The candidate begins [[term]] 1, and asks the others for their [[votes|vote]].",
       more: "A term is a time with at most one leader, and each term has a number. Node 5 votes for itself, and first writes that to its [[disk]].",
+      counts: [{ votesFor: 5 }],
       plot: [wait(12)],
       nodes: [5],
       speed: 0.005,
       code: { excerpt: standForElection, lines: ["votes.insert(self.id)", "call_for_votes"] },
     },
     {
-      says: "Each node has one vote in a term, and gives it to the first that asks.",
-      more: "It stores its vote before it answers: a node that forgot its vote in a crash could vote twice.",
+      says: "A node gives its one vote of a term to the first candidate with an up-to-date [[log]].",
+      more: "Here that is node 5. A later lesson shows why the log matters. A node stores its vote before it answers, so that it never votes twice.",
+      counts: [{ votesFor: 5 }],
       plot: [wait(14)],
       nodes: [1, 2, 3, 4],
       speed: 0.005,
@@ -45,6 +48,7 @@ export const election: Lesson = {
     {
       says: "Three of five votes are a [[majority]]: node 5 is the leader.",
       more: "Any two majorities have a node in common, and that node votes only once. So no term has two leaders.",
+      counts: [{ votesFor: 5 }],
       plot: [until(has("leader", 5))],
       nodes: [5],
       speed: 0.005,
@@ -58,8 +62,9 @@ export const election: Lesson = {
       code: { excerpt: follow, lines: ["set_election_timeout = true"] },
     },
     {
-      says: "The leader crashes, a timer runs out, and term 2 gets a new leader.",
+      says: "The leader crashes, a timer runs out, and node 2 is elected for term 2.",
       more: "The others need not know what has happened to node 5: its silence is enough.",
+      counts: [{ votesFor: 2 }],
       plot: [crash(5), until(has("leader"))],
       nodes: [5],
       speed: 0.05,

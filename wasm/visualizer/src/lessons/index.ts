@@ -1,6 +1,7 @@
 import { agreement } from "./agreement.js";
 import { asynchronousStorage } from "./asynchronous-storage.js";
 import { election } from "./election.js";
+import { electionRestriction } from "./election-restriction.js";
 import { figure8 } from "./figure-8.js";
 import { jointConsensus } from "./joint-consensus.js";
 import type { Lesson } from "./lesson.js";
@@ -20,6 +21,7 @@ export const LESSONS: readonly Lesson[] = [
   splitVote,
   partition,
   logRepair,
+  electionRestriction,
   figure8,
   jointConsensus,
   snapshots,

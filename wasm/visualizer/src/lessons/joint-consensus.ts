@@ -34,15 +34,17 @@ export const jointConsensus: Lesson = {
     },
     {
       says: "So the leader first writes both lists, and every decision needs both majorities.",
-      more: "This is [[joint consensus]]. A node uses a list as soon as it is in its [[log]]. Both majorities are counted below the nodes.",
+      more: "This is [[joint consensus]]. A node uses a list as soon as it is in its [[log]]. Both majorities for this joint entry are counted below.",
+      counts: [{ entry: 3, knownTo: 1 }],
       plot: [changeVoters(1, [1, 2, 3], [1, 4, 5]), wait(20)],
       nodes: [1],
       speed: 0.01,
       code: { excerpt: majority, lines: ["is_majority_of(&config.voters)", "is_majority_of(&config.new_voters)"] },
     },
     {
-      says: "The leader sends the new nodes its whole log.",
+      says: "The leader sends the new nodes its whole log, up to the joint entry.",
       more: "It treats them like any other [[follower]] that lacks entries.",
+      counts: [{ entry: 3, knownTo: 1 }],
       plot: [until(reach(3, 4, 5))],
       nodes: [4, 5],
       speed: 0.01,
@@ -51,6 +53,8 @@ export const jointConsensus: Lesson = {
     {
       says: "Once both majorities have the joint entry, the leader writes the new list alone.",
       more: "The joint entry is [[committed|commit]]. From now on, the old list cannot decide without the new one.",
+      // The leader no longer tracks the old voters.
+      counts: [{ entry: 3 }],
       plot: [until((moment) => node(moment, 1)?.log.latestConfig.isJointConsensus === false)],
       nodes: [1],
       speed: 0.01,
@@ -59,14 +63,16 @@ export const jointConsensus: Lesson = {
     {
       says: "When a majority of the new list has that entry, the change is complete.",
       more: "Nodes 2 and 3 are no longer members.",
+      counts: [{ entry: 4, knownTo: 1 }],
       plot: [until((moment) => voters(moment) === "1,4,5"), wait(60)],
       nodes: [2, 3],
       drawer: "Setup",
       code: { excerpt: leave, lines: ["to_final", "self.propose"] },
     },
     {
-      says: "The old nodes are switched off, and the next [[command]] is committed without them.",
+      says: "The old nodes are switched off, and the [[command]] x = 7 is committed without them.",
       more: "The [[client]] has noticed nothing of the change.",
+      counts: [{ entry: "x = 7", knownTo: 1 }],
       plot: [crash(2, 3), send(1, "x = 7"), until(allHave("x = 7"))],
       nodes: [1, 4, 5],
     },

@@ -1,4 +1,5 @@
 import type { Moment } from "../engine/moment.js";
+import type { Count } from "../model/counts.js";
 import type { Cue } from "./cues.js";
 
 /** A function of the core, as it was compiled. */
@@ -26,6 +27,8 @@ export interface Step {
   readonly more: string;
   /** Events during this step. */
   readonly plot?: readonly Cue[];
+  /** What the stage counts: exactly what the texts discuss. An exercise without counts follows what the user does. */
+  readonly counts?: readonly Count[];
   readonly code?: Code;
   /** The nodes to look at; the first one gets selected. */
   readonly nodes?: readonly number[];

@@ -48,6 +48,7 @@ export const logRepair: Lesson = {
     {
       says: "Nodes 4 and 5 have newer logs and refuse, but node 1 still gets four [[votes|vote]].",
       more: "A log is newer if its last entry has a later term, or the same term and a higher index.",
+      counts: [{ votesFor: 1 }],
       plot: [timeOut(1), until(has("leader", 1))],
       nodes: [4, 5],
       speed: 0.01,

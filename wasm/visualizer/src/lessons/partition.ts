@@ -18,8 +18,9 @@ export const partition: Lesson = {
       nodes: [5],
     },
     {
-      says: "Nodes 1, 2 and 3 no longer hear the leader, and elect their own.",
+      says: "Nodes 1, 2 and 3 no longer hear the leader, and elect node 2.",
       more: "This is a [[partition]]: all messages between the two groups are lost. The three are a [[majority]], so they can begin [[term]] 2.",
+      counts: [{ votesFor: 2 }],
       plot: [split([1, 2, 3], [4, 5]), until(has("leader", 2))],
       nodes: [1, 2, 3],
       speed: 0.05,
@@ -33,7 +34,11 @@ export const partition: Lesson = {
     },
     {
       says: "Both get a [[command]], but only the leader with a majority can [[commit]] it.",
-      more: "Node 5 reaches only node 4 with x = 7, and gives its [[client]] no answer. Node 2 commits x = 8.",
+      more: "Node 5 gets x = 7 to only two of five nodes, and gives its [[client]] no answer. Node 2 commits x = 8 with three of five.",
+      counts: [
+        { entry: "x = 7", knownTo: 5 },
+        { entry: "x = 8", knownTo: 2 },
+      ],
       plot: [send(5, "x = 7"), wait(20), send(2, "x = 8"), until(isNoted(/The command at 2\/4 is committed/)), answer],
       nodes: [2, 5],
       code: { excerpt: commit, lines: ["majority_index"] },
@@ -48,6 +53,7 @@ export const partition: Lesson = {
     {
       says: "The uncommitted x = 7 is overwritten, and its client learns that it has failed.",
       more: "No promised [[entry]] is lost, and nothing was decided twice.",
+      counts: [{ entry: "x = 7" }],
       plot: [until(isNoted(/The command at 1\/3 is rejected/), allHave("x = 8")), answer],
       nodes: [4, 5],
       code: { excerpt: accept, lines: ["self.take_over(entries)"] },

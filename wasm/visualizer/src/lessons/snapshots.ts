@@ -24,6 +24,7 @@ export const snapshots: Lesson = {
     {
       says: "A [[client]] sends three commands, but only their result matters: x = 9.",
       more: "Nodes 1 and 2 are a [[majority]], so the commands are [[committed|commit]] and applied.",
+      counts: [{ entry: "x = 9", knownTo: 1 }],
       plot: [send(1, "x = 7"), send(1, "x = 8"), send(1, "x = 9"), until(allHave("x = 9"))],
       nodes: [1, 2],
     },

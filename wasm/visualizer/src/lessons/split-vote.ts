@@ -12,13 +12,14 @@ export const splitVote: Lesson = {
   steps: [
     {
       says: "What if two [[nodes|node]] try to become the [[leader]] at the same moment?",
-      more: "To lead a [[term]], a node needs the [[votes|vote]] of a [[majority]]: three of five. For now, node 5 leads.",
+      more: "To lead a [[term]], a node needs the [[votes|vote]] of a [[majority]]: at least three. For now, node 5 leads.",
       plot: [cluster(5, { seed: 11 }), until(has("leader", 5)), wait(100)],
       nodes: [5],
     },
     {
       says: "The leader crashes, and the [[timers|timer]] of nodes 1 and 2 run out together.",
       more: "Both become [[candidates|candidate]] of term 2. Both vote for themselves, and both ask the others.",
+      counts: [{ votesFor: 1 }, { votesFor: 2 }],
       plot: [crash(5), loseAll, wait(40), timeOut(1, 2), until(({ flights }) => flights.size === 8)],
       nodes: [1, 2],
       speed: 0.01,
@@ -26,7 +27,8 @@ export const splitVote: Lesson = {
     },
     {
       says: "Node 3 hears node 1 first, and node 4 hears node 2 first.",
-      more: "Messages take different times. Each node votes for the first candidate that it hears.",
+      more: "Messages take different times. All logs are equal, so each node votes for the first candidate that it hears.",
+      counts: [{ votesFor: 1 }, { votesFor: 2 }],
       plot: [
         delay(1, 4, 14),
         delay(2, 3, 14),
@@ -40,15 +42,17 @@ export const splitVote: Lesson = {
     },
     {
       says: "Two votes against two are a [[split vote]]: nobody leads term 2.",
-      more: "The other candidate comes too late for nodes 3 and 4, which have given their one vote of this term.",
+      more: "Nodes 1 and 2 each come too late for one voter, which has given its one vote of this term.",
+      counts: [{ votesFor: 1 }, { votesFor: 2 }],
       plot: [until(isNoted(/3 rejects 2/), isNoted(/4 rejects 1/)), wait(10)],
       nodes: [1, 2],
       speed: 0.005,
       code: { excerpt: vote, lines: ["if !is_free", "return;"] },
     },
     {
-      says: "Timers are random, so next time one node is first, and wins term 3.",
+      says: "Timers are random, so next time node 2 is first, and wins the election for term 3.",
       more: "Nothing was broken. There was only no leader for a while.",
+      counts: [{ votesFor: 2 }],
       plot: [until(has("leader"))],
       speed: 0.025,
       code: { excerpt: countVotes, lines: ["are_majority", "become_leader"] },

@@ -21,6 +21,7 @@ export const stableLeadership: Lesson = {
     {
       says: "Node 3 asks for [[votes|vote]] again and again, and its [[term]] grows with each try.",
       more: "Nobody hears it, so it never wins.",
+      counts: [{ votesFor: 3 }],
       plot: [until(({ outline }) => outline.get(3)!.currentTerm >= 4n), wait(60)],
       nodes: [3],
       speed: 0.1,
@@ -43,6 +44,7 @@ export const stableLeadership: Lesson = {
     {
       says: "Now node 1 is cut off, and keeps asking, but its term stays the same.",
       more: "Nobody answers, so it never stands for election.",
+      counts: [{ votesFor: 1 }],
       plot: [split([1], [2, 3, 4, 5]), until(has("candidate", 1)), wait(500)],
       nodes: [1],
       speed: 0.1,

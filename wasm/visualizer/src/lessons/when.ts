@@ -64,6 +64,11 @@ export function reach(index: number, ...ids: number[]): (moment: Moment) => bool
   return ({ outline }) => ids.every((id) => (outline.get(id)?.lastPosition.index ?? 0n) >= index);
 }
 
+/** The logs of these nodes end with an entry of this term. */
+export function lastTerms(term: bigint, ...ids: number[]): (moment: Moment) => boolean {
+  return ({ outline }) => ids.every((id) => outline.get(id)?.lastPosition.term === term);
+}
+
 /** All running nodes have applied this command last. */
 export function allHave(value: string): (moment: Moment) => boolean {
   return (moment) => [...moment.outline.values()].every((one) => !one || valueAt(moment, one.applied) === value);

@@ -35,8 +35,9 @@ export const witness: Lesson = {
       drawer: "Node",
     },
     {
-      says: "While both servers store the commands, the witness rests.",
+      says: "While both servers store x = 7 and x = 8, the witness rests.",
       more: "The servers are a majority. The witness gets only [[heartbeats|heartbeat]] and writes nothing, so it is never ahead of a server.",
+      counts: [{ entry: "x = 8", knownTo: 1 }],
       plot: [send(1, "x = 7"), send(1, "x = 8"), until(allAre("committed"), commits(2, 4)), wait(20)],
       nodes: [3],
       code: { excerpt: position, lines: ["do_servers_keep_up"] },
@@ -44,6 +45,7 @@ export const witness: Lesson = {
     {
       says: "The [[leader]] crashes, and the witness votes for the other server.",
       more: "Server 2 has all entries, and the witness knows of no newer one.",
+      counts: [{ votesFor: 2 }],
       plot: [crash(1), until(has("leader", 2))],
       nodes: [2, 3],
       speed: 0.05,
@@ -51,13 +53,15 @@ export const witness: Lesson = {
     {
       says: "The witness stands in for server 1: it stores the position of x = 9.",
       more: "That counts for the majority, so the command is [[committed|commit]].",
+      counts: [{ entry: "x = 9", knownTo: 2 }],
       plot: [until(commits(2, 5)), send(2, "x = 9"), until(allAre("committed")), answer],
       nodes: [3, 2],
       code: { excerpt: follow, lines: ["is_its_entry &&", "keep_only"] },
     },
     {
-      says: "This has a price: the new command is on one [[disk]] only.",
+      says: "This has a price: x = 9 is on one [[disk]] only.",
       more: "If the disk of server 2 is destroyed now, the command is lost. The witness has its position, but not its content.",
+      counts: [{ entry: "x = 9" }],
       nodes: [2],
     },
     {
@@ -77,7 +81,8 @@ export const witness: Lesson = {
     },
     {
       says: "To spare its flash, the witness lets a busy leader go on alone.",
-      more: "After six positions, it stores that once. Then it only replies, which counts for the leader's new entries. Meanwhile, it would not vote for server 1.",
+      more: "After six positions, it stores that once. Then it only replies, which counts for new entries, such as x = 19. Meanwhile, it would not vote for server 1.",
+      counts: [{ entry: "x = 19", knownTo: 2 }],
       plot: [crash(1), ...Array.from({ length: 10 }, () => [send(2, 1), until(allAre("committed"))]).flat(), answer],
       nodes: [3, 2],
       speed: 0.2,

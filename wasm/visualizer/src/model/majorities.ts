@@ -1,4 +1,4 @@
-import type { ClusterConfig, ServerState } from "raftbare/simulator";
+import type { ClusterConfig, LogPosition, ServerState } from "raftbare/simulator";
 import type { Ballot } from "../engine/moment.js";
 import { presentLeader } from "./log.js";
 
@@ -12,9 +12,19 @@ export interface Majority {
 
 /** A question that needs a majority, or both majorities in joint consensus. */
 export interface Question {
-  readonly who: number;
+  /** The node that counts, if any does. */
+  readonly who?: number;
   readonly text: string;
   readonly majorities: readonly Majority[];
+  /** Whether a leader has its majorities for an entry of an older term, which that does not commit (§5.4.2). */
+  readonly isNotEnough?: boolean;
+}
+
+/** An entry, what it is called, and the voters that count for it. */
+export interface Subject {
+  readonly position: LogPosition;
+  readonly name: string;
+  readonly config: ClusterConfig;
 }
 
 function majority(name: string, voters: readonly bigint[], have: (id: number) => boolean): Majority {
@@ -22,10 +32,46 @@ function majority(name: string, voters: readonly bigint[], have: (id: number) =>
   return { name, voters: ids, have: ids.filter(have), needed: Math.floor(ids.length / 2) + 1 };
 }
 
-function majorities(config: ClusterConfig, have: (id: number) => boolean): Majority[] {
+export function majorities(config: ClusterConfig, have: (id: number) => boolean): Majority[] {
   const isJoint = config.isJointConsensus;
   const old = majority(isJoint ? "old voters" : "voters", [...config.voters], have);
   return isJoint ? [old, majority("new voters", [...config.newVoters], have)] : [old];
+}
+
+/** The votes for a running node in its term, or its pre-votes for the next term. */
+export function votes(
+  { id, node }: ServerState,
+  ballots: ReadonlyMap<number, Ballot>,
+  isSimplified: boolean,
+): Question {
+  const { isPreCandidate, currentTerm, log } = node!;
+  const ballot = ballots.get(Number(id));
+  const term = isPreCandidate ? currentTerm + 1n : currentTerm;
+  const has = (voter: number): boolean => ballot?.term === term && ballot.from.includes(voter);
+  const text = `${isPreCandidate ? "Would vote" : "Votes"} for ${id}${isSimplified ? "" : ` in term ${term}`}`;
+  return { who: Number(id), text, majorities: majorities(log.latestConfig, has) };
+}
+
+/** The nodes that a leader counts for one of its entries. */
+export function acknowledgements(
+  leader: ServerState,
+  servers: readonly ServerState[],
+  { position: { term, index }, name, config }: Subject,
+): Question {
+  const { currentTerm, commitIndex, matchIndexes, durableIndex } = leader.node!;
+  const has = (id: number): boolean => {
+    const isStored = leader.disk.log.lastPosition.index >= index && durableIndex >= index;
+    return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= index;
+  };
+  const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
+  const isAlone = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);
+  const text = isAlone
+    ? `Voters that count for ${name} of leader ${leader.id}`
+    : `As far as leader ${leader.id} knows, ${name} is ${verb} by`;
+  const counted = majorities(config, has);
+  const isOpenAndOld = commitIndex < index && term !== currentTerm;
+  const isNotEnough = isOpenAndOld && counted.every(({ have, needed }) => have.length >= needed);
+  return { who: Number(leader.id), text, majorities: counted, isNotEnough };
 }
 
 /**
@@ -37,44 +83,19 @@ export function questions(
   ballots: ReadonlyMap<number, Ballot>,
   commands?: ReadonlyMap<string, string>,
 ): Question[] {
-  const inTerm = (term: bigint): string => (commands ? "" : ` in term ${term}`);
-  const asked: Question[] = [];
-  for (const { id, node } of servers) {
-    if (node?.role !== "candidate") continue;
-    const ballot = ballots.get(Number(id));
-    const term = node.isPreCandidate ? node.currentTerm + 1n : node.currentTerm;
-    const has = (voter: number): boolean => ballot?.term === term && ballot.from.includes(voter);
-    const text = node.isPreCandidate ? `Would vote for ${id}${inTerm(term)}` : `Votes for ${id}${inTerm(term)}`;
-    asked.push({ who: Number(id), text, majorities: majorities(node.log.latestConfig, has) });
-  }
+  const votesFor = (server: ServerState): Question => votes(server, ballots, commands !== undefined);
+  const asked = servers.filter(({ node }) => node?.role === "candidate").map(votesFor);
   const leader = presentLeader(servers);
   if (leader?.node === undefined) return asked;
-  const { log, currentTerm, matchIndexes, durableIndex } = leader.node;
-  const last = log.lastPosition.index;
-  const has = (id: number): boolean => {
-    const isStored = leader.disk.log.lastPosition.index >= last && durableIndex >= last;
-    return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= last;
-  };
-  const ballot = ballots.get(Number(leader.id));
+  const { log, currentTerm, matchIndexes } = leader.node;
+  const { term, index } = log.lastPosition;
   const isJustElected =
-    log.entries.getEntry(last)?.type === "term" &&
-    ![...matchIndexes].some(([id, index]) => id !== leader.id && index > 0n);
-  if (isJustElected && ballot?.term === currentTerm) {
-    const votes = majorities(log.latestConfig, (id) => ballot.from.includes(id));
-    return [
-      ...asked,
-      { who: Number(leader.id), text: `Votes for ${leader.id}${inTerm(currentTerm)}`, majorities: votes },
-    ];
-  }
-  const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
-  const entry = commands ? commands.get(`${log.lastPosition.term}/${last}`) : `entry ${last}`;
-  if (entry === undefined) return asked;
-  const isAlone = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);
-  const text = isAlone
-    ? `Voters that count for ${entry} of leader ${leader.id}`
-    : `As far as leader ${leader.id} knows, ${entry} is ${verb} by`;
-  asked.push({ who: Number(leader.id), text, majorities: majorities(log.latestConfig, has) });
-  return asked;
+    log.entries.getEntry(index)?.type === "term" &&
+    ![...matchIndexes].some(([id, match]) => id !== leader.id && match > 0n);
+  if (isJustElected && ballots.get(Number(leader.id))?.term === currentTerm) return [...asked, votesFor(leader)];
+  const name = commands ? commands.get(`${term}/${index}`) : `entry ${index}`;
+  if (name === undefined) return asked;
+  return [...asked, acknowledgements(leader, servers, { position: log.lastPosition, name, config: log.latestConfig })];
 }
 
 /** The latest configuration in the log of the leader, or in the longest log. */

@@ -1,6 +1,6 @@
 import type { ServerState } from "raftbare/simulator";
 import { type Outgoing, valueAt } from "../engine/client.js";
-import type { Shown } from "../engine/timeline.js";
+import type { Shown, Timeline } from "../engine/timeline.js";
 import { presentLeader } from "./log.js";
 import { presentConfig } from "./majorities.js";
 
@@ -10,7 +10,12 @@ export interface Situation {
   readonly suggests?: "send" | "crash" | "restart";
 }
 
-export function situation(servers: readonly ServerState[], moment: Shown, outgoing: readonly Outgoing[]): Situation {
+export function situation(
+  servers: readonly ServerState[],
+  moment: Shown,
+  outgoing: readonly Outgoing[],
+  isCut: Timeline["isCut"] = () => false,
+): Situation {
   const broken = moment.broken.find(({ isFatal }) => isFatal);
   if (broken !== undefined) return { says: `${broken.property} is broken: ${broken.detail}.` };
   const voters = [...(presentConfig(servers)?.voters ?? [])];
@@ -25,6 +30,11 @@ export function situation(servers: readonly ServerState[], moment: Shown, outgoi
   const leaders = servers.filter(({ node }) => node?.role === "leader");
   if (leaders.length > 1) return { says: `${nodes(leaders, "Nodes")} believe that they lead. The later term wins.` };
   if (leader === undefined) return { says: election(servers) };
+  const own = Number(leader.id);
+  const linked = voters.map(Number).filter((id) => id === own || !(isCut(own, id) || isCut(id, own)));
+  if (linked.length < voters.length && 2 * linked.length <= voters.length) {
+    return { says: `Node ${own} still leads, but is cut off from the majority, so it cannot commit.` };
+  }
   const [sent] = outgoing;
   if (sent !== undefined) return { says: `The client sends ${sent.command} to node ${sent.to}, the leader.` };
   return leadership(leader, servers, moment);

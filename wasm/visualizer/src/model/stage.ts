@@ -4,6 +4,7 @@ import type { Shown } from "../engine/timeline.js";
 import { MAX_CELLS, type TextLengths } from "./layout.js";
 import { type Cell, type Row, logTable } from "./log.js";
 import { type Membership, membership, presentConfig } from "./majorities.js";
+import { refusal } from "./refusal.js";
 import { refusedBy } from "./storage.js";
 import { roleName } from "./words.js";
 
@@ -112,6 +113,8 @@ function detailOf(server: ServerState, servers: readonly ServerState[], config: 
   if (refusedBy(servers, id) !== undefined) return `${term}, rejected`;
   if (part !== "voter") return `${term}, ${part === "stranger" ? "no member" : part}`;
   if (server.isWitness) return `${term}, ${disk.votedFor === undefined ? "no vote" : `voted for ${disk.votedFor}`}`;
+  const refuses = refusal(server, servers);
+  if (refuses !== undefined) return refuses;
   // The vote of a server only matters until the term has a leader.
   const hasVoted = node?.role === "follower" && node.leaderId === undefined && node.votedFor !== undefined;
   return hasVoted ? `${term}, voted for ${node.votedFor}` : term;

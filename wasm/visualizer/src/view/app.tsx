@@ -1,6 +1,8 @@
 import { Branches } from "./branches.js";
+import { showsBranches, timeControls } from "./controls.js";
 import { Drawers, Handles } from "./drawers.js";
 import { Header } from "./header.js";
+import { KeysDialog } from "./keys-dialog.js";
 import { isLecture } from "./lecture.js";
 import { LessonPanel } from "./lesson-panel.js";
 import { isExercise, lesson } from "./lesson-state.js";
@@ -9,7 +11,7 @@ import { Playground } from "./playground.js";
 import { RecordingBar } from "./recording.js";
 import { Stage } from "./stage/stage.js";
 import { message, recording } from "./store.js";
-import { Transport } from "./transport.js";
+import { PlayOnly, Transport } from "./transport.js";
 import { WitnessStatuses } from "./witness.js";
 
 /** The sentence above the stage, with its buttons. */
@@ -28,7 +30,7 @@ function Message() {
 
 /** The page is as large as the window. Only drawers scroll. */
 export function App() {
-  const isBare = isLecture.value && !isExercise.value;
+  const time = isLecture.value && !isExercise.value ? "none" : timeControls.value;
   return (
     <div class={isLecture.value ? "page lecture" : "page"}>
       <Header />
@@ -42,11 +44,13 @@ export function App() {
           </div>
         </section>
         <Message />
-        {recording.value === undefined && !isLecture.value && <Branches />}
-        {!isBare && <Transport />}
+        {recording.value === undefined && !isLecture.value && showsBranches.value && <Branches />}
+        {time === "play" && <PlayOnly />}
+        {time === "all" && <Transport />}
       </main>
       <Drawers />
       {!isLecture.value && <Handles />}
+      <KeysDialog />
     </div>
   );
 }

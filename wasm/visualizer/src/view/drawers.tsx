@@ -2,6 +2,7 @@ import type { ComponentChild } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { BreakIt } from "./break-it.js";
 import { ClusterPanel } from "./cluster.js";
+import { hasHandle, isInLesson, wantsAll } from "./controls.js";
 import { type DrawerName, drawers, HANDLES, toggleDrawer } from "./drawer-state.js";
 import { Feed } from "./feed.js";
 import { Flights } from "./flights.js";
@@ -100,7 +101,7 @@ export function Drawers() {
 export function Handles() {
   return (
     <nav class="handles" aria-label="Drawers">
-      {HANDLES.filter(hasContent).map((name) => (
+      {HANDLES.filter((name) => hasContent(name) && hasHandle(name)).map((name) => (
         <button
           key={name}
           type="button"
@@ -110,6 +111,15 @@ export function Handles() {
           {name}
         </button>
       ))}
+      {isInLesson.value && (
+        <button
+          type="button"
+          aria-label={wantsAll.value ? "Fewer controls" : "More controls"}
+          onClick={() => (wantsAll.value = !wantsAll.value)}
+        >
+          {wantsAll.value ? "Fewer" : "More…"}
+        </button>
+      )}
     </nav>
   );
 }

@@ -1,5 +1,7 @@
 import { signal } from "@preact/signals";
+import { timeControls } from "./controls.js";
 import { drawers, toggleDrawer } from "./drawer-state.js";
+import { areKeysListed } from "./keys.js";
 import { isLecture } from "./lecture.js";
 import { toggleLecture } from "./lesson-state.js";
 
@@ -33,6 +35,11 @@ export function Header() {
           <button type="button" onClick={toggleLecture} title="A lesson in large type, on the full screen (L)">
             Lecture
           </button>
+          {timeControls.value === "all" && (
+            <button type="button" class="quiet key-list" onClick={() => (areKeysListed.value = true)} aria-label="Keys">
+              ?
+            </button>
+          )}
           <button type="button" class="quiet" onClick={turn} aria-label={`Colours: ${theme.value}. Change`}>
             {THEMES[theme.value]}
           </button>

@@ -1,34 +1,75 @@
-import { crashOrRestart, fireTimer, propose, proposeToLeader, takeSnapshot } from "./acts.js";
+import { signal } from "@preact/signals";
+import { crashOrRestart, fireTimer, propose, proposeToLeader, switchPower, takeSnapshot } from "./acts.js";
+import { hasMovedTime } from "./controls.js";
 import { drawers } from "./drawer-state.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { back, isExercise, next, toggleLecture } from "./lesson-state.js";
 import { selectedNode, view } from "./store.js";
 import { changeSpeed, step, steps, togglePlay } from "./transport.js";
 
-/** The actions of keys. Each also has a button. */
-const KEYS: Readonly<Record<string, () => void>> = {
-  " ": togglePlay,
-  ArrowRight: () => step(steps.stepEvent),
-  ArrowLeft: () => step(steps.backEvent),
-  "Shift+ArrowRight": () => step(steps.stepAction),
-  "Shift+ArrowLeft": () => step(steps.backAction),
-  "+": () => changeSpeed(1),
-  "-": () => changeSpeed(-1),
-  p: () => propose(),
-  "Shift+P": () => proposeToLeader(),
-  t: fireTimer,
-  c: crashOrRestart,
-  s: takeSnapshot,
-  n: next,
-  b: back,
-  PageDown: next,
-  PageUp: back,
-  l: toggleLecture,
-  Escape: () => (drawers.value = []),
-};
+type Actions = Readonly<Record<string, () => void>>;
+
+/** A row in the list of keys. It has no actions if its keys are handled elsewhere. */
+interface Binding {
+  readonly label: string;
+  readonly text: string;
+  readonly actions?: Actions;
+}
+
+export const areKeysListed = signal(false);
+
+/** An action on the time, which also shows the controls of the time if a lesson has hidden them. */
+function ofTime(action: () => void): () => void {
+  return () => {
+    hasMovedTime.value = true;
+    action();
+  };
+}
+
+/** An exercise waits for the result, so the time goes on, as it does after a press on the power button. */
+function power(): void {
+  if (isExercise.value && selectedNode.value !== undefined) switchPower(selectedNode.value);
+  else crashOrRestart();
+}
+
+export const BINDINGS: readonly Binding[] = [
+  { label: "Space", text: "play or pause", actions: { " ": ofTime(togglePlay) } },
+  {
+    label: "+ -",
+    text: "faster, slower",
+    actions: { "+": ofTime(() => changeSpeed(1)), "-": ofTime(() => changeSpeed(-1)) },
+  },
+  {
+    label: "→ ←",
+    text: "on or back by an event",
+    actions: { ArrowRight: ofTime(() => step(steps.stepEvent)), ArrowLeft: ofTime(() => step(steps.backEvent)) },
+  },
+  {
+    label: "Shift → ←",
+    text: "on or back by an action",
+    actions: {
+      "Shift+ArrowRight": ofTime(() => step(steps.stepAction)),
+      "Shift+ArrowLeft": ofTime(() => step(steps.backAction)),
+    },
+  },
+  { label: "1 to 9", text: "select a node" },
+  { label: "c", text: "crash or restart the selected node", actions: { c: power } },
+  { label: "t", text: "fire its timer", actions: { t: fireTimer } },
+  { label: "s", text: "let it take a snapshot", actions: { s: takeSnapshot } },
+  { label: "p", text: "propose a command at it", actions: { p: () => propose() } },
+  { label: "Shift P", text: "propose a command at the leader", actions: { "Shift+P": () => proposeToLeader() } },
+  { label: "n, Page Down", text: "next step of a lesson", actions: { n: next, PageDown: next } },
+  { label: "b, Page Up", text: "previous step", actions: { b: back, PageUp: back } },
+  { label: "l", text: "start or end a lecture, in which → ← and Space change the step", actions: { l: toggleLecture } },
+  { label: "↑ ↓ Enter", text: "in the diagram: select an event, and go there" },
+  { label: "Escape", text: "close the drawers", actions: { Escape: () => (drawers.value = []) } },
+  { label: "?", text: "list the keys", actions: { "?": () => (areKeysListed.value = true) } },
+];
+
+const KEYS: Actions = Object.fromEntries(BINDINGS.flatMap(({ actions = {} }) => Object.entries(actions)));
 
 /** In a lecture, the keys are those of slides. */
-function lectureKeys(): typeof KEYS {
+function lectureKeys(): Actions {
   const space = isExercise.value ? togglePlay : next;
   return { ...KEYS, " ": space, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
 }
@@ -36,11 +77,11 @@ function lectureKeys(): typeof KEYS {
 /** Returns whether the focused element handles the key itself. */
 function isTaken(event: KeyboardEvent): boolean {
   const target = event.target as HTMLElement;
-  if (event.ctrlKey || event.metaKey || event.altKey) return true;
+  if (event.ctrlKey || event.metaKey || event.altKey || areKeysListed.value) return true;
   if (target.closest("input, select, textarea") !== null) return true;
   if (event.key === "Escape") return document.querySelector(":popover-open") !== null;
   if (event.key.startsWith("Page")) return !isLecture.value && target.closest(".drawers") !== null;
-  return event.key === " " && target.closest("button, summary, [tabindex]") !== null;
+  return event.key === " " && target.closest('button, summary, [tabindex="0"]') !== null;
 }
 
 export function startKeys(): void {

@@ -30,7 +30,7 @@ function Buttons({ step }: { step: Step }) {
   const isStill = !isExercise && (step.plot === undefined || state.place.value === 0);
   const following = state.nextLesson();
   return (
-    <div class="row">
+    <div class={state.place.value === 0 ? "row first" : "row"}>
       <button type="button" onClick={state.back} disabled={state.place.value === 0} title="b">
         Back
       </button>

@@ -2,6 +2,7 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import { LESSONS } from "../lessons/index.js";
 import { type Lesson, type Step, stepsOf } from "../lessons/lesson.js";
 import { type Mark, type PlayedLesson, playLesson } from "../lessons/play.js";
+import type { Count } from "../model/counts.js";
 import { closeDrawer, drawers, openDrawer } from "./drawer-state.js";
 import { enterLecture, isLecture, leaveLecture } from "./lecture.js";
 import { isCalm } from "./motion.js";
@@ -40,6 +41,24 @@ export const isSimplified = computed(() => lesson.value?.isSimplified === true &
 
 let played: PlayedLesson | undefined;
 
+const NO_COUNTS: readonly Count[] = [];
+
+/** Whether the user has intervened in a lesson, so that the shown run is not the one that the texts describe. */
+export const isOwnBranch = computed(() => lesson.value !== undefined && branch.value.run !== played?.run);
+
+/** What the lesson counts under the stage; `undefined` if the count follows the run, as in the playground. */
+export const counts = computed((): readonly Count[] | undefined => {
+  const open = lesson.value;
+  if (open === undefined || played === undefined || recording.value !== undefined) return undefined;
+  if (!isExercise.value) return isOwnBranch.value ? undefined : (step.value!.counts ?? NO_COUNTS);
+  const hasBegun = view.value.lines > startOfExercise(open, played.marks).lines;
+  return open.exercise.counts ?? (hasBegun ? undefined : NO_COUNTS);
+});
+
+function startOfExercise({ exercise }: Lesson, marks: readonly Mark[]): Mark {
+  return marks.at(exercise.from ?? -1)!;
+}
+
 /** Opens a lesson at the end of a step. */
 export function openLesson(wanted: Lesson, at = 0): void {
   batch(() => {
@@ -73,9 +92,14 @@ export function nextLesson(): Lesson | undefined {
 /** Opens the step that an address names: `#lesson=election&step=3&lecture`. Returns whether it names a lesson. */
 export function openLessonOf(hash: string): boolean {
   const parts = new URLSearchParams(hash.slice(1));
-  const named = LESSONS.find(({ name }) => name === parts.get("lesson"));
+  const wanted = parts.get("lesson");
+  const named = LESSONS.find(({ name }) => name === wanted);
   if (named === undefined) {
     leaveLesson();
+    if (wanted !== null) {
+      message.value = `There is no lesson “${wanted.slice(0, 30)}”. Choose one from the list.`;
+      openDrawer("Lessons");
+    }
     return false;
   }
   if (parts.has("lecture")) enterLecture();
@@ -153,9 +177,9 @@ function play(at: number): void {
 
 /** Starts an exercise, which continues automatically. If its start is in the past, it gets its own branch. */
 function beginExercise(marks: readonly Mark[]): void {
-  const { from, drawer } = lesson.value!.exercise;
+  const { drawer } = lesson.value!.exercise;
   if (drawer !== undefined && WIDE.matches) openDrawer(drawer);
-  seek(from === undefined ? marks.at(-1)! : marks[from]!);
+  seek(startOfExercise(lesson.value!, marks));
   if (!branch.value.run.isAtEnd) act([]);
   message.value = "";
 }
@@ -172,10 +196,13 @@ export function startLessons(): void {
     if (open === undefined || played === undefined || recording.peek() !== undefined) return;
     // A user who has started another run has left the lesson.
     if (branches.value.some(({ run, forkedAt }) => forkedAt === undefined && run !== played?.run)) return leaveLesson();
+    // An exercise that begins in the past is no part of the lesson's own run, which can neither reach nor solve it.
+    const isInRun = open.exercise.from === undefined;
+    const { run } = branch.peek();
     if (isExercise.peek()) {
-      if (!isDone.peek() && open.exercise.isDone(branch.peek().run.moment)) finish(open);
-    } else if (branch.peek().run === played.run) {
-      place.value = placeOf(played.marks, lines, place.peek());
+      if (!isDone.peek() && (isInRun || run !== played.run) && open.exercise.isDone(run.moment)) finish(open);
+    } else if (run === played.run) {
+      place.value = placeOf(isInRun ? played.marks : played.marks.slice(0, -1), lines, place.peek());
     }
   });
 }

@@ -1,16 +1,19 @@
-import { questions, type Majority } from "../model/majorities.js";
-import { isSimplified } from "./lesson-state.js";
+import { counted } from "../model/counts.js";
+import { type Majority, type Question, questions } from "../model/majorities.js";
+import { counts, isSimplified } from "./lesson-state.js";
 import { steady } from "./steady.js";
 import { servers, view } from "./store.js";
 
 const asked = steady(() => {
-  const { ballots, commands } = view.peek().moment;
-  return questions(servers.value, ballots, isSimplified.value ? commands : undefined);
+  const { moment } = view.peek();
+  if (counts.value !== undefined) return counted(counts.value, servers.value, moment, isSimplified.value);
+  return questions(servers.value, moment.ballots, isSimplified.value ? moment.commands : undefined);
 });
 
-function MajorityRow({ majority }: { majority: Majority }) {
+function MajorityRow({ majority, question }: { majority: Majority; question: Question }) {
   const { name, voters, have, needed } = majority;
   const isReached = have.length >= needed;
+  const look = question.isNotEnough ? "count not-enough" : isReached ? "count reached" : "count";
   const { witnesses } = view.peek().moment;
   return (
     <div class="majority">
@@ -22,8 +25,12 @@ function MajorityRow({ majority }: { majority: Majority }) {
           </span>
         ))}
       </span>
-      <span class={isReached ? "count reached" : "count"}>
-        {have.length} of {voters.length}, {isReached ? "a majority" : `${needed} needed`}
+      <span class={look}>
+        {have.length} of {voters.length}
+        <span class="verdict">
+          {isReached ? ", a majority" : question.who === undefined ? "" : `, ${needed} needed`}
+        </span>
+        {question.isNotEnough && ", not committed"}
       </span>
     </div>
   );
@@ -33,11 +40,11 @@ function MajorityRow({ majority }: { majority: Majority }) {
 export function Majorities() {
   return (
     <div class="majorities">
-      {asked.value.map(({ who, text, majorities }) => (
-        <div key={who} class="question">
-          <span>{text}</span>
-          {majorities.map((majority) => (
-            <MajorityRow key={majority.name} majority={majority} />
+      {asked.value.map((question) => (
+        <div key={question.text} class="question">
+          <span>{question.text}</span>
+          {question.majorities.map((majority) => (
+            <MajorityRow key={majority.name} majority={majority} question={question} />
           ))}
         </div>
       ))}

@@ -1,10 +1,11 @@
-import { effect } from "@preact/signals";
+import { batch, effect } from "@preact/signals";
 import { ScriptWorld } from "raftbare/simulator";
 import { fromHash, toHash } from "../engine/link.js";
 import { scenarioText } from "../engine/scenario.js";
-import { cancelPendingHash, replaceHash } from "./address.js";
-import { lessonHash, openLessonOf } from "./lesson-state.js";
+import { cancelPendingHash, pushHash, replaceHash } from "./address.js";
+import { lesson, lessonHash, openLessonOf, place } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
+import { welcome } from "./playground.js";
 import { beginCalm, beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
 
 /** A longer history is put into a link only on request. */
@@ -37,15 +38,37 @@ export async function copy(text: string, done: string): Promise<void> {
   }
 }
 
-/** Keeps the URL in step with what is shown, while the page is paused. */
+/** The open lesson, and the furthest of its steps that has an entry in the browser's history. */
+let visit: { readonly name: string | undefined; readonly furthest: number } = { name: undefined, furthest: 0 };
+
+function beginVisit(): void {
+  visit = { name: lesson.peek()?.name, furthest: place.peek() };
+}
+
+/** Another lesson, the playground, and a step that is reached for the first time each get one entry in the history. */
+function isNewPlace(): boolean {
+  const name = lesson.peek()?.name;
+  return name !== visit.name || (name !== undefined && place.peek() > visit.furthest);
+}
+
+/** Keeps the URL in step with the lesson, or with the run while the page is paused. */
 export function startSharing(): void {
+  // Writing in every frame would undo a Back before the page has heard of it.
+  effect(() => {
+    const step = lessonHash();
+    if (isNewPlace()) {
+      beginVisit();
+      pushHash(step ?? "");
+    } else if (step !== undefined) {
+      replaceHash(step);
+    }
+  });
   let timer = 0;
   effect(() => {
     const { lines } = view.value;
-    const lesson = lessonHash();
     clearTimeout(timer);
+    if (lesson.value !== undefined) return;
     cancelPendingHash();
-    if (lesson !== undefined) return replaceHash(lesson);
     if (isPlaying.value || recording.value !== undefined || lines > MAX_LINES || isWatchAddress()) return;
     timer = window.setTimeout(async () => {
       const hash = await toHash(presentText());
@@ -54,9 +77,17 @@ export function startSharing(): void {
   });
 }
 
-/** Shows what the URL's fragment names, if anything. */
+/** Shows what the URL's fragment names. Without a fragment, that is the first view. */
 export async function openHash(): Promise<void> {
-  if (openLessonOf(location.hash) || watchAddress()) return;
+  // The browser has made the entry for this address, so the visit begins before the URL is kept in step.
+  const isLesson = batch(() => {
+    const isOpened = openLessonOf(location.hash);
+    beginVisit();
+    return isOpened;
+  });
+  if (isLesson) return replaceHash(lessonHash()!);
+  if (watchAddress()) return;
+  if (location.hash === "") return welcome();
   const [, size] = /^#cluster=([1-9])$/.exec(location.hash) ?? [];
   try {
     const text = await fromHash(location.hash);

@@ -5,7 +5,10 @@ import { isPlaying, speed, timeline, view } from "./store.js";
 /** From this speed on, nobody can listen to every change. */
 const READABLE = 0.5;
 
-const present = computed(() => situation(view.value.servers, view.value.moment, timeline.value.outgoing));
+const present = computed(() => {
+  const shown = timeline.value;
+  return situation(view.value.servers, view.value.moment, shown.outgoing, (from, to) => shown.isCut(from, to));
+});
 const says = computed(() => present.value.says);
 
 /** The act that a newcomer should try next. */

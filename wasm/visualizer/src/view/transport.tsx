@@ -1,8 +1,11 @@
+import { computed } from "@preact/signals";
 import { backAction, backEvent, stepAction, stepEvent } from "../engine/steps.js";
 import { seconds } from "../model/words.js";
 import type { Timeline } from "../engine/timeline.js";
 import { isFollowing } from "./live.js";
 import { isPlaying, move, SPEEDS, speed, view } from "./store.js";
+
+const isRunOver = computed(() => view.value.isOver);
 
 export function step(how: (run: Timeline) => boolean): void {
   isPlaying.value = false;
@@ -29,6 +32,22 @@ function Icon({ path }: { path: string }) {
     <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
       <path d={path} />
     </svg>
+  );
+}
+
+function Play() {
+  return (
+    <button type="button" class="main" onClick={togglePlay} disabled={isRunOver.value} title="Space">
+      <Icon path={isPlaying.value ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l9-6z"} /> {isPlaying.value ? "Pause" : "Play"}
+    </button>
+  );
+}
+
+export function PlayOnly() {
+  return (
+    <section class="transport" aria-label="Time">
+      <Play />
+    </section>
   );
 }
 
@@ -60,10 +79,7 @@ export function Transport() {
         >
           <Icon path="M12 2 4 8l8 6z" /> <span>action</span>
         </button>
-        <button type="button" class="main" onClick={togglePlay} disabled={isOver} title="Space">
-          <Icon path={isPlaying.value ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l9-6z"} />{" "}
-          {isPlaying.value ? "Pause" : "Play"}
-        </button>
+        <Play />
         <button
           type="button"
           onClick={() => step(stepAction)}

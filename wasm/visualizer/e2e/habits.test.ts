@@ -1,0 +1,193 @@
+import type { Page } from "playwright-core";
+import { expect, test } from "vitest";
+import { HANDLES } from "../src/view/drawer-state.js";
+import { DESKTOP, goTo, needs, problems, visit, withBrowser } from "./tools.js";
+
+withBrowser();
+
+/** With reduced motion, a step is at its end at once. */
+const STILL = { ...DESKTOP, reducedMotion: "reduce" } as const;
+
+const button = (page: Page, name: string | RegExp) =>
+  page.getByRole("button", { name, exact: typeof name === "string" });
+const hash = (page: Page) => page.evaluate("location.hash");
+const handles = (page: Page) => page.locator(".handles [aria-expanded]").allTextContents();
+
+/** The controls beside the stage, without the words of the glossary. */
+const controls = (page: Page) => page.locator(":is(button:not(.term), input, select):visible").count();
+
+async function press(page: Page, keys: string): Promise<void> {
+  for (const key of keys) await page.keyboard.press(key);
+}
+
+test("the first lesson has few controls, later ones bring in what they use, and the playground has all", () =>
+  visit(
+    STILL,
+    async (page) => {
+      const counts = [await controls(page)];
+      for (let step = 0; step < 8; step += 1) {
+        await press(page, "n");
+        counts.push(await controls(page));
+      }
+      expect(counts).toEqual([6, 9, 8, 9, 8, 8, 8, 8, 10]);
+      await goTo(page, "#lesson=election&step=8");
+      expect(await handles(page)).toEqual([]);
+      await press(page, "n");
+      expect(await handles(page)).toEqual(["Node"]);
+      await goTo(page, "#lesson=log-repair");
+      expect(await handles(page)).toEqual(expect.arrayContaining(["Node", "Network"]));
+      await button(page, "More controls").click();
+      expect(await handles(page)).toEqual(HANDLES);
+      await button(page, "Fewer controls").click();
+      await button(page, "Leave the lesson").click();
+      expect(await handles(page)).toEqual(HANDLES);
+    },
+    { hash: "#lesson=agreement", drawers: [] },
+  ));
+
+test("time never runs on in the first lesson without a button that pauses it", () =>
+  visit(
+    DESKTOP,
+    async (page) => {
+      await button(page, "Switch node 2 off").click();
+      expect(await button(page, "Pause").count()).toBe(1);
+      await press(page, "n");
+      expect(await page.locator(".transport").count()).toBe(0);
+      await page.keyboard.press("ArrowRight");
+      expect(await page.locator(".timeline").count()).toBe(1);
+    },
+    { hash: "#lesson=agreement", drawers: [] },
+  ));
+
+test("the stage shows the count of the step, and the run of a lesson does not solve its exercise", () =>
+  visit(
+    STILL,
+    async (page) => {
+      const count = () => page.locator(".majorities").textContent();
+      expect(await count()).toMatch(/x = 7.*3 of 5, a majority, not committed$/);
+      await goTo(page, "#lesson=partition&step=4");
+      expect(await count()).toMatch(/x = 7.*2 of 5.*x = 8.*3 of 5/);
+      await goTo(page, "#lesson=figure-8&step=6");
+      for (let event = 0; event < 3; event += 1) await page.keyboard.press("ArrowRight");
+      expect(await hash(page)).toBe("#lesson=figure-8&step=6");
+    },
+    { hash: "#lesson=figure-8&step=4", drawers: [] },
+  ));
+
+test("the browser's Back button returns through steps and lessons, each of which has one entry", () =>
+  visit(
+    STILL,
+    async (page) => {
+      const entries = () => page.evaluate<number>("history.length");
+      const go = async (by: number, wanted: string | RegExp): Promise<void> => {
+        await page.evaluate((by) => history.go(by), by);
+        await expect.poll(() => page.locator(".prompter").innerText()).toMatch(wanted);
+      };
+      const before = await entries();
+      await button(page, "Learn").click();
+      await button(page, /Electing a leader/).click();
+      await press(page, "nnbnbbnn");
+      await button(page, "Leave the lesson").click();
+      await press(page, "ppp");
+      await expect.poll(() => hash(page)).toMatch(/^#s=/);
+      expect(await entries()).toBe(before + 4);
+      await go(-1, "3 of 9");
+      await go(-1, "2 of 9");
+      await go(-2, "This is Raft");
+      await go(1, "1 of 9");
+      expect(await entries()).toBe(before + 4);
+    },
+    { hash: "", drawers: [] },
+  ));
+
+test("a link is followed while the time runs", () =>
+  visit(
+    DESKTOP,
+    async (page) => {
+      await button(page, "Play").click();
+      // The page draws a frame between the change of the address and its event.
+      await page.evaluate(async () => {
+        history.pushState(null, "", "#lesson=partition");
+        for (const _ of [1, 2, 3]) await new Promise(requestAnimationFrame);
+        dispatchEvent(new HashChangeEvent("hashchange"));
+      });
+      expect(await page.locator(".lesson h2").innerText()).toContain("A broken network");
+    },
+    { hash: "#lesson=election&step=9", drawers: [] },
+  ));
+
+test("? lists the keys, which rest while the list is open", needs("native-keys"), () =>
+  visit(
+    STILL,
+    async (page) => {
+      await button(page, "Next").focus();
+      await press(page, "?");
+      const list = page.getByRole("dialog", { name: "Keys" });
+      expect(await list.innerText()).toContain("Page Down");
+      expect(await problems(page)).toEqual([]);
+      await press(page, "n");
+      await page.keyboard.press("Escape");
+      await page.locator("dialog").waitFor({ state: "detached" });
+      expect(await hash(page)).toBe("#lesson=agreement");
+      await page.keyboard.press("Enter");
+      expect(await hash(page)).toBe("#lesson=agreement&step=2");
+    },
+    { hash: "#lesson=agreement", drawers: [] },
+  ),
+);
+
+test("the focus stays near a button that disappears or is disabled", needs("native-keys"), () =>
+  visit(
+    STILL,
+    async (page) => {
+      const enter = async (name: string | RegExp, key = "Enter"): Promise<void> => {
+        await button(page, name).focus();
+        await page.keyboard.press(key);
+      };
+      const leaves = async (name: string | RegExp, part: string, key?: string): Promise<void> => {
+        await enter(name, key);
+        const focused = () => page.evaluate("document.activeElement.getAttribute('aria-label')");
+        await expect.poll(focused, { message: String(name), timeout: 10_000 }).toBe(part);
+      };
+      await leaves("Crash the leader", "Playground");
+      await leaves("Restart", "Playground");
+      await enter("Logs");
+      await leaves("Close the drawer Logs", "Drawers");
+      await enter("Node");
+      await leaves("Snapshot", "Drawers", "Escape");
+      await enter("Learn");
+      await leaves(/One value on three/, "Lesson");
+      await press(page, "n");
+      await leaves("The code", "Lesson", "n");
+      await press(page, "b");
+      await leaves("Back", "Lesson");
+      await goTo(page, "#lesson=agreement&step=9");
+      await leaves("How?", "Lesson");
+      await leaves("Play", "Lesson", "b");
+      await leaves("Leave the lesson", "Playground");
+      await leaves("Lecture", "Lesson");
+    },
+    { hash: "", drawers: [] },
+  ),
+);
+
+test("in an exercise, the key for the power lets the time go on", () =>
+  visit(
+    DESKTOP,
+    async (page) => {
+      await press(page, "1c");
+      expect(await button(page, "Pause").count()).toBe(1);
+      await page.getByText("Done!").waitFor();
+    },
+    { hash: "#lesson=agreement&step=9", drawers: [] },
+  ));
+
+test("an address with an unknown lesson says so, and offers the lessons", () =>
+  visit(
+    STILL,
+    async (page) => {
+      expect(await page.locator(".message").innerText()).toContain("“paxos”");
+      expect(await page.getByRole("navigation", { name: "Lessons" }).count()).toBe(1);
+    },
+    { hash: "#lesson=paxos&step=2", drawers: [] },
+  ));

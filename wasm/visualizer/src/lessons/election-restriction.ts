@@ -1,0 +1,113 @@
+import vote from "core:node/follower.rs/handle_request_vote_call";
+import takeOver from "core:node/follower.rs/take_over";
+import commit from "core:node/leader.rs/commit_index_of";
+import type { Moment } from "../engine/moment.js";
+import { answer, crash, flaw, fromDisks, named, restart, send, settings, timeOut, until, wait } from "./cues.js";
+import type { Lesson } from "./lesson.js";
+import { allAre, has, lastTerms, node } from "./when.js";
+
+const COUNTS = [{ entry: "x = 8" }, { votesFor: 5 }];
+
+/** Node 5 has tried again under the rule: it leads, or all running nodes have heard its request in a later term. */
+function hasTriedAgain(moment: Moment): boolean {
+  const term = node(moment, 5)?.currentTerm ?? 0n;
+  const hasHeard = (id: number): boolean => (node(moment, id)?.currentTerm ?? term) === term;
+  const isRejected = has("candidate", 5)(moment) && term > 3n && [1, 2, 3, 4].every(hasHeard);
+  return moment.flaw === undefined && (isRejected || has("leader", 5)(moment));
+}
+
+export const electionRestriction: Lesson = {
+  name: "election-restriction",
+  title: "Who may become the leader",
+  section: "§5.4.1",
+  steps: [
+    {
+      says: "Can a new [[leader]] lack an [[entry]] that is [[committed|commit]]?",
+      more: "Node 1 leads [[term]] 2. Nodes 4 and 5 are down, and their [[logs|log]] end with two commands of term 1 that were never committed.",
+      plot: [
+        // No timer fires early, and no heartbeat tells the followers of a commit: they would never undo that.
+        settings({ seed: 8, latency: [12_000, 12_000], heartbeat: 1_000_000, election: [20_000_000, 30_000_000] }),
+        fromDisks([
+          { term: 1, log: [1] },
+          { term: 1, log: [1] },
+          { term: 1, log: [1] },
+          { term: 2, log: [1, 1, 1] },
+          { term: 2, log: [1, 1, 1] },
+        ]),
+        named("1/2", "x = 6"),
+        named("1/3", "x = 7"),
+        crash(4, 5),
+        timeOut(1),
+        until(has("leader", 1)),
+      ],
+      nodes: [4, 5],
+    },
+    {
+      says: "Three of five nodes store x = 8, so the [[client]] is told that it is committed.",
+      more: "That is a promise: x = 8 must survive every change of the leader. Nodes 4 and 5 have missed it.",
+      plot: [send(1, "x = 8"), until(allAre("committed")), answer],
+      counts: [{ entry: "x = 8" }],
+      nodes: [1, 2, 3],
+      code: { excerpt: commit, lines: ["majority_index"] },
+    },
+    {
+      says: "The leader crashes, and node 5, which lacks x = 8, is the first to ask for [[votes|vote]].",
+      more: "Its request names the last entry of its log: term 1, index 3.",
+      plot: [crash(1), restart(4, 5), wait(10), timeOut(5), wait(9)],
+      counts: COUNTS,
+      nodes: [5],
+      speed: 0.01,
+    },
+    {
+      says: "Each voter compares the logs: nodes 2 and 3 have newer ones, and refuse.",
+      more: "The log whose last entry has the later term is newer; with equal terms, the longer one. Node 5 gets only two of five votes.",
+      plot: [wait(30)],
+      counts: [{ votesFor: 5 }],
+      nodes: [2, 3],
+      speed: 0.01,
+      code: { excerpt: vote, lines: ["is_up_to_date"] },
+    },
+    {
+      says: "A [[majority]] has x = 8 and a majority must vote, so one node is always in both.",
+      more: "Node 5 needs the vote of node 1, 2 or 3, and each would refuse. So every new leader has every committed entry.",
+      counts: COUNTS,
+      nodes: [1, 2, 3],
+      code: { excerpt: vote, lines: ["is_up_to_date"] },
+    },
+    {
+      says: "Now the same election without this rule: node 5 wins, although it lacks x = 8.",
+      more: "We have planted a bug: the voters no longer compare the terms of the last entries, so all logs look equally new.",
+      plot: [
+        // The simulator ends a run as soon as such a leader has stored its term, before the damage can be seen.
+        flaw("TermNotStored", 5),
+        flaw("ComparesOnlyIndexes", 1, 2, 3, 4),
+        timeOut(5),
+        until(has("leader", 5)),
+      ],
+      counts: COUNTS,
+      nodes: [5, 2, 3],
+      speed: 0.01,
+    },
+    {
+      says: "The new leader overwrites x = 8 everywhere: the promise to the client is broken.",
+      more: "Followers copy the leader's log, and so does node 1 when it returns. The client has its ✓ for a write that no node has.",
+      plot: [restart(1), until(lastTerms(4n, 1, 2, 3)), wait(5)],
+      counts: [{ entry: "x = 8" }],
+      nodes: [1, 2, 3],
+      speed: 0.01,
+      code: { excerpt: takeOver, lines: ["log.overwrite"] },
+    },
+  ],
+  exercise: {
+    says: "Your turn, with the rule back: try to elect node 5, which lacks x = 8.",
+    more: "Click on node 5, and press “Time out now”. Then press Play. Does it help to switch node 1 on?",
+    from: 4,
+    counts: COUNTS,
+    nodes: [5],
+    drawer: "Node",
+    speed: 0.01,
+    code: { excerpt: vote, lines: ["is_up_to_date"] },
+    isDone: hasTriedAgain,
+    done: "A higher term does not help: node 5 can win only after another leader has given it x = 8.",
+  },
+};

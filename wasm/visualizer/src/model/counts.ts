@@ -1,0 +1,76 @@
+import type { ServerState } from "raftbare/simulator";
+import type { Shown } from "../engine/timeline.js";
+import { presentLeader } from "./log.js";
+import { type Question, type Subject, acknowledgements, majorities, presentConfig, votes } from "./majorities.js";
+
+/** The votes for a node, while it stands for election or leads. */
+interface VoteCount {
+  readonly votesFor: number;
+}
+
+interface EntryCount {
+  /** A command, or the index of one of Raft's own entries in the leader's log. */
+  readonly entry: string | number;
+  /** The leader whose acknowledgements are counted. Without one, the count is that of the disks that have the entry. */
+  readonly knownTo?: number;
+}
+
+/** What a step of a lesson counts under the stage. */
+export type Count = VoteCount | EntryCount;
+
+/** The questions for these counts, without those whose subject does not exist at this moment. */
+export function counted(
+  counts: readonly Count[],
+  servers: readonly ServerState[],
+  moment: Shown,
+  isSimplified = false,
+): Question[] {
+  return counts.flatMap((count) => {
+    if ("entry" in count) return entryQuestion(count, servers, moment, counts.length > 1) ?? [];
+    const candidate = servers.find(({ id }) => Number(id) === count.votesFor);
+    return candidate?.node && candidate.node.role !== "follower" ? votes(candidate, moment.ballots, isSimplified) : [];
+  });
+}
+
+/** A brief text leaves room for a second count on a phone. */
+function entryQuestion(
+  count: EntryCount,
+  servers: readonly ServerState[],
+  moment: Shown,
+  isBrief: boolean,
+): Question | undefined {
+  const { entry, knownTo } = count;
+  const subject = typeof entry === "string" ? command(entry, servers, moment) : ownEntry(BigInt(entry), servers);
+  if (subject === undefined) return undefined;
+  if (knownTo === undefined) return copies(subject, servers);
+  const leader = servers.find(({ id }) => Number(id) === knownTo);
+  if (leader?.node?.role !== "leader" || !leader.node.log.entries.contains(subject.position)) return undefined;
+  const question = acknowledgements(leader, servers, subject);
+  return isBrief ? { ...question, text: `Leader ${knownTo}: ${subject.name} on` } : question;
+}
+
+function command(name: string, servers: readonly ServerState[], { commands }: Shown): Subject | undefined {
+  const [place] = [...commands].find(([, text]) => text === name) ?? [];
+  const [term, index] = place?.split("/").map(BigInt) ?? [];
+  const config = presentConfig(servers);
+  if (term === undefined || index === undefined || config === undefined) return undefined;
+  return { position: { term, index }, name, config };
+}
+
+function ownEntry(index: bigint, servers: readonly ServerState[]): Subject | undefined {
+  const log = presentLeader(servers)?.node?.log;
+  const entry = log?.entries.getEntry(index);
+  if (log === undefined || entry === undefined) return undefined;
+  const position = { term: log.entries.getTerm(index)!, index };
+  if (entry.type !== "clusterConfig") {
+    return { position, name: `the entry of term ${position.term}`, config: log.latestConfig };
+  }
+  // A configuration is committed by its own voters, even if the leader has appended the next one since.
+  return { position, name: entry.config.isJointConsensus ? "the joint entry" : "the new list", config: entry.config };
+}
+
+function copies({ position, name, config }: Subject, servers: readonly ServerState[]): Question {
+  const holders = servers.filter(({ disk, isWitness }) => !isWitness && disk.log.entries.contains(position));
+  const has = (id: number): boolean => holders.some((holder) => Number(holder.id) === id);
+  return { text: `Disks with ${name}`, majorities: majorities(config, has) };
+}

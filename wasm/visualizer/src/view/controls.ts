@@ -1,0 +1,39 @@
+// A lesson shows the controls that it, or a lesson before it, has used so far. The playground shows all.
+
+import { computed, signal } from "@preact/signals";
+import { LESSONS } from "../lessons/index.js";
+import { stepsOf } from "../lessons/lesson.js";
+import { type DrawerName, drawers } from "./drawer-state.js";
+import { isExercise, isOwnBranch, lesson, place } from "./lesson-state.js";
+import { branches, recording } from "./store.js";
+
+/** Whether the user has asked for all controls. */
+export const wantsAll = signal(false);
+/** Whether the user has moved the time by a key, and so needs to see its controls. */
+export const hasMovedTime = signal(false);
+
+export const isInLesson = computed(() => lesson.value !== undefined && recording.value === undefined);
+const showsAll = computed(() => !isInLesson.value || wantsAll.value);
+
+const usedDrawers = computed((): readonly (DrawerName | undefined)[] => {
+  const open = lesson.value;
+  if (open === undefined) return [];
+  const earlier = LESSONS.slice(0, LESSONS.indexOf(open)).flatMap(stepsOf);
+  return [...earlier, ...stepsOf(open).slice(0, place.value + 1)].map(({ drawer }) => drawer);
+});
+
+export function hasHandle(name: DrawerName): boolean {
+  return showsAll.value || usedDrawers.value.includes(name) || drawers.value.includes(name);
+}
+
+/** The steps of the first lesson stop by themselves. Time that runs on needs at least a button that pauses it. */
+export const timeControls = computed((): "none" | "play" | "all" => {
+  if (showsAll.value || hasMovedTime.value || lesson.value !== LESSONS[0]) return "all";
+  return isExercise.value || isOwnBranch.value ? "play" : "none";
+});
+
+/** An exercise that begins in the past has a branch of its own, which the user has not made and need not see. */
+export const showsBranches = computed(() => {
+  const hasOwn = isExercise.value && lesson.value?.exercise.from !== undefined;
+  return showsAll.value || !hasOwn || branches.value.length > 2;
+});

@@ -1,0 +1,54 @@
+/** A focused control, and the parts of the page around it, the innermost first. */
+interface Focused {
+  readonly control: Element;
+  readonly parts: readonly Element[];
+  /** Whether the keyboard has focused the control. After a click, a ring around a whole part would only distract. */
+  readonly hasRing: boolean;
+}
+
+let focused: Focused | undefined;
+
+function remember(control: Element): void {
+  const parts = [control.parentElement?.closest("section, nav")];
+  // A drawer that closes leaves the focus at the handles. The list of lessons has no handle.
+  if (control.closest(".drawer:not([data-drawer=Lessons])")) parts.push(document.querySelector(".handles"));
+  focused = {
+    control,
+    parts: parts.filter((part) => part instanceof Element),
+    hasRing: control.matches(":focus-visible"),
+  };
+}
+
+function isGone(element: Element): boolean {
+  return !element.isConnected || element.checkVisibility?.() === false;
+}
+
+function rescue(): void {
+  if (focused === undefined) return;
+  const { control, parts, hasRing } = focused;
+  if (!control.matches(":disabled") && !(document.activeElement === document.body && isGone(control))) return;
+  const part = parts.find((one) => !isGone(one)) ?? document.querySelector(".prompter");
+  if (!(part instanceof HTMLElement)) return;
+  if (!part.hasAttribute("tabindex")) {
+    part.tabIndex = -1;
+    part.toggleAttribute("data-no-ring", !hasRing);
+    part.addEventListener("blur", () => part.removeAttribute("tabindex"), { once: true });
+  }
+  part.focus({ preventScroll: true });
+}
+
+/**
+ * When the focused control disappears or is disabled, moves the focus to the part of the page around it. A neighbouring
+ * button would be the wrong place: a second press of Enter or Space would do something that the user has not chosen.
+ */
+export function startFocus(): void {
+  addEventListener("focusin", ({ target }) => target instanceof Element && remember(target));
+  addEventListener("pointerdown", ({ target }) => {
+    if (target instanceof Node && !focused?.control.contains(target)) focused = undefined;
+  });
+  new MutationObserver(rescue).observe(document.body, {
+    subtree: true,
+    childList: true,
+    attributeFilter: ["disabled"],
+  });
+}
