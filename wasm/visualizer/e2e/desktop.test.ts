@@ -26,11 +26,47 @@ test("a command goes to all and is committed, and its request says so", () =>
     const requests = page.getByRole("region", { name: "Client requests" });
     expect(await requests.innerText()).toContain("in-progress");
     await stepUntil(page, async () => (await requests.innerText()).includes("committed"));
-    expect(await events(page)).toMatch(/The command at 1\/3 is committed: a majority has stored it/);
+    expect(await events(page)).toMatch(/x = 7 is committed: a majority has stored it/);
     await stepUntil(page, async () => (await page.locator(".logs tbody .entry.committed").count()) === 15);
     const text = await save(page, "a-command");
     expect(text).toMatch(/^propose \d 1$/m);
   }));
+
+test("each drawer calls a command as the stage does, and shows the wire format on request", () =>
+  visit(DESKTOP, async (page) => {
+    const region = (name: string) => page.getByRole("region", { name, exact: true });
+    await page.getByRole("button", { name: "Client: propose" }).click();
+    const call = region("Messages in flight").getByRole("button", { name: "x = 7" }).first();
+    await stepUntil(page, async () => (await call.count()) > 0, 10);
+    await call.click();
+    for (const name of ["Messages in flight", "Selected node", "Client requests", "Logs"]) {
+      const text = await region(name).innerText();
+      expect(text).toContain("x = 7");
+      expect(text).not.toContain("[cmd]");
+    }
+    for (const name of ["Messages in flight", "Selected node"]) {
+      await region(name).getByText("Wire format").click();
+      expect(await region(name).innerText()).toContain("[cmd]");
+    }
+  }));
+
+test("the drawer Logs opens at the newest entries, and shows fourteen of each node without scrolling", () =>
+  visit(
+    { viewport: { width: 1_280, height: 720 } },
+    async (page) => {
+      for (const name of ["×10", "×10", "×10"]) await page.getByRole("button", { name }).click();
+      await stepUntil(page, async () => (await page.locator(".logs .entry.committed").count()) === 5 * 24);
+      const seen = await page.locator(".logs .entry").evaluateAll((cells) =>
+        cells.flatMap((cell) => {
+          const { right, bottom } = cell.getBoundingClientRect();
+          return cell.contains(document.elementFromPoint(right - 5, bottom - 5)) ? [cell.textContent] : [];
+        }),
+      );
+      expect(seen.length).toBeGreaterThanOrEqual(5 * 14);
+      expect(seen[0]).toContain("x = 36");
+    },
+    { drawers: ["Logs"] },
+  ));
 
 test("somebody new splits a vote and reads why", () =>
   visit(DESKTOP, async (page) => {
@@ -109,13 +145,13 @@ test("a partition leaves a stale leader; one way only is possible too", () =>
     await select(page, old);
     await page.getByRole("button", { name: "Propose", exact: true }).click();
     await network.getByRole("button", { name: "Mend all" }).click();
-    expect(await page.locator(".stage .cut").count()).toBe(0);
+    expect(await page.locator(".stage .unheard").count()).toBe(0);
     await stepUntil(page, async () =>
       (await page.getByRole("region", { name: "Client requests" }).innerText()).includes("rejected"),
     );
     expect(await events(page)).toMatch(new RegExp(`${old} no longer leads: it has seen the later term`));
     await network.getByRole("button", { name: "Cut 1 to 2" }).click();
-    expect(await page.locator(".stage .cut").count()).toBe(1);
+    expect(await page.locator(".stage .node:has(.unheard) .id").allTextContents()).toEqual(["2"]);
     await save(page, "a-stale-leader");
   }));
 

@@ -1,9 +1,11 @@
 import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
+import { smallestText } from "./sight.js";
 import {
   DESKTOP,
   IS_LONG,
+  LOW_PHONE,
   PHONE,
   leader,
   open,
@@ -85,8 +87,8 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
       "term 3, voted for 2",
       "has the position of entry 6 in term 2",
     ]);
-    const row = page.locator(".logs tbody tr").last();
-    expect([await row.locator(".position").count(), await row.locator(".entry, .snapshot").count()]).toEqual([1, 0]);
+    const count = (kinds: string) => page.locator(`.logs [data-node="3"]:is(${kinds})`).count();
+    expect([await count(".position"), await count(".entry, .snapshot")]).toEqual([1, 0]);
     await button(page, "Switch node 1 off").click();
     await button(page, "Let the client send a command").click();
   },
@@ -110,6 +112,7 @@ async function finish(page: Page, name: string): Promise<void> {
   const opener = panel.getByRole("button", { name: /^Show/, expanded: false });
   if ((await opener.count()) > 0) await opener.click();
   expect(await panel.getByText("Done!").count()).toBe(0);
+  expect(await smallestText(page), "the stage's text, in pixels").toBeGreaterThanOrEqual(10);
   await SOLUTIONS[name]!(page);
   if (name !== "agreement") await page.getByLabel("Speed").selectOption("0.5");
   if ((await button(page, "Play").count()) > 0) await button(page, "Play").click();
@@ -140,12 +143,13 @@ test("on a phone held sideways, an exercise is done in a drawer", () =>
   }));
 
 describe("on a phone", () => {
-  // The exercises of these four use all the panels that any of them needs.
-  const chosen = IS_LONG ? names : ["log-repair", "figure-8", "partition", "joint-consensus"];
+  // An open drawer takes room from the stage, and so do the seven nodes of log repair.
+  const cramped = LESSONS.filter(({ name, exercise }) => exercise.drawer !== undefined || name === "log-repair");
+  const chosen = IS_LONG ? names : cramped.map(({ name }) => name);
   test.for(names)("%s is read to its end, tried and done", (name, { skip }) => {
     skip(!chosen.includes(name), "slow: set RAFTBARE_LONG=1");
     return visit(
-      PHONE,
+      LOW_PHONE,
       async (page) => {
         await finish(page, name);
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);

@@ -37,12 +37,11 @@ async function picture(page: Page): Promise<unknown> {
   const plot = await page
     .locator(".strip svg > *")
     .evaluateAll((all) => all.map((one) => `${one.getAttribute("points") ?? ""}${one.textContent}`));
+  // A recording has no commands, so this compares each entry's node, position and colour.
   const logs = await page
-    .locator(".logs tbody")
-    .evaluate((body) =>
-      [...body.querySelectorAll("tr")].map((row) =>
-        [...row.querySelectorAll("th, td.entry")].map(({ textContent }) => textContent),
-      ),
+    .locator(".logs td.entry")
+    .evaluateAll((cells: HTMLElement[]) =>
+      cells.map(({ dataset, title, classList }) => [dataset.node, title.split(":")[0], classList[1]]),
     );
   return { plot, logs, roles: await roles(page) };
 }

@@ -41,6 +41,28 @@ export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise
       return boxes.some((box, at) => boxes.slice(0, at).some((other) => touch(box, other)));
     }
 
+    /** A message must be in the row of its sender or its receiver, and an arrow must lead from one to the other. */
+    function straysOf(flight: Element): string[] {
+      const [name, from, to] = /^(\d+) to (\d+)/.exec(flight.querySelector("title")!.textContent!)!;
+      const nodeAt = (y: number): string | undefined =>
+        all(".node .band")
+          .find((band) => Math.abs(y - middleOf(band)) <= band.getBoundingClientRect().height / 2 + 2)
+          ?.parentElement?.querySelector(".id")?.textContent;
+      const hasArrow = (all(".route") as SVGPathElement[]).some((path) => {
+        const [start, end] = [0, path.getTotalLength() - 11].map((length) =>
+          nodeAt(path.getPointAtLength(length).matrixTransform(path.getScreenCTM()!).y),
+        );
+        return start === from && end === to;
+      });
+      const isHome = [from, to].includes(nodeAt(middleOf(flight.querySelector(".tag")!)));
+      return [...(isHome ? [] : [`${name} is beside another node`]), ...(hasArrow ? [] : [`${name} has no arrow`])];
+    }
+
+    function middleOf(part: Element): number {
+      const { top, bottom } = part.getBoundingClientRect();
+      return (top + bottom) / 2;
+    }
+
     function measure(): string[] {
       const stage = document.querySelector<SVGSVGElement>(".stage")!;
       const says = document.querySelector(".says")!;
@@ -52,7 +74,8 @@ export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise
       for (const part of all(".majorities, .handles button, .prompter .row")) {
         found.push(...flawsOf(part, part.parentElement!).map((flaw) => `"${part.textContent}" ${flaw}`));
       }
-      if (collide(".flight .token rect", -2)) found.push("messages cover each other");
+      if (collide(".token .tag", -2)) found.push("messages cover each other");
+      found.push(...all(".flight").flatMap(straysOf));
       if (collide(".heads-of-stage text", 4)) found.push("indexes run together");
       if (all(".node").length === 0 || all(".node .shelf").length === 0) found.push("there is no log");
       if (all(".node .body").some((body) => body.getBoundingClientRect().height < LEAST_NODE))
@@ -74,4 +97,14 @@ export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise
     }
     return found;
   }, keys);
+}
+
+/** The size of the smallest text on the stage as it is rendered, in pixels. */
+export function smallestText(page: Page): Promise<number> {
+  return page.locator(".stage").evaluate(async (stage: SVGSVGElement) => {
+    for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
+    const texts = [...stage.querySelectorAll("text:not(.title), tspan")];
+    const sizes = texts.map((text) => Number.parseFloat(getComputedStyle(text).fontSize));
+    return Math.min(...sizes) * stage.getScreenCTM()!.a;
+  });
 }

@@ -98,19 +98,64 @@ test("the first lesson shows x and its commands, and nothing that only later les
     { hash: "#lesson=agreement", drawers: [] },
   ));
 
-test("an entry in flight has a trail from the leader, and no line from the client", () =>
+test("an entry in flight has an arrow from the leader, and no line from the client", () =>
   visit(
     PROJECTOR,
     async (page) => {
-      const paths = await page
-        .locator(".stage .trail")
-        .evaluateAll((all: SVGPathElement[]) => all.map((path) => path.getPointAtLength(0).y));
-      const row = await page.locator(".node.leader").evaluate((it: SVGGElement) => it.transform.baseVal[0]!.matrix.f);
-      expect(paths).toEqual(Array(4).fill(expect.closeTo(row)));
+      const starts = await page
+        .locator(".stage .route")
+        .evaluateAll((all: SVGPathElement[]) =>
+          all.map((path) => path.getPointAtLength(0).matrixTransform(path.getScreenCTM()!).y),
+        );
+      const { y, height } = (await page.locator(".node.leader .band").boundingBox())!;
+      expect(starts.map((start) => start > y && start < y + height)).toEqual(Array(4).fill(true));
+      expect(await page.locator(".flight .badge").allTextContents()).toEqual(Array(4).fill(await leader(page)));
       expect(await page.locator(".stage .line").count()).toBe(0);
     },
     { hash: "#lesson=replication&step=2", drawers: [] },
   ));
+
+test("the lesson on log repair shows how the next index goes back, and the match index follows", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      const node = page.locator(".stage .node").nth(2);
+      const left = async (selector: string, at = 0) => (await node.locator(selector).nth(at).boundingBox())!.x;
+      expect(await node.locator(".aside").allTextContents()).toEqual(["match 0", "next 11"]);
+      await goTo(page, "#lesson=log-repair&step=5");
+      expect(await node.locator(".aside").allTextContents()).toEqual(["match 4", "next 5"]);
+      expect(Math.abs((await left(".progress .next")) - (await left(".cell", 4)))).toBeLessThan(5);
+      await goTo(page, "#lesson=log-repair&step=7");
+      expect(await node.locator(".aside").allTextContents()).toEqual(["match 11", "next 12"]);
+    },
+    { hash: "#lesson=log-repair&step=3", drawers: [] },
+  ));
+
+test("a partition is a line between its sides, and each node names the nodes that it cannot hear", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      const texts = [...Array(3).fill("cut off from 4, 5"), ...Array(2).fill("cut off from 1, 2, 3")];
+      expect(await page.locator(".unheard").allTextContents()).toEqual(texts);
+      expect(await page.locator(".node:has(.wall) .id").allTextContents()).toEqual(["4"]);
+    },
+    { hash: "#lesson=partition&step=4", drawers: [] },
+  ));
+
+test("a node has a round mark for the keyboard's focus, and never the square of a witness", needs("native-keys"), () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      const outline = () => page.evaluate("getComputedStyle(document.activeElement).outlineStyle");
+      await page.getByRole("button", { name: "Show node 2" }).click();
+      expect(await outline()).toBe("none");
+      for (const _ of ["its power button", "the next node"]) await page.keyboard.press("Tab");
+      expect(await outline()).toBe("none");
+      expect(await page.locator(":focus circle.halo").isVisible()).toBe(true);
+    },
+    { drawers: [] },
+  ),
+);
 
 test("a teacher gives the first three lessons with the keys of a presenter", () =>
   visit(

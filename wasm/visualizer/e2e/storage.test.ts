@@ -33,8 +33,7 @@ const unsaid = (page: Page) => listText(page, "Held back until stored");
 const eventsOf = (page: Page) => listText(page, "Events of this node");
 const nodeOf = (page: Page, id: string) => page.locator(".stage .node").nth(Number(id) - 1);
 const drum = (page: Page, id: string) => nodeOf(page, id).locator(".drum");
-const rowOf = (page: Page, id: string) => page.locator(".logs tbody tr").nth(Number(id) - 1);
-const matchOf = (page: Page, id: string) => rowOf(page, id).locator(".number").nth(1);
+const matchOf = (page: Page, id: string) => page.locator(`.logs .match [data-node="${id}"]`);
 const proposeAtLeader = (page: Page) => page.getByRole("button", { name: "Client: propose" }).click();
 
 test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is not said before", (name, device) =>
@@ -49,7 +48,7 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
     expect(await stick(page).getAttribute("aria-pressed")).toBe("true");
     await proposeAtLeader(page);
     await stepUntil(page, async () => (await drum(page, other).locator("text").first().innerHTML()) === "1");
-    expect(await onTheWay(page)).toBe("entry 3");
+    expect(await onTheWay(page)).toBe("entry 3 (x = 7)");
     expect(await unsaid(page)).toBe("that it has entry 3");
     expect(await drum(page, other).getAttribute("class")).toMatch(/busy stuck/);
     expect(await page.locator("svg.stage").getAttribute("aria-label")).toMatch(
@@ -76,7 +75,7 @@ test("a crash loses what was on its way to the disk, or a part of it", () =>
     await select(page, other);
     await stick(page).click();
     await page.getByRole("button", { name: "×10" }).click();
-    await stepUntil(page, async () => (await onTheWay(page)) === "entries 3 to 12");
+    await stepUntil(page, async () => (await onTheWay(page)) === "entries 3 to 12 (x = 7 to x = 16)");
     await page.getByLabel(/stored by then/).selectOption({ label: "5 of 10 entries" });
     await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect((await roles(page))[other]).toBe("down");

@@ -17,6 +17,8 @@ export const ADDRESS = pathToFileURL(variable("RAFTBARE_PAGE")).href;
 
 export const DESKTOP = { viewport: { width: 1380, height: 900 } } as const;
 export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true } as const;
+/** What a browser's bars leave of that screen. */
+export const LOW_PHONE = { ...PHONE, viewport: { width: 390, height: 664 } } as const;
 
 /** For what must work on both: their names, and what they are. */
 export const DEVICES = [

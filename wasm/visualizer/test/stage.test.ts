@@ -4,11 +4,11 @@ import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { stepEvent } from "../src/engine/steps.js";
 import { clientView } from "../src/model/client.js";
-import { along, arc, polygon } from "../src/model/geometry.js";
-import { cellColumns, indexLabels, layOut, link, rowY } from "../src/model/layout.js";
+import { type Place, arc, polygon, termColour } from "../src/model/geometry.js";
+import { cellColumns, indexLabels, layOut, rowY } from "../src/model/layout.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable, stageText } from "../src/model/stage.js";
-import { spread, tokenBox } from "../src/model/tokens.js";
+import { type Token, type Trip, placeTokens, route } from "../src/model/traffic.js";
 import { started } from "./tools.js";
 
 function values(run: Run): (string | undefined)[] {
@@ -40,7 +40,8 @@ describe("the layout", () => {
       expect(2 * radius).toBeLessThan(rowHeight);
       const edges = [0, network.x, nodeX - radius, nodeX + radius, log.x, log.x + log.width, value.x, powerX, width];
       expect(edges).toEqual(edges.toSorted((one, other) => one - other));
-      expect(along(link(layout, 0, count - 1, count), 0.5).x).toBeGreaterThanOrEqual(network.x - 0.01);
+      const corners = route(layout, { caller: 0, callee: count - 1, isResponse: false }, count);
+      expect(Math.min(...corners.map(({ x }) => x))).toBeGreaterThanOrEqual(network.x);
     }
   });
 
@@ -65,38 +66,93 @@ describe("the layout", () => {
       return indexLabels(layout, new Map(columns.map((column, at) => [first + at, column]))).map(([index]) => index);
     };
     expect(labelled(1_140, 101)).toHaveLength(13);
-    expect(labelled(374, 11)).toEqual([13, 15, 17, 19, 21, 23]);
-    expect(labelled(374, 10_001)).toEqual([10_004, 10_008, 10_012]);
+    expect(labelled(374, 11)).toEqual([12, 14, 16, 18, 20, 22]);
+    expect(labelled(374, 10_001)).toEqual([10_006, 10_011]);
   });
 
-  test.each(rooms)("keeps the messages of a broadcast apart and on the stage in %i by %i pixels", (width, height) => {
-    const layout = layOut(width, height, 9);
-    const rows = [...Array(9).keys()];
-    for (const from of rows) {
-      for (let share = 0; share <= 1; share += 0.125) {
-        const places = rows.filter((to) => to !== from).map((to) => along(link(layout, from, to, 9), share));
-        const boxes = spread(
-          layout,
-          places.map((place) => tokenBox(layout, "vote?", place)),
-        );
-        for (const box of boxes) {
-          const touching = boxes.filter(
-            ({ x, y }) => Math.abs(x - box.x) < box.width && Math.abs(y - box.y) < box.height,
-          );
-          expect(touching).toEqual([box]);
-          expect(box.y).toBeGreaterThan(layout.top);
-          expect(box.y).toBeLessThan(layout.height);
+  /** The messages of a broadcast, or the responses to it. */
+  function broadcast(caller: number, count: number, share: number, isResponse: boolean): Trip[] {
+    const callees = [...Array(count).keys()].filter((row) => row !== caller);
+    return callees.map((callee) => ({
+      caller,
+      callerId: caller + 1,
+      callee,
+      isResponse,
+      share,
+      word: isResponse ? "yes" : "vote?",
+    }));
+  }
+
+  function overlap(one: Token, other: Token): boolean {
+    return Math.abs(one.x - other.x) < (one.width + other.width) / 2 && Math.abs(one.y - other.y) < one.height;
+  }
+
+  test.each(rooms)("keeps messages apart, and out of the rows of other nodes, in %i by %i pixels", (width, height) => {
+    for (const count of [3, 5, 7, 9]) {
+      const layout = layOut(width, height, count);
+      for (let caller = 0; caller < count; caller += 1) {
+        for (let share = 0; share <= 1; share += 0.25) {
+          // Two rival candidates, with their requests and the responses.
+          const trips = [false, true].flatMap((isResponse) => [
+            ...broadcast(caller, count, share, isResponse),
+            ...broadcast((caller + 1) % count, count, 0.5, isResponse),
+          ]);
+          const tokens = placeTokens(layout, trips);
+          const misplaced = tokens.filter((token, at) => {
+            const isInRow =
+              Math.abs(token.y - rowY(layout, trips[at]!.callee)) + token.height / 2 <= layout.rowHeight / 2;
+            const isInFront = token.x >= token.width / 2 && token.x + token.width / 2 < layout.nodeX - layout.radius;
+            return !isInRow || !isInFront || tokens.some((other) => other !== token && overlap(token, other));
+          });
+          expect(misplaced).toEqual([]);
         }
       }
     }
   });
 
-  test("leaves messages on their links if they are apart, or too many to separate", () => {
+  test.each(rooms)(
+    "moves a word along an arrow from its sender to its receiver in %i by %i pixels",
+    (width, height) => {
+      const layout = layOut(width, height, 7);
+      const rowAt = ({ y }: Place): number => Math.floor((y - layout.top) / layout.rowHeight);
+      for (const isResponse of [false, true]) {
+        const trips = broadcast(2, 7, 0.2, isResponse);
+        const [early, late] = [placeTokens(layout, trips), placeTokens(layout, broadcast(2, 7, 0.8, isResponse))];
+        for (const [at, trip] of trips.entries()) {
+          const corners = route(layout, trip, 7);
+          const [start, end] = [corners[0]!, corners.at(-1)!];
+          expect([rowAt(start), rowAt(end)]).toEqual(isResponse ? [trip.callee, 2] : [2, trip.callee]);
+          expect(early[at]).toMatchObject({ text: isResponse ? "yes to 3" : "vote?", y: (isResponse ? start : end).y });
+          expect(Math.sign(late[at]!.x - early[at]!.x)).toBe(isResponse ? -1 : 1);
+        }
+      }
+    },
+  );
+
+  test("keeps messages on their lane if they are too many to separate", () => {
     const layout = layOut(1_140, 480, 5);
-    for (const heights of [[300, 100], Array<number>(60).fill(200)]) {
-      const boxes = heights.map((y) => tokenBox(layout, "yes", { x: 200, y }));
-      expect(spread(layout, boxes)).toEqual(boxes);
+    const trips = Array.from({ length: 60 }, () => broadcast(0, 2, 0.5, false)[0]!);
+    for (const { x, text } of placeTokens(layout, trips)) {
+      expect(text).toBeUndefined();
+      expect(x).toBeGreaterThan(layout.network.x);
+      expect(x).toBeLessThan(layout.network.x + layout.network.width);
     }
+  });
+
+  test.each(["snapshot", "11 entries", "‖ x = 17"])("has room for %s on a phone", (word) => {
+    const trip = { ...broadcast(0, 2, 0.5, false)[0]!, word };
+    expect(placeTokens(layOut(374, 490, 3), [trip])[0]!.text).toBe(word.replace(" = ", "="));
+  });
+
+  test("keeps a word readable among many heartbeats", () => {
+    const [word] = broadcast(0, 2, 0.5, false);
+    const hearts = Array.from({ length: 20 }, (_, at) => ({ ...word!, share: at / 20, word: undefined }));
+    expect(placeTokens(layOut(374, 490, 3), [word!, ...hearts])[0]!.text).toBe("vote?");
+  });
+
+  test("gives each of the first twelve terms its own colour", () => {
+    const colours = Array.from({ length: 12 }, (_, term) => termColour(term));
+    expect(new Set(colours).size).toBe(12);
   });
 
   test("draws arcs and polygons", () => {

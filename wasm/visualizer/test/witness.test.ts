@@ -64,7 +64,7 @@ describe("the lesson on the witness", () => {
       expect.arrayContaining([
         "Witness 3 stores term 2, its vote for 2 and no position.",
         "Witness 3 stands in for a server: it stores position 2/6, but not the entry.",
-        "The command at 2/6 is committed: a majority has stored it, or its position.",
+        "x = 9 is committed: a majority has stored it, or its position.",
         "3 would not vote for 1: it has stored position 2/6, and the log of 1 ends at 1/4.",
       ]),
     );

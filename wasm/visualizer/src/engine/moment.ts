@@ -1,4 +1,5 @@
 import { Cluster, type ClusterState, type CommitStatus, type WitnessRecord } from "raftbare/simulator";
+import type { Span } from "./commands.js";
 
 /** Something that a client or an operator has asked for. */
 export interface Request {
@@ -37,6 +38,8 @@ export interface Done {
   readonly at: number;
   readonly line: number;
   readonly text: string;
+  /** The entries that it stores or sends. */
+  readonly span: Span | undefined;
   readonly isSkipped: boolean;
 }
 
@@ -60,7 +63,7 @@ export interface Story {
   /** How many notes, actions and requests there were. */
   counts: { notes: number; done: number; requests: number };
   ballots: Map<number, Ballot>;
-  /** The next index of each follower, by `leader>follower`: where the newest call ended. */
+  /** The index at which the newest call to each follower began, by `leader>follower`. */
   next: Map<string, number>;
   requests: readonly Request[];
   /** The committed commands, in log order. */

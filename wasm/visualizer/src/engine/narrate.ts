@@ -7,6 +7,7 @@ import {
   formatPosition,
   messageKind,
 } from "raftbare/simulator";
+import { withCommand } from "./commands.js";
 import type { Moment } from "./moment.js";
 import { addNote } from "./notes.js";
 import { END, isAlone, isWitnessed, narrateWitnesses, positionFor } from "./witness.js";
@@ -46,7 +47,12 @@ export function narrate(moment: Moment, step: Step): void {
       addNote(moment, "disk", [id, Number(lost)], text);
     }
     if (node.role === "leader" && before.commitIndex < node.commitIndex && before.role === "leader") {
-      addNote(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: ${reasonToCommit(moment, node)}.`);
+      // A leader only commits up to an entry of its own term.
+      const last = withCommand(
+        `index ${node.commitIndex}`,
+        moment.commands.get(`${node.currentTerm}/${node.commitIndex}`),
+      );
+      addNote(moment, "log", [id], `${id} commits up to ${last}: ${reasonToCommit(moment, node)}.`);
     }
   }
 }
@@ -240,7 +246,7 @@ function narrateAppend(moment: Moment, { lastPosition: was }: NodeSummary, to: n
       moment,
       "log",
       [to, from],
-      `${to} drops its entries that differ from those of the leader ${from}, up to ${formatPosition(was)}.`,
+      `${to} drops its entries that differ from those of the leader ${from}, up to ${moment.commands.get(formatPosition(was)) ?? formatPosition(was)}.`,
     );
   } else if (lastPosition.index === was.index) {
     addNote(moment, "log", [to, from], `${to} rejects entries from ${from}: it is missing the entry before them.`);

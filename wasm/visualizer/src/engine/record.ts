@@ -1,4 +1,5 @@
 import { type Action, LogPosition, formatAction, formatPosition } from "raftbare/simulator";
+import { commandsText, spanOfAction } from "./commands.js";
 import type { Done, Moment, NodeEvent, Request } from "./moment.js";
 import { newest, addNote } from "./notes.js";
 import { isAlone, isWitnessed } from "./witness.js";
@@ -13,7 +14,8 @@ export function recordActions(moment: Moment, id: number, actions: readonly Acti
   for (const action of actions) {
     moment.counts.done += 1;
     const { now: at, lines: line } = moment;
-    const done: Done = { number: moment.counts.done, at, line, text: formatAction(action), isSkipped };
+    const [text, span] = [formatAction(action), spanOfAction(action)];
+    const done: Done = { number: moment.counts.done, at, line, text, span, isSkipped };
     moment.done.set(id, newest(moment.done.get(id) ?? [], done, MAX_DONE));
   }
 }
@@ -106,11 +108,13 @@ function recordStatus(
   const isOne = first === last;
   const what = kind === "config" ? "The change" : isOne ? "The command" : `${requests.length} commands,`;
   const where = isOne ? `at ${place(first)} is` : `${place(first)} to ${place(last)}, are`;
+  const named = commandsText({ first: place(first), last: place(last), count: requests.length }, moment.commands);
+  const subject = named === undefined ? `${what} ${where}` : `${named} ${isOne ? "is" : "are"}`;
   const [it, its] = isOne ? ["it", "its"] : ["them", "their"];
   const { term, index } = last.position!;
   const stored = isAlone(moment, term, index)
     ? `a leader that goes on alone has stored ${it}`
     : `a majority has stored ${it}${isWitnessed(moment, term, index) ? `, or ${its} position` : ""}`;
   const why = status === "committed" ? stored : `entries of another leader took ${its} place`;
-  addNote(moment, "client", [first.node], `${what} ${where} ${status}: ${why}.`);
+  addNote(moment, "client", [first.node], `${subject} ${status}: ${why}.`);
 }

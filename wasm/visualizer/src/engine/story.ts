@@ -50,8 +50,7 @@ function follow(moment: Moment, step: Step): void {
 
 function recordNextIndex(moment: Moment, { from, to, payload }: Flight): void {
   if (payload.type !== "message" || payload.message.type !== "appendEntriesCall") return;
-  const { prevPosition, length } = payload.message.entries;
-  moment.next.set(`${from}>${to}`, Number(prevPosition.index) + Number(length) + 1);
+  moment.next.set(`${from}>${to}`, Number(payload.message.entries.prevPosition.index) + 1);
 }
 
 function recordDetail(moment: Moment, line: string, event: ScriptEvent): void {

@@ -57,6 +57,8 @@ export interface Lesson {
   readonly section: string;
   /** Whether the stage omits what later lessons explain: terms, indexes, and entries other than commands. */
   readonly isSimplified?: boolean;
+  /** Whether the stage shows the leader's match index and next index for each follower. */
+  readonly showsProgress?: boolean;
   readonly steps: readonly Step[];
   readonly exercise: Exercise;
 }

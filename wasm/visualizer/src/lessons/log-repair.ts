@@ -33,6 +33,7 @@ export const logRepair: Lesson = {
   name: "log-repair",
   title: "Repairing logs",
   section: "§5.3, figure 7",
+  showsProgress: true,
   steps: [
     {
       says: "After many crashes of [[leaders|leader]], the seven copies of the [[log]] differ.",
@@ -56,7 +57,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "The new leader sends an entry of term 8, and names the entry before it.",
-      more: "A [[follower]] accepts new entries only if it has that same entry. So two logs that agree at one index agree at all earlier ones.",
+      more: "It sends from its next index for each [[follower]], the blue flag. A follower accepts only if it has the entry before that flag.",
       plot: [wait(7)],
       nodes: [1],
       speed: 0.005,
@@ -71,8 +72,8 @@ export const logRepair: Lesson = {
       code: { excerpt: tryPosition, lines: ["last_position_within", "at_least_committed"] },
     },
     {
-      says: "The leader goes back to where the logs agree, and sends all that follows.",
-      more: "Nodes 2 and 3 only lacked entries, and soon have them all.",
+      says: "The next index goes back to where the logs agree, and the leader sends the rest.",
+      more: "The green bar ends at the match index, up to which the leader knows that a log agrees. Logs that agree at one index agree at all earlier ones.",
       plot: [until(areLike1(2, 3))],
       nodes: [2, 3],
       speed: 0.01,
@@ -88,7 +89,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "All running nodes have the same log, and everything is committed.",
-      more: "The leader itself has dropped nothing: a leader only adds to its log.",
+      more: "Their match indexes have reached the end. The leader itself has dropped nothing: a leader only adds to its log.",
       plot: [wait(90)],
     },
   ],

@@ -1,4 +1,5 @@
 import { parseLog } from "raftbare/simulator";
+import type { Commands } from "../engine/commands.js";
 import type { Note } from "../engine/moment.js";
 import type { Trace } from "../engine/trace.js";
 import { parseNode, payloadOf } from "../engine/recording.js";
@@ -29,7 +30,7 @@ export function markOf(trace: Trace, row: number): MarkKind | undefined {
 }
 
 /** A row in words. */
-export function describeRow(trace: Trace, row: number): string {
+export function describeRow(trace: Trace, row: number, commands?: Commands): string {
   const node = trace.node(row);
   switch (trace.kind(row)) {
     case "start":
@@ -45,7 +46,7 @@ export function describeRow(trace: Trace, row: number): string {
     case "state":
       return describeState(trace, row);
     default:
-      return describeMessage(trace, row);
+      return describeMessage(trace, row, commands);
   }
 }
 
@@ -95,7 +96,7 @@ export function fateOf(trace: Trace, row: number): MessageFate {
   return { send, end, isLost, isCopy: trace.isCopy(row), isLate: !isLost && duration > LATE * trace.usual };
 }
 
-function describeMessage(trace: Trace, row: number): string {
+function describeMessage(trace: Trace, row: number, commands: Commands | undefined): string {
   const { send, end, isLost, isCopy, isLate } = fateOf(trace, row);
   const from = send === undefined ? "somebody" : trace.node(send);
   const to = trace.to(send ?? row) ?? trace.node(row);
@@ -106,7 +107,7 @@ function describeMessage(trace: Trace, row: number): string {
   if (isCopy) facts.push("doubled");
   if (isLate) facts.push("late");
   const isOfWitness = [from, to].some((id) => trace.witnesses.has(Number(id)));
-  return `${from} to ${to}: ${payloadText(payloadOf(trace.text(row)), isOfWitness)} (${facts.join(", ")})`;
+  return `${from} to ${to}: ${payloadText(payloadOf(trace.text(row)), isOfWitness, commands)} (${facts.join(", ")})`;
 }
 
 const NOTE_KINDS: Record<MarkKind, Note["kind"]> = {

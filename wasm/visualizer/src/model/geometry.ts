@@ -4,29 +4,24 @@ export interface Place {
   readonly y: number;
 }
 
-/** A cubic Bézier curve. */
-export type Curve = readonly [Place, Place, Place, Place];
+const BEND = 12;
 
-/** Returns the point at a fraction of a curve. */
-export function along(curve: Curve, share: number): Place {
-  const rest = 1 - share;
-  const weights = [rest ** 3, 3 * rest ** 2 * share, 3 * rest * share ** 2, share ** 3];
-  const sum = (axis: keyof Place): number => curve.reduce((all, place, at) => all + place[axis] * weights[at]!, 0);
-  return { x: round(sum("x")), y: round(sum("y")) };
-}
-
-/** The beginning of a curve, up to a fraction, bent so that it ends at `end`. */
-export function trail([start, first, second]: Curve, share: number, end: Place): Curve {
-  const mix = (from: Place, to: Place): Place => ({
-    x: from.x + share * (to.x - from.x),
-    y: from.y + share * (to.y - from.y),
-  });
-  return [start, mix(start, first), mix(mix(start, first), mix(first, second)), end];
-}
-
-export function curvePath(curve: Curve): string {
-  const [start, ...others] = curve.map(({ x, y }) => `${round(x)} ${round(y)}`);
-  return `M ${start} C ${others.join(" ")}`;
+/** The path of an arrow along corners, which are rounded. */
+export function arrowPath(corners: readonly Place[]): string {
+  const places = corners.filter(({ x, y }, at) => x !== corners[at - 1]?.x || y !== corners[at - 1]?.y);
+  const text = ({ x, y }: Place): string => `${round(x)} ${round(y)}`;
+  const towards = (from: Place, to: Place): string => {
+    const share = Math.min(0.5, BEND / Math.hypot(to.x - from.x, to.y - from.y));
+    return text({ x: from.x + share * (to.x - from.x), y: from.y + share * (to.y - from.y) });
+  };
+  const bends = places
+    .slice(1, -1)
+    .map((place, at) => `L ${towards(place, places[at]!)} Q ${text(place)} ${towards(place, places[at + 2]!)}`);
+  const [before, end] = [places.at(-2)!, places.at(-1)!];
+  const [dx, dy] = [Math.sign(end.x - before.x), Math.sign(end.y - before.y)];
+  const back = (length: number, aside: number): string =>
+    text({ x: end.x - dx * length - dy * aside, y: end.y - dy * length + dx * aside });
+  return `M ${text(places[0]!)} ${bends.join(" ")} L ${text(end)} M ${back(8, 5)} L ${text(end)} L ${back(8, -5)}`;
 }
 
 /** The path of an arc from the top, clockwise, over this share of the circle. */
@@ -50,7 +45,7 @@ function round(value: number): number {
   return Math.round(value * 100) / 100;
 }
 
-/** Which of eight colours a term has. */
+/** The colour of a term. Term 0 is grey, and later terms take turns with eleven colours. */
 export function termColour(term: bigint | number): number {
-  return Number(BigInt(term) % 8n);
+  return Number((BigInt(term) - 1n) % 11n) + 1;
 }

@@ -1,4 +1,4 @@
-import type { Curve, Place } from "./geometry.js";
+import type { Place } from "./geometry.js";
 
 /** A vertical strip of the stage. */
 export interface Column {
@@ -8,7 +8,7 @@ export interface Column {
 
 /**
  * The places on the stage. Each node has a row: its shape, its role above its log, its value and its power button.
- * Messages travel on curves to the left of the nodes. All lengths are in units, of which text has 13 to 24.
+ * Messages travel on lanes to the left of the nodes. All lengths are in units, of which text has 13 to 24.
  */
 export interface Layout {
   /** Pixels in a unit. */
@@ -34,10 +34,10 @@ export interface Layout {
 
 /** The units that each of the two arrangements needs. */
 const WIDE = { width: 1_040, head: 30, row: 82, crowdedRow: 64, highestRow: 130 };
-const NARROW = { width: 420, head: 80, row: 60, crowdedRow: 52, highestRow: 116 };
+const NARROW = { width: 420, head: 58, row: 41, crowdedRow: 40, highestRow: 116 };
 
 /** From this number of pixels on, the wide arrangement is readable. */
-const MIN_WIDE = 780;
+const MIN_WIDE = 870;
 
 /** The narrow arrangement grows no further than this, and gives any other width to the logs. */
 const MAX_NARROW_SCALE = 1.15;
@@ -59,18 +59,18 @@ export function layOut(pixelWidth: number, pixelHeight: number, count: number): 
 type Columns = Omit<Layout, "scale" | "width" | "height" | "isNarrow" | "top" | "rowHeight">;
 
 function wide(width: number, top: number, rowHeight: number, count: number): Columns {
-  const radius = Math.floor(Math.min(36, rowHeight * 0.33));
-  const network = { x: 150, width: Math.round(width * 0.14) };
-  const nodeX = network.x + network.width + radius + 10;
-  const logX = nodeX + radius + 22;
-  const value = { x: width - 166, width: 112 };
+  const radius = Math.floor(Math.min(30, rowHeight * 0.33));
+  const network = { x: 120, width: Math.round(Math.min(340, width * 0.34 - 132)) };
+  const nodeX = network.x + network.width + radius + 6;
+  const logX = nodeX + radius + 16;
+  const value = { x: width - 148, width: 102 };
   return {
-    client: { x: 66, y: top + (count * rowHeight) / 2 - 24 },
+    client: { x: 56, y: top + (count * rowHeight) / 2 - 24 },
     radius,
     nodeX,
-    powerX: width - 26,
+    powerX: width - 23,
     network,
-    log: { x: logX, width: value.x - 14 - logX },
+    log: { x: logX, width: value.x - 10 - logX },
     value,
     cellY: 11,
     cellHeight: Math.min(58, rowHeight - 31),
@@ -78,51 +78,27 @@ function wide(width: number, top: number, rowHeight: number, count: number): Col
 }
 
 function narrow(width: number, top: number, rowHeight: number): Columns {
-  const radius = Math.floor(Math.min(24, rowHeight * 0.31));
-  const network = { x: 14, width: Math.round(width * 0.125) };
-  const nodeX = network.x + network.width + radius + 8;
-  const logX = nodeX + radius + 14;
-  const value = { x: width - 104, width: 64 };
+  const radius = Math.floor(Math.min(20, rowHeight * 0.35));
+  const network = { x: 4, width: Math.round(width * 0.25) };
+  const nodeX = network.x + network.width + radius + 4;
+  const logX = nodeX + radius + 10;
+  const value = { x: width - 94, width: 58 };
   return {
-    client: { x: 34, y: top - 54 },
+    client: { x: 20, y: top - 39 },
     radius,
     nodeX,
-    powerX: width - 20,
+    powerX: width - 18,
     network,
-    log: { x: logX, width: value.x - 6 - logX },
+    log: { x: logX, width: value.x - 5 - logX },
     value,
-    cellY: 9,
-    cellHeight: Math.min(42, rowHeight - 26),
+    cellY: 8,
+    cellHeight: Math.min(42, rowHeight - 20),
   };
 }
 
 /** The middle of a row. */
 export function rowY({ top, rowHeight }: Layout, row: number): number {
   return top + (row + 0.5) * rowHeight;
-}
-
-/** Where messages leave and reach a node. */
-function port(layout: Layout, row: number): Place {
-  return { x: layout.network.x + layout.network.width, y: rowY(layout, row) };
-}
-
-/** The link between two of `count` rows. The farther apart they are, the wider it swings. */
-export function link(layout: Layout, from: number, to: number, count: number): Curve {
-  const [start, end] = [port(layout, from), port(layout, to)];
-  const reach = 0.2 + (0.8 * Math.abs(to - from)) / Math.max(1, count - 1);
-  // A curve swings three quarters as far as its control points.
-  const x = start.x - (layout.network.width * reach) / 0.75;
-  return [start, { x, y: start.y }, { x, y: end.y }, end];
-}
-
-/** The way from the client to a row. */
-export function clientLink(layout: Layout, row: number): Curve {
-  const { client, isNarrow } = layout;
-  const end = port(layout, row);
-  if (isNarrow) return [{ x: client.x, y: client.y + 22 }, { x: client.x, y: end.y }, { x: client.x, y: end.y }, end];
-  const start = { x: client.x + 34, y: client.y };
-  const x = (start.x + end.x) / 2;
-  return [start, { x, y: start.y }, { x, y: end.y }, end];
 }
 
 /** The longest texts in the cells of one index, in characters. A cell without a text shows only its term. */

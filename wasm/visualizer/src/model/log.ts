@@ -35,6 +35,7 @@ export interface Row {
   readonly last: number;
   readonly commit: number;
   readonly match: number | undefined;
+  /** As in the paper, it only passes an entry that the follower has acknowledged, or that a later call follows. */
   readonly next: number | undefined;
   /** The cells in the window, by index. */
   readonly cells: ReadonlyMap<number, Cell>;
@@ -101,6 +102,7 @@ function row(
   const commit = Number(node?.commitIndex ?? 0n);
   const isLeader = server.id === leader?.id;
   const match = leader?.node?.matchIndexes.get(server.id);
+  const sent = isLeader ? undefined : next.get(`${leader?.id}>${server.id}`);
   const cells = new Map<number, Cell>();
   for (let index = from; index <= to; index += 1) {
     const cell = cellAt(server, leader, index, commit);
@@ -114,7 +116,7 @@ function row(
     last: Number(log.lastPosition.index),
     commit,
     match: isLeader || match === undefined ? undefined : Number(match),
-    next: isLeader ? undefined : next.get(`${leader?.id}>${server.id}`),
+    next: sent && Math.max(sent, Number(match ?? 0n) + 1),
     cells,
   };
 }

@@ -37,6 +37,8 @@ export interface StageRow {
   /** The last index that its snapshot stands for. */
   readonly snapshot: number;
   readonly last: number;
+  /** The leader's indexes for this node. */
+  readonly progress: { readonly match: number; readonly next: number } | undefined;
   /** Of a witness: its one position, and the later indexes for which it counts. */
   readonly witnessed:
     | { readonly term: number; readonly index: number; readonly label: string; readonly counted: readonly number[] }
@@ -80,6 +82,7 @@ export function stageTable(
       })),
       snapshot: row.snapshot,
       last: row.last,
+      progress: row.next === undefined ? undefined : { match: row.match ?? 0, next: row.next },
       witnessed: witnessedOf(row),
       value: hasValue ? (isRecording ? String(row.commit) : valueAt(moment, server.applied)) : undefined,
     };
@@ -97,7 +100,7 @@ export function stageTable(
   return { rows: stageRows, indexes };
 }
 
-function captionOf({ kind, term, voters }: Cell): string[] {
+export function captionOf({ kind, term, voters }: Cell): string[] {
   if (kind === "command") return [];
   return kind === "term" ? ["term", `${term}`] : ["nodes", ...voters].slice(-2);
 }

@@ -8,6 +8,7 @@ import {
   formatPosition,
   messageKind,
 } from "raftbare/simulator";
+import { type Commands, commandsText, spanOf } from "../engine/commands.js";
 import { END } from "../engine/witness.js";
 import type { CrashChoice } from "./storage.js";
 
@@ -60,12 +61,19 @@ export function flightKind(payload: Payload): FlightKind {
   }
 }
 
+export function isResponse(payload: Payload): boolean {
+  return flightKind(payload).endsWith("reply");
+}
+
+/** A message in a list: its commands, or its word on the stage. */
+export function flightGist(payload: Payload, commands: Commands): string {
+  const isAppend = payload.type === "message" && payload.message.type === "appendEntriesCall";
+  const named = isAppend ? commandsText(spanOf(payload.message.entries), commands) : undefined;
+  return named ?? flightLabel(payload, commands, false) ?? (isResponse(payload) ? "response" : "heartbeat");
+}
+
 /** A message in a word. Heartbeats and replies to them are too many to have one. */
-export function flightLabel(
-  payload: Payload,
-  commands: ReadonlyMap<string, string>,
-  isSimplified: boolean,
-): string | undefined {
+export function flightLabel(payload: Payload, commands: Commands, isSimplified: boolean): string | undefined {
   if (payload.type === "snapshot") return "snapshot";
   const { message } = payload;
   switch (message.type) {
@@ -87,7 +95,7 @@ export function flightLabel(
 }
 
 /** Describes a message in the first person. A witness gets and acknowledges positions in the place of entries. */
-export function payloadText(payload: Payload, isOfWitness = false): string {
+export function payloadText(payload: Payload, isOfWitness = false, commands: Commands = new Map()): string {
   if (payload.type === "snapshot")
     return `Here is my snapshot, up to ${payload.position.term}/${payload.position.index}.`;
   const { message } = payload;
@@ -118,9 +126,9 @@ export function payloadText(payload: Payload, isOfWitness = false): string {
         const task = index === 0n ? "You need no position" : `Store position ${term}/${index}`;
         return `I lead in term ${message.term}. ${task}.`;
       }
-      const what = entries.isEmpty
-        ? "I lead"
-        : `Take ${entries.length} ${entries.length === 1 ? "entry" : "entries"} after ${term}/${index}`;
+      const counted = `${entries.length} ${entries.length === 1 ? "entry" : "entries"}`;
+      const named = commandsText(spanOf(entries), commands) ?? counted;
+      const what = entries.isEmpty ? "I lead" : `Take ${named} after ${term}/${index}`;
       return `${what} in term ${message.term}; all up to ${message.commitIndex} is committed.`;
     }
     case "appendEntriesReply":
@@ -134,8 +142,8 @@ export function payloadText(payload: Payload, isOfWitness = false): string {
   }
 }
 
-/** Describes an action in plain words. */
-export function actionWords(name: string): string {
+/** Describes an action in plain words, with the commands that it stores or sends. */
+export function actionWords(name: string, commands: string | undefined): string {
   switch (name.split(" ")[0]) {
     case "SetElectionTimeout":
       return "restart the timer";
@@ -144,11 +152,11 @@ export function actionWords(name: string): string {
     case "SaveVotedFor":
       return "store the vote";
     case "BroadcastMessage":
-      return "send to all others";
+      return `send ${commands ?? "a message"} to all others`;
     case "AppendLogEntries":
-      return "store entries";
+      return `store ${commands ?? "entries"}`;
     case "SendMessage":
-      return `send to ${name.split(" ")[1]}`;
+      return `send ${commands ?? "a message"} to ${name.split(" ")[1]}`;
     case "InstallSnapshot":
       return `send a snapshot to ${name.split(" ")[1]}`;
     default:

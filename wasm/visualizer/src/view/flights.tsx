@@ -1,11 +1,17 @@
-import type { Flight } from "raftbare/simulator";
+import { type Flight, messageKind } from "raftbare/simulator";
 import { progress } from "../engine/flight.js";
-import { flightText, payloadText } from "../model/words.js";
+import { flightGist, flightText, payloadText } from "../model/words.js";
 import { pointing } from "./pointing.js";
 import { Acts } from "./read-only.js";
 import { act, inspect, selectedFlight, view } from "./store.js";
 
 const LATER_US = 50_000;
+
+/** The name of a message's type in the API. */
+function typeName({ payload }: Flight): string {
+  const name = payload.type === "message" ? messageKind(payload.message) : "installSnapshot";
+  return name[0]!.toUpperCase() + name.slice(1);
+}
 
 function Buttons({ flight }: { flight: Flight }) {
   const does = (what: "deliver" | "lose" | "duplicate" | "hold" | "release") => (): void =>
@@ -55,12 +61,19 @@ export function Flights() {
             <b>
               {selected.from} → {selected.to}
             </b>{" "}
-            {payloadText(selected.payload, shown.witnesses.has(selected.from) || shown.witnesses.has(selected.to))}
+            {payloadText(
+              selected.payload,
+              shown.witnesses.has(selected.from) || shown.witnesses.has(selected.to),
+              shown.commands,
+            )}
           </p>
-          <code>{flightText(selected, shown.witnesses)}</code>
           <Acts>
             <Buttons flight={selected} />
           </Acts>
+          <details>
+            <summary>Wire format</summary>
+            <code>{flightText(selected, shown.witnesses)}</code>
+          </details>
         </div>
       )}
       <ul tabIndex={0} aria-label="List of messages" {...pointing}>
@@ -75,7 +88,7 @@ export function Flights() {
               <b>
                 {flight.from} → {flight.to}
               </b>{" "}
-              {flightText(flight, shown.witnesses).replace(/^\d+ < \d+ /, "")}
+              {flightGist(flight.payload, shown.commands)} <small>{typeName(flight)}</small>
             </button>
             <meter aria-label="How far it has come" min={0} max={1} value={progress(flight, now)} />
           </li>

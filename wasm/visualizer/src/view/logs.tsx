@@ -1,90 +1,94 @@
 import { signal } from "@preact/signals";
 import { type Cell, cellText, logTable, type Row, type Witnessed } from "../model/log.js";
 import { termColour } from "../model/geometry.js";
+import { captionOf } from "../model/stage.js";
 import { positionText } from "../model/words.js";
 import { proposeToLeader } from "./acts.js";
 import { Acts } from "./read-only.js";
 import { view } from "./store.js";
 
-/** How many entries are side by side, and the last of them; undefined follows the end. */
-const WIDTH = 24;
+/** How many entries are listed, and the last of them; undefined follows the end. */
+const LENGTH = 24;
 const lastShown = signal<number | undefined>(undefined);
 
-const LETTER = { command: "", term: "T", clusterConfig: "C" } as const;
+/** With more nodes than this, commands are written without spaces. */
+const MAX_ROOMY = 5;
 
-function EntryCell({ cell, row, index }: { cell: Cell | undefined; row: Row; index: number }) {
-  const edges = `${row.match === index ? " match" : ""}${row.next === index ? " next" : ""}`;
-  if (index <= row.snapshot)
-    return <td class={`snapshot${index === row.snapshot ? " edge" : ""}${edges}`} title="in the snapshot" />;
-  if (cell === undefined) return <td class={`empty${edges}`} />;
+/** An entry as on the stage: its command, or what Raft has it for, or else its term. */
+function Entry({ cell, command }: { cell: Cell; command: string | undefined }) {
+  const isTight = view.value.ids.length > MAX_ROOMY;
+  const text = isTight ? command?.replace(" = ", "=") : command;
+  return (
+    <span class={isTight ? "tight" : ""}>
+      {text ?? (captionOf(cell).join(cell.kind === "term" && !isTight ? " " : "\n") || cell.term)}
+      {text !== undefined && <sup>{cell.term}</sup>}
+      {cell.isDivergent && (
+        <i role="img" aria-label="diverges">
+          ≠
+        </i>
+      )}
+    </span>
+  );
+}
+
+function ServerCell({ log, index }: { log: Row; index: number }) {
+  if (index <= log.snapshot) {
+    return (
+      <td class={index === log.snapshot ? "snapshot edge" : "snapshot"} data-node={log.id} title="in the snapshot" />
+    );
+  }
+  const cell = log.cells.get(index);
+  if (cell === undefined) return <td />;
   const classes = ["entry", `term-${termColour(cell.term)}`];
   if (cell.isCommitted) classes.push("committed");
   if (cell.isUnstored) classes.push("unstored");
   if (cell.isDivergent) classes.push("divergent");
   if (cell.isDropped) classes.push("dropped");
+  const command = view.value.moment.commands.get(`${cell.term}/${cell.index}`);
   return (
-    <td
-      class={classes.join(" ") + edges}
-      title={cellText(cell, view.value.moment.commands.get(`${cell.term}/${cell.index}`))}
-    >
-      <span>
-        {cell.term}
-        <sup>{LETTER[cell.kind]}</sup>
-        {cell.isDivergent && (
-          <i role="img" aria-label="diverges">
-            ≠
-          </i>
-        )}
-      </span>
+    <td class={classes.join(" ")} data-node={log.id} title={cellText(cell, command)}>
+      <Entry cell={cell} command={command} />
     </td>
   );
 }
 
-/** The row of a server, after its name. */
-function ServerCells({ row, indexes }: { row: Row; indexes: readonly number[] }) {
+/** A witness has a mark at its one position, dashed marks while a leader goes on alone, and no entries. */
+function WitnessCell({ id, position, index }: { id: number; position: Witnessed; index: number }) {
+  const isStored = index === Number(position.index);
+  if (!isStored && !position.counted.includes(index)) return <td />;
   return (
-    <>
-      <td class="number">{row.isUp ? row.commit : "–"}</td>
-      <td class="number">{row.match ?? "–"}</td>
-      <td class="number">{row.next ?? "–"}</td>
-      <td class="number">{row.snapshot || "–"}</td>
-      {indexes.map((index) => (
-        <EntryCell key={index} cell={row.cells.get(index)} row={row} index={index} />
+    <td
+      class={isStored ? `position term-${termColour(position.term)}` : "position counted"}
+      data-node={id}
+      title={
+        isStored ? `${positionText(position)}, without the entry` : "counted, but not stored: the leader goes on alone"
+      }
+    >
+      <span />
+    </td>
+  );
+}
+
+/** One index of each server, above the entries. */
+function Indexes({ name, logs }: { name: "commit" | "match" | "next" | "snapshot"; logs: readonly Row[] }) {
+  return (
+    <tr class={name}>
+      <th scope="row">{name}</th>
+      {logs.map((log) => (
+        <td key={log.id} class="number" data-node={log.id}>
+          {log.witnessed || (name === "commit" && !log.isUp) ? "–" : (log[name] ?? "–")}
+        </td>
       ))}
-    </>
+    </tr>
   );
 }
 
-/** The row of a witness: a mark at its one position, dashed marks while a leader goes on alone, and no entries. */
-function WitnessCells({ position, indexes }: { position: Witnessed; indexes: readonly number[] }) {
-  const text = positionText(position);
-  return (
-    <>
-      <td class="number witness" colSpan={4}>
-        witness: {position.label}
-      </td>
-      {indexes.map((index) =>
-        index === Number(position.index) ? (
-          <td key={index} class={`position term-${termColour(position.term)}`} title={`${text}, without the entry`}>
-            <span />
-          </td>
-        ) : position.counted.includes(index) ? (
-          <td key={index} class="position counted" title="counted, but not stored: the leader goes on alone">
-            <span />
-          </td>
-        ) : (
-          <td key={index} class="empty" />
-        ),
-      )}
-    </>
-  );
-}
-
-/** The logs below each other, index by index. */
+/** The logs side by side, the newest entry first. */
 export function Logs() {
   const { servers, moment } = view.value;
-  const table = logTable(servers, moment.next, WIDTH, lastShown.value);
-  const indexes = Array.from({ length: Math.max(0, table.to - table.from + 1) }, (_, at) => table.from + at);
+  const table = logTable(servers, moment.next, LENGTH, lastShown.value);
+  const logs = table.rows;
+  const indexes = Array.from({ length: Math.max(0, table.to - table.from + 1) }, (_, at) => table.to - at);
   const isFollowing = table.to === table.last;
   return (
     <section class="card logs" aria-label="Logs">
@@ -108,12 +112,12 @@ export function Logs() {
             ×10
           </button>
         </Acts>
-        {table.last > WIDTH && (
+        {table.last > LENGTH && (
           <label class="scroll">
             Entries {table.from}–{table.to}
             <input
               type="range"
-              min={WIDTH}
+              min={LENGTH}
               max={table.last}
               value={table.to}
               onInput={(event) => {
@@ -134,28 +138,28 @@ export function Logs() {
           <thead>
             <tr>
               <th scope="col">node</th>
-              <th scope="col">commit</th>
-              <th scope="col">match</th>
-              <th scope="col">next</th>
-              <th scope="col">snapshot</th>
-              {indexes.map((index) => (
-                <th scope="col" key={index} class="index">
-                  {index}
+              {logs.map(({ id, isUp, isLeader }) => (
+                <th scope="col" key={id} class={isUp ? "name" : "name down"}>
+                  {id}
+                  {isLeader && " ★"}
                 </th>
               ))}
             </tr>
           </thead>
           <tbody>
-            {table.rows.map((row) => (
-              <tr key={row.id} class={row.isUp ? "" : "down"}>
-                <th scope="row">
-                  {row.id}
-                  {row.isLeader && " ★"}
-                </th>
-                {row.witnessed ? (
-                  <WitnessCells position={row.witnessed} indexes={indexes} />
-                ) : (
-                  <ServerCells row={row} indexes={indexes} />
+            <Indexes name="commit" logs={logs} />
+            <Indexes name="match" logs={logs} />
+            <Indexes name="next" logs={logs} />
+            {logs.some(({ snapshot }) => snapshot > 0) && <Indexes name="snapshot" logs={logs} />}
+            {indexes.map((index) => (
+              <tr key={index}>
+                <th scope="row">{index}</th>
+                {logs.map((log) =>
+                  log.witnessed ? (
+                    <WitnessCell key={log.id} id={log.id} position={log.witnessed} index={index} />
+                  ) : (
+                    <ServerCell key={log.id} log={log} index={index} />
+                  ),
                 )}
               </tr>
             ))}
@@ -163,11 +167,13 @@ export function Logs() {
         </table>
       </div>
       <p class="legend">
-        Number: the term; <b>T</b> start of a term, <b>C</b> configuration. <span class="swatch committed" /> committed{" "}
-        <span class="swatch" /> not yet <span class="swatch unstored" /> not on disk yet{" "}
-        <span class="swatch divergent">≠</span> differs from the leader <span class="swatch dropped" /> dropped{" "}
-        <span class="swatch snap" /> in the snapshot
-        <span class="swatch match" /> match <span class="swatch next" /> next
+        Colour and number: the term. <span class="swatch committed" />
+        &nbsp;committed <span class="swatch" />
+        &nbsp;not yet <span class="swatch unstored" />
+        &nbsp;not on disk yet <span class="swatch divergent">≠</span>&nbsp;differs from the leader{" "}
+        <span class="swatch dropped" />
+        &nbsp;dropped <span class="swatch snap" />
+        &nbsp;in the snapshot
         {moment.witnesses.size > 0 && (
           <>
             <span class="swatch position" /> the position of a witness <span class="swatch position counted" /> counted

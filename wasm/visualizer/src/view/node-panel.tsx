@@ -1,6 +1,7 @@
-import type { Action, ServerState } from "raftbare/simulator";
-import { formatAction } from "raftbare/simulator";
+import type { Action, LogPosition, ServerState } from "raftbare/simulator";
+import { formatAction, formatPosition } from "raftbare/simulator";
 import { signal } from "@preact/signals";
+import { commandsText, type Span, spanOfAction, withCommand } from "../engine/commands.js";
 import type { Done } from "../engine/moment.js";
 import { type CrashChoice, crashPlaces, refusedBy } from "../model/storage.js";
 import { actionWords, crashChoices, isStoring, roleName, seconds } from "../model/words.js";
@@ -11,6 +12,18 @@ import { act, isPlaying, recording, selectedNode, view } from "./store.js";
 import { WitnessPanel } from "./witness.js";
 
 const choice = signal(0);
+const showsNotation = signal(false);
+
+function entryText(position: LogPosition): string {
+  const text = formatPosition(position);
+  return withCommand(text, view.value.moment.commands.get(text));
+}
+
+/** An action in words, or on request in the notation of scenarios. */
+function ActionText({ text, span }: { text: string; span: Span | undefined }) {
+  const words = actionWords(text, commandsText(span, view.value.moment.commands));
+  return showsNotation.value || words === "" ? <code>{text}</code> : <span>{words}</span>;
+}
 
 function State({ server, isStored }: { server: ServerState; isStored: boolean }) {
   const { node, disk } = server;
@@ -37,8 +50,8 @@ function State({ server, isStored }: { server: ServerState; isStored: boolean })
         </tr>
         <tr>
           <th scope="row">last entry</th>
-          <td>{node ? `${node.log.lastPosition.term}/${node.log.lastPosition.index}` : "–"}</td>
-          {isStored && <td>{`${disk.log.lastPosition.term}/${disk.log.lastPosition.index}`}</td>}
+          <td>{node ? entryText(node.log.lastPosition) : "–"}</td>
+          {isStored && <td>{entryText(disk.log.lastPosition)}</td>}
         </tr>
         <tr>
           <th scope="row">commit</th>
@@ -58,16 +71,16 @@ function Actions({ pending, done }: { pending: readonly Action[]; done: readonly
         const text = formatAction(action);
         return (
           <li key={`p${text}`} class={isStoring(action) ? "pending storing" : "pending"}>
-            <b>to do</b> {actionWords(text)} <code>{text}</code>
+            <b>to do</b> <ActionText text={text} span={spanOfAction(action)} />
           </li>
         );
       })}
       {[...done]
         .reverse()
         .slice(0, 8)
-        .map(({ number, at, text, isSkipped }) => (
+        .map(({ number, at, text, span, isSkipped }) => (
           <li key={number} class={isSkipped ? "skipped" : ""}>
-            <b>{isSkipped ? "skipped" : seconds(at)}</b> {actionWords(text)} <code>{text}</code>
+            <b>{isSkipped ? "skipped" : seconds(at)}</b> <ActionText text={text} span={span} />
           </li>
         ))}
     </ol>
@@ -189,6 +202,16 @@ function ServerPanel({ server }: { server: ServerState }) {
       {(moment.options.get(id)?.events || events.length > 0) && <NodeEvents events={events} />}
       {isStored && <h3>Actions for your program</h3>}
       {isStored && <Actions pending={[...(node?.actions ?? [])]} done={moment.done.get(id) ?? []} />}
+      {isStored && (
+        <label>
+          <input
+            type="checkbox"
+            checked={showsNotation.value}
+            onChange={() => (showsNotation.value = !showsNotation.value)}
+          />
+          Wire format
+        </label>
+      )}
     </>
   );
 }

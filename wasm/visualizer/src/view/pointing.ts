@@ -1,3 +1,5 @@
+import { payloadOf } from "../engine/recording.js";
+import { isResponse } from "../model/words.js";
 import { focusedRow, isPlaying, move, selectedFlight, view } from "./store.js";
 
 /** The row of a message that is in flight, whose text is `2 < 1 t1 #1 …`. */
@@ -32,16 +34,22 @@ function off(): void {
 /** Event handlers for a container of such elements. The pointer and the keyboard focus both highlight a row. */
 export const pointing = { onPointerOver: on, onPointerLeave: off, onFocusIn: on, onFocusOut: off };
 
+interface Ends {
+  readonly from: number | undefined;
+  readonly to: number;
+  readonly isResponse: boolean;
+}
+
 /** The nodes of the highlighted row: two for a message whose sender is known. */
-export function pointedEnds(): { readonly from: number | undefined; readonly to: number } | undefined {
+export function pointedEnds(): Ends | undefined {
   const row = focusedRow.value;
   if (row === undefined) return undefined;
   const { trace } = view.value;
   if (row >= trace.length) return undefined;
   const kind = trace.kind(row);
   const send = kind === "send" ? row : kind === "receive" || kind === "drop" ? trace.pair(row) : undefined;
-  if (send === undefined) return { from: undefined, to: trace.node(row) };
-  return { from: trace.node(send), to: trace.to(send)! };
+  if (send === undefined) return { from: undefined, to: trace.node(row), isResponse: false };
+  return { from: trace.node(send), to: trace.to(send)!, isResponse: isResponse(payloadOf(trace.text(send))) };
 }
 
 /** Shows the moment of a row; a message that is on its way then is chosen. */

@@ -1,3 +1,4 @@
+import { formatPosition } from "raftbare/simulator";
 import { seconds } from "../model/words.js";
 import { view } from "./store.js";
 
@@ -5,6 +6,7 @@ const MARK = { "in-progress": "…", committed: "✓", rejected: "✕", unknown:
 
 /** The requests of clients, with their status at the node that got them. */
 export function Requests() {
+  const { commands } = view.value.moment;
   const requests = [...view.value.moment.requests].reverse();
   return (
     <section class="card requests" aria-label="Client requests">
@@ -15,9 +17,8 @@ export function Requests() {
         {requests.length === 0 && <li class="faint">Propose something: here is what becomes of it.</li>}
         {requests.map(({ number, kind, node, at, position, status }) => (
           <li key={number} class={status}>
-            <b>{MARK[status]}</b> {kind} at {node}
-            {position && ` → ${position.term}/${position.index}`} <span class="status">{status}</span>{" "}
-            <small>{seconds(at)}</small>
+            <b>{MARK[status]}</b> {(position && commands.get(formatPosition(position))) ?? kind} at node {node}
+            {position && `, index ${position.index}`}: <span class="status">{status}</span> <small>{seconds(at)}</small>
           </li>
         ))}
       </ul>

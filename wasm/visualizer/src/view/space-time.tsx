@@ -152,7 +152,7 @@ function List() {
               >
                 {seconds(trace.at(row))}
               </button>{" "}
-              {describeRow(trace, row)}
+              {describeRow(trace, row, view.value.moment.commands)}
             </li>
           ))}
         </ol>
@@ -207,7 +207,7 @@ export function SpaceTime() {
       <Plot />
       <p class="caption" aria-live={isByKey.value ? "polite" : "off"}>
         {row !== undefined && row < trace.length
-          ? `${seconds(trace.at(row))}: ${describeRow(trace, row)}`
+          ? `${seconds(trace.at(row))}: ${describeRow(trace, row, view.value.moment.commands)}`
           : "Point at a node or message to read about it."}
       </p>
       <Legend />

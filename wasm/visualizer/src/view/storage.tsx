@@ -1,8 +1,13 @@
-import type { ServerState } from "raftbare/simulator";
+import type { ServerState, Write } from "raftbare/simulator";
+import { commandsText, spanOf, withCommand } from "../engine/commands.js";
 import type { NodeEvent } from "../engine/moment.js";
 import { withheld, writeText } from "../model/storage.js";
 import { seconds } from "../model/words.js";
 import { act, isPlaying, move, view } from "./store.js";
+
+function commandsOf(write: Write): string | undefined {
+  return write.type === "entries" ? commandsText(spanOf(write.entries), view.value.moment.commands) : undefined;
+}
 
 /**
  * The pending writes of a node with asynchronous storage, and the messages that it withholds until they are durable.
@@ -16,7 +21,7 @@ export function OnTheWay({ server }: { server: ServerState }) {
       <ol aria-label="Writes in progress" tabIndex={0}>
         {writes.length === 0 && <li class="faint">nothing</li>}
         {writes.map((write, at) => (
-          <li key={at}>{writeText(write)}</li>
+          <li key={at}>{withCommand(writeText(write), commandsOf(write))}</li>
         ))}
       </ol>
       <h3>Held back until stored</h3>

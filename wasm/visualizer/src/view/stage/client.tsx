@@ -1,16 +1,12 @@
 import { computed } from "@preact/signals";
 import { clientView } from "../../model/client.js";
-import { along, curvePath } from "../../model/geometry.js";
-import { clientLink } from "../../model/layout.js";
-import { tokenBox } from "../../model/tokens.js";
 import { send } from "../acts.js";
 import { steady } from "../steady.js";
 import { timeline, view } from "../store.js";
 import { pressable } from "./pressable.js";
-import { layout, rowOf } from "./scene.js";
-import { Token } from "./token.js";
+import { layout } from "./scene.js";
 
-const seen = computed(() => clientView(view.value.moment, timeline.value.outgoing));
+export const seen = computed(() => clientView(view.value.moment, timeline.value.outgoing));
 const calls = steady(() => seen.value.calls);
 
 const MARKS = { waiting: "…", done: "✓", failed: "✕", unknown: "?" } as const;
@@ -18,12 +14,13 @@ const MARKS = { waiting: "…", done: "✓", failed: "✕", unknown: "?" } as co
 /** The client, and what has become of its newest commands. A press on it sends another one. */
 export function Client() {
   const { client, isNarrow } = layout.value;
+  const [width, height] = isNarrow ? [92, 24] : [106, 28];
   return (
     <g class="client">
       <g transform={`translate(${client.x} ${client.y})`}>
         <g
           class="person"
-          transform={isNarrow ? "scale(0.6)" : ""}
+          transform={isNarrow ? "scale(0.5)" : ""}
           {...pressable("Let the client send a command", send)}
         >
           <title>Send a command</title>
@@ -31,38 +28,21 @@ export function Client() {
           <circle cy={-17} r={15} />
           <path d="M -29 31 v -6 a 22 22 0 0 1 22 -22 h 14 a 22 22 0 0 1 22 22 v 6 z" />
         </g>
-        <text class="name" x={isNarrow ? 52 : 0} y={isNarrow ? 2 : -48}>
+        <text class="name" x={isNarrow ? 44 : 0} y={isNarrow ? 2 : -48}>
           client
         </text>
         {calls.value.map(({ command, outcome }, at) => (
           <g
             key={at}
             class={`call ${outcome}`}
-            transform={isNarrow ? `translate(${134 + 98 * at} 2)` : `translate(0 ${58 + 34 * at})`}
+            transform={isNarrow ? `translate(${126 + 98 * at} 2)` : `translate(0 ${58 + 34 * at})`}
           >
             <title>{outcome}</title>
-            <rect x={isNarrow ? -46 : -56} y={-14} width={isNarrow ? 92 : 112} height={28} rx={7} />
+            <rect x={-width / 2} y={-height / 2} width={width} height={height} rx={7} />
             <text>{`${command.length > 7 ? `${command.slice(0, 6)}…` : command} ${MARKS[outcome]}`}</text>
           </g>
         ))}
       </g>
-    </g>
-  );
-}
-
-/** Commands and their answers. The client's line crosses the links of the nodes, so it shows only while it is in use. */
-export function ClientTraffic() {
-  return (
-    <g aria-hidden="true">
-      {seen.value.travelling.map(({ node, share, text, kind }, at) => {
-        const curve = clientLink(layout.value, rowOf(node));
-        return (
-          <g key={at} class={`parcel ${kind}`}>
-            <path class="line" d={curvePath(curve)} />
-            <Token {...tokenBox(layout.value, text, along(curve, share))} />
-          </g>
-        );
-      })}
     </g>
   );
 }

@@ -3,7 +3,7 @@ import { type Column, captionWidth } from "../../model/layout.js";
 import { cellText } from "../../model/log.js";
 import type { StageCell, StageRow } from "../../model/stage.js";
 import { isSimplified } from "../lesson-state.js";
-import { columns, layout } from "./scene.js";
+import { columns, layout, showsProgress } from "./scene.js";
 
 const GAP = 3;
 
@@ -12,7 +12,11 @@ function Command({ text, width }: { text: string; width: number }) {
   const most = Math.floor((width - 8) / 9);
   const tight = text.length * 14 < width ? text : text.replace(" = ", "=");
   const shown = tight.length > most ? `${tight.slice(0, most - 1)}…` : tight;
-  const size = Math.min(21, (width - 9) / (shown.length * (shown.includes(" ") ? 0.63 : 0.73)));
+  const size = Math.min(
+    21,
+    0.68 * layout.value.cellHeight,
+    (width - 9) / (shown.length * (shown.includes(" ") ? 0.63 : 0.73)),
+  );
   return (
     <text class="text" x={width / 2} font-size={Math.max(12.5, size)}>
       {shown}
@@ -114,6 +118,25 @@ function Position({ term, index, label, counted }: NonNullable<StageRow["witness
   );
 }
 
+/** A bar under the entries up to the match index, and a flag in front of the entry at the next index. */
+function Progress({ match, next }: NonNullable<StageRow["progress"]>) {
+  const { log, cellHeight } = layout.value;
+  const endOf = (index: number): number => {
+    const [, column] = [...columns.value].findLast(([at]) => at <= index) ?? [];
+    return column === undefined ? log.x : column.x + column.width;
+  };
+  const [y, tip] = [cellHeight / 2, cellHeight / 5];
+  return (
+    <g class="progress">
+      <rect class="match" x={log.x} y={y - 3} width={endOf(match) - log.x} height={5} rx={2} />
+      <path
+        class="next"
+        d={`M ${endOf(next - 1) - 1.5} ${y + 2} V ${-y - 2} h ${3 + 2 * tip} l ${-2 * tip} ${1.4 * tip} V ${y + 2} Z`}
+      />
+    </g>
+  );
+}
+
 export function LogCells({ row }: { row: StageRow }) {
   const { log, cellY, cellHeight } = layout.value;
   const [, snapshot] = [...columns.value].findLast(([index]) => index <= row.snapshot) ?? [];
@@ -135,6 +158,7 @@ export function LogCells({ row }: { row: StageRow }) {
         const column = columns.value.get(cell.index);
         return column && cell.index > row.snapshot && <Entry key={cell.index} cell={cell} column={column} />;
       })}
+      {showsProgress.value && row.progress && <Progress {...row.progress} />}
     </g>
   );
 }

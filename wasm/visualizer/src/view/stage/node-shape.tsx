@@ -5,8 +5,6 @@ import { view } from "../store.js";
 import { layout, table } from "./scene.js";
 
 const CENTRE = { x: 0, y: 0 };
-/** Between a node and the ring of its timer. */
-const RING = 5;
 
 /** Follower: circle; candidate: hexagon; leader: dark, with a crown; witness: a smaller square. */
 function Body({ row, radius }: { row: StageRow; radius: number }) {
@@ -48,6 +46,7 @@ export function Drum({ disk: { writes, isStuck } }: { disk: DiskLook }) {
 export function NodeShape({ row, radius }: { row: StageRow; radius: number }) {
   return (
     <>
+      <circle class="halo" r={radius + 9} />
       <Body row={row} radius={radius} />
       <text class="id" y={row.role === "leader" ? radius * 0.4 : 0} font-size={radius * 0.95}>
         {row.id}
@@ -64,7 +63,7 @@ export function Timers() {
     const timer = moment.timers.get(id);
     if (timer === undefined || role === "leader" || witnessed) return [];
     const share = Math.min(1, (now - timer.setAt) / (timer.firesAt - timer.setAt));
-    return [<path key={id} d={arc({ x: nodeX, y: rowY(layout.value, at) }, radius + RING, 1 - share)} />];
+    return [<path key={id} d={arc({ x: nodeX, y: rowY(layout.value, at) }, radius * 1.1 + 2, 1 - share)} />];
   });
   return <g class="timers">{arcs}</g>;
 }

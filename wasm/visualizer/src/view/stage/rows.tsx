@@ -8,7 +8,7 @@ import { recording, selectedNode } from "../store.js";
 import { LogCells } from "./log-cells.js";
 import { Drum, NodeShape } from "./node-shape.js";
 import { pressable } from "./pressable.js";
-import { columns, layout, table } from "./scene.js";
+import { columns, ids, layout, showsProgress, table, unheard } from "./scene.js";
 
 /** The titles of the columns, and the index above each entry. */
 export function Heads() {
@@ -43,25 +43,47 @@ function Value({ row: { value: text, role } }: { row: StageRow }) {
 }
 
 function Power({ id, isUp }: { id: number; isUp: boolean }) {
-  const { powerX, cellY } = layout.value;
+  const { powerX, cellY, cellHeight } = layout.value;
   const name = `Switch node ${id} ${isUp ? "off" : "on"}`;
   return (
     <g class="power" transform={`translate(${powerX} ${cellY})`} {...pressable(name, () => switchPower(id))}>
       <title>{name}</title>
-      <circle r={16} />
+      <circle r={Math.min(16, cellHeight / 2 + 2)} />
       <path d="M 0 -9 V -1 M -5 -5.5 A 7.5 7.5 0 1 0 5 -5.5" />
     </g>
   );
 }
 
+/** The role and term of a node, and the nodes that it cannot hear, or else the leader's indexes for it. */
+function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
+  const { log, cellY, cellHeight, isNarrow } = layout.value;
+  const progress = showsProgress.value && cut.length === 0 ? row.progress : undefined;
+  const isShort = isNarrow && (cut.length > 0 || progress !== undefined);
+  const others = cut.length > 1 && cut.length === ids.value.length - 1 ? "all" : cut.join(isNarrow ? "," : ", ");
+  const gap = isNarrow ? 7 : 12;
+  return (
+    <text class="title" x={log.x + 2} y={cellY - cellHeight / 2 - (isNarrow ? 9 : 13)}>
+      <tspan class="role">{row.name}</tspan>
+      {!isSimplified.value && (
+        <tspan class="detail" dx={gap}>
+          {isShort ? `term ${row.term}` : row.detail}
+        </tspan>
+      )}
+      {cut.length > 0 && <tspan class="aside unheard" dx={gap}>{`${isNarrow ? "✕" : "cut off from"} ${others}`}</tspan>}
+      {progress && <tspan class="aside match" dx={gap}>{`match ${progress.match}`}</tspan>}
+      {progress && <tspan class="aside next" dx={gap}>{`next ${progress.next}`}</tspan>}
+    </text>
+  );
+}
+
 function Row({ row, at }: { row: StageRow; at: number }) {
-  const { width, nodeX, radius, log, rowHeight, cellHeight, cellY, isNarrow } = layout.value;
+  const { width, nodeX, radius, rowHeight, isNarrow } = layout.value;
+  const cut = unheard.value[at] ?? [];
   const classes = ["node", row.role, `term-${termColour(row.term)}`, row.membership];
   if (row.isPreCandidate) classes.push("pre-candidate");
   if (row.witnessed) classes.push("witness");
   if (step.value?.nodes?.includes(row.id)) classes.push("in-step");
-  const left = nodeX - radius - 9;
-  const above = cellY - cellHeight / 2 - (isNarrow ? 10 : 13);
+  const left = nodeX - radius - (isNarrow ? 3 : 5);
   const select = (): void => {
     selectedNode.value = row.id;
     openDrawer("Node");
@@ -69,18 +91,12 @@ function Row({ row, at }: { row: StageRow; at: number }) {
   return (
     <g class={classes.join(" ")} transform={`translate(0 ${rowY(layout.value, at)})`}>
       <rect class="band" x={left} y={1 - rowHeight / 2} width={width - left - 2} height={rowHeight - 2} rx={14} />
+      {cut.includes(ids.value[at - 1]!) && <path class="wall" d={`M ${left - 40} ${-rowHeight / 2} H ${width - 4}`} />}
       <g class="shape" transform={`translate(${nodeX} 0)`} {...pressable(`Show node ${row.id}`, select)}>
         <NodeShape row={row} radius={radius} />
       </g>
       {row.disk && <Drum disk={row.disk} />}
-      <text class="title" x={log.x + 2} y={above}>
-        <tspan class="role">{row.name}</tspan>
-        {!isSimplified.value && (
-          <tspan class="detail" dx={10}>
-            {row.detail}
-          </tspan>
-        )}
-      </text>
+      <Title row={row} cut={cut} />
       <LogCells row={row} />
       {!row.witnessed && <Value row={row} />}
       {recording.value === undefined && <Power id={row.id} isUp={row.role !== "down"} />}

@@ -1,9 +1,9 @@
 import { computed, signal } from "@preact/signals";
 import { cellColumns, layOut } from "../../model/layout.js";
 import { stageTable } from "../../model/stage.js";
-import { isSimplified } from "../lesson-state.js";
+import { isSimplified, lesson } from "../lesson-state.js";
 import { steady } from "../steady.js";
-import { recording, servers, view } from "../store.js";
+import { recording, servers, timeline, view } from "../store.js";
 
 /** The size of the stage, in pixels. */
 export const room = signal({ width: 1_100, height: 440 });
@@ -15,6 +15,15 @@ export const layout = computed(() => layOut(room.value.width, room.value.height,
 export const table = steady(() =>
   stageTable(servers.value, view.peek().moment, recording.value !== undefined, isSimplified.value),
 );
+
+export const showsProgress = computed(() => lesson.value?.showsProgress === true);
+
+/** For each row, the nodes whose link to it is cut. */
+export const unheard = steady(() => {
+  void servers.value; // The run is no signal, so this subscribes to its changes.
+  const run = timeline.peek();
+  return ids.value.map((to) => ids.value.filter((from) => from !== to && run.isCut(from, to)));
+});
 
 /** The place of each index that is shown. */
 export const columns = computed(() => {

@@ -2,12 +2,11 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { stageText } from "../../model/stage.js";
 import { pointing } from "../pointing.js";
 import { recording } from "../store.js";
-import { Client, ClientTraffic } from "./client.js";
-import { FlightMarks } from "./flight-mark.js";
-import { Links, PointedAt } from "./links.js";
+import { Client } from "./client.js";
 import { Timers } from "./node-shape.js";
 import { Heads, Rows } from "./rows.js";
 import { layout, room, table } from "./scene.js";
+import { PointedAt, Traffic } from "./traffic.js";
 
 /** The client, the nodes with their logs and values, and the messages between them. It always fits its room. */
 export function Stage() {
@@ -34,13 +33,11 @@ export function Stage() {
         {...pointing}
       >
         <Heads />
-        <Links />
-        <Timers />
         <Rows />
+        <Timers />
         {!isRecording && <Client />}
         <PointedAt />
-        <FlightMarks />
-        {!isRecording && <ClientTraffic />}
+        <Traffic />
       </svg>
     </div>
   );

@@ -1,0 +1,155 @@
+import { type Flight, messageKind } from "raftbare/simulator";
+import { progress } from "../../engine/flight.js";
+import type { Parcel } from "../../model/client.js";
+import { arrowPath, termColour } from "../../model/geometry.js";
+import { rowY } from "../../model/layout.js";
+import { type Exchange, type Token, type Trip, placeTokens, route } from "../../model/traffic.js";
+import { flightKind, flightLabel, isResponse, payloadText } from "../../model/words.js";
+import { openDrawer } from "../drawer-state.js";
+import { isSimplified } from "../lesson-state.js";
+import { pointedEnds } from "../pointing.js";
+import { inspect, recording, selectedFlight, view } from "../store.js";
+import { seen } from "./client.js";
+import { ids, layout, rowOf } from "./scene.js";
+
+const HEART = "M 0 8 C -13 -1 -8 -11 0 -4 C 8 -11 13 -1 0 8 Z";
+/** A held message waits no farther than this share of its way. */
+const HELD_AT = 0.7;
+/** More messages would only cover each other. */
+const MAX_SHOWN = 60;
+
+function exchangeOf(from: number, to: number, isResponse: boolean): Exchange {
+  return { caller: rowOf(isResponse ? to : from), callee: rowOf(isResponse ? from : to), isResponse };
+}
+
+function pathOf(exchange: Exchange): string {
+  return arrowPath(route(layout.value, exchange, ids.value.length));
+}
+
+/** A word on a tag that points where it goes. The badge of a request names its sender. */
+function Tag({ token: { text, width, height, badge }, trip }: { token: Token; trip: Trip }) {
+  const [x, y] = [width / 2, height / 2];
+  const ahead = trip.isResponse ? -1 : 1;
+  const outline = `M ${ahead * x} 0 l ${-ahead * 7} ${y} H ${-ahead * x} V ${-y} H ${ahead * (x - 7)} Z`;
+  const badgeX = text === undefined ? 0 : y - x + 1;
+  return (
+    <g class="token">
+      <path class="tag" d={outline} />
+      {badge !== undefined && (
+        <g class="badge" transform={`translate(${badgeX} 0)`}>
+          <circle r={y - 2.5} />
+          <text>{badge}</text>
+        </g>
+      )}
+      <text x={(badge === undefined ? 0 : y - 1) - ahead * 2}>{text}</text>
+    </g>
+  );
+}
+
+/** A message: a heart, a dot for a response, or its gist in a word. Its colour is that of its term. */
+function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token: Token }) {
+  const { witnesses, commands } = view.value.moment;
+  const { number, payload, from, to } = flight;
+  const term = payload.type === "message" ? payload.message.term : payload.position.term;
+  const kind = flightKind(payload);
+  const classes = ["flight", kind, `term-${termColour(term)}`];
+  if (payload.type === "message" && messageKind(payload.message).startsWith("preVote")) classes.push("pre-vote");
+  if (selectedFlight.value === number) classes.push("selected");
+  const show = (): void => {
+    inspect(number);
+    openDrawer("Messages");
+  };
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: a shortcut for pointers; the drawer "Messages" has the same list.
+    <g class={classes.join(" ")} transform={`translate(${token.x} ${token.y})`} data-flight={number} onClick={show}>
+      <title>{`${from} to ${to}: ${payloadText(payload, witnesses.has(from) || witnesses.has(to), commands)}`}</title>
+      {trip.word === undefined ? (
+        <>
+          <circle class="catch" r={token.height / 2} />
+          {kind === "reply" ? <circle class="tag" r={5.5} /> : <path class="tag" d={HEART} />}
+        </>
+      ) : (
+        <Tag token={token} trip={trip} />
+      )}
+    </g>
+  );
+}
+
+function tripOfFlight(flight: Flight): Trip {
+  const { moment, now } = view.value;
+  const { from, to, payload, isHeld } = flight;
+  const word = flightLabel(payload, moment.commands, isSimplified.value);
+  return {
+    ...exchangeOf(from, to, isResponse(payload)),
+    callerId: isResponse(payload) ? to : from,
+    share: Math.min(isHeld ? HELD_AT : 1, progress(flight, now)),
+    word: word && isHeld ? `‖ ${word}` : word,
+  };
+}
+
+function tripOfParcel({ node, share, text, kind }: Parcel): Trip {
+  const isResponse = kind !== "command";
+  return {
+    caller: undefined,
+    callerId: undefined,
+    callee: rowOf(node),
+    isResponse,
+    share: isResponse ? 1 - share : share,
+    word: text,
+  };
+}
+
+/** One arrow for all messages that take the same way. Arrows of words lie on top of the paler others. */
+function Arrows({ trips }: { trips: readonly Trip[] }) {
+  const arrows = (isLoud: boolean) => {
+    const paths = new Set(trips.filter(({ word }) => (word !== undefined) === isLoud).map(pathOf));
+    return [...paths].map((path, at) => <path key={at} class={isLoud ? "route loud" : "route"} d={path} />);
+  };
+  return (
+    <g>
+      {arrows(false)}
+      {arrows(true)}
+    </g>
+  );
+}
+
+/** The messages in flight, and the client's commands and their answers. */
+export function Traffic() {
+  const flights = [...view.value.moment.flights.values()]
+    .filter(({ from, to }) => rowOf(from) >= 0 && rowOf(to) >= 0)
+    .slice(-MAX_SHOWN);
+  const parcels = recording.value === undefined ? seen.value.travelling : [];
+  const trips = [...flights.map(tripOfFlight), ...parcels.map(tripOfParcel)];
+  const tokens = placeTokens(layout.value, trips);
+  const hasWord = (at: number): number => Number(trips[at]!.word !== undefined);
+  const symbolsFirst = [...flights.keys()].sort((one, other) => hasWord(one) - hasWord(other));
+  return (
+    <g aria-hidden="true">
+      <Arrows trips={trips.slice(0, flights.length)} />
+      {parcels.map(({ kind }, at) => {
+        const [trip, token] = [trips[flights.length + at]!, tokens[flights.length + at]!];
+        return (
+          <g key={`parcel ${at}`} class={`parcel ${kind}`}>
+            <path class="line" d={pathOf(trip)} />
+            <g transform={`translate(${token.x} ${token.y})`}>
+              <Tag token={token} trip={trip} />
+            </g>
+          </g>
+        );
+      })}
+      {symbolsFirst.map((at) => (
+        <FlightMark key={flights[at]!.number} flight={flights[at]!} trip={trips[at]!} token={tokens[at]!} />
+      ))}
+    </g>
+  );
+}
+
+/** The highlighted message or node. */
+export function PointedAt() {
+  const ends = pointedEnds();
+  if (ends === undefined || rowOf(ends.to) < 0) return null;
+  const { from, to, isResponse } = ends;
+  if (from !== undefined) return <path class="pointed-at" d={pathOf(exchangeOf(from, to, isResponse))} />;
+  const { nodeX, radius } = layout.value;
+  return <circle class="pointed-at" cx={nodeX} cy={rowY(layout.value, rowOf(to))} r={radius + 10} />;
+}
