@@ -4,6 +4,7 @@
 //!
 //! This module may import every other module of this crate except `service` and `witness`.
 
+mod advice;
 mod bootstrap;
 mod config;
 mod event_loop;

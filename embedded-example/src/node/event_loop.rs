@@ -10,7 +10,7 @@ use raftbare::replica::Stored;
 use raftbare::{NodeId, Role, Term};
 use raftbare_service::driver::{self, Driver, Stop};
 
-use super::bootstrap::Advice;
+use super::advice::Advice;
 use super::config::Config;
 use super::events::EventHandler;
 use super::pending::PendingRequest;

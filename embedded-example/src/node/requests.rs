@@ -4,7 +4,7 @@ use raftbare::replica::{Refusal, Replica};
 use raftbare::{ClusterConfig, NodeId};
 use raftbare_service::driver::Driver;
 
-use super::bootstrap::Advice;
+use super::advice::Advice;
 use super::event_loop::EventLoop;
 use super::pending::Awaited;
 use crate::app::{Command, Payload};
