@@ -71,6 +71,12 @@ const TEXTS: [(&str, &str); 2] = [
     ),
 ];
 
+/// An error that the released test of WebRTC compares word by word, and its new wording.
+const NO_INVITATION: (&str, &str) = (
+    "this text is no invitation",
+    "this text is not a valid invitation",
+);
+
 /// Long tests of version 0.1.0 that today's suite also has: the file, and the beginning of the name.
 const LONG: [(&str, &str); 3] = [
     ("errors.test.mjs", "what is too large"),
@@ -141,6 +147,10 @@ fn install(release: Release, packed: &Path) -> Result<PathBuf> {
     let service = directory.join("service-node.test.mjs");
     if service.exists() && read(&service)?.contains(PID_LOCK_TEST) {
         remove_test(&service, PID_LOCK_TEST)?;
+    }
+    let (web_rtc, (old, new)) = (directory.join("ways-namespace.mjs"), NO_INVITATION);
+    if web_rtc.exists() && read(&web_rtc)?.contains(old) {
+        change(&web_rtc, old, new)?;
     }
     install_packed(packed, &directory)?;
     let installed = directory.join("node_modules/raftbare");
