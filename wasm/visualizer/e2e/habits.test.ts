@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { HANDLES } from "../src/view/drawer-state.js";
-import { DESKTOP, goTo, needs, problems, visit, withBrowser } from "./tools.js";
+import { DESKTOP, LOW_PHONE, goTo, needs, problems, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -171,9 +171,9 @@ test("the focus stays near a button that disappears or is disabled", needs("nati
   ),
 );
 
-test("in an exercise, the key for the power lets the time go on", () =>
+test("in an exercise, the key for the power lets the time go on, even with reduced motion", () =>
   visit(
-    DESKTOP,
+    STILL,
     async (page) => {
       await press(page, "1c");
       expect(await button(page, "Pause").count()).toBe(1);
@@ -190,4 +190,38 @@ test("an address with an unknown lesson says so, and offers the lessons", () =>
       expect(await page.getByRole("navigation", { name: "Lessons" }).count()).toBe(1);
     },
     { hash: "#lesson=paxos&step=2", drawers: [] },
+  ));
+
+test("on a phone, figure 8 shows the buttons of each chosen message, and says when to start over", () =>
+  visit(
+    LOW_PHONE,
+    async (page) => {
+      await button(page, "Messages").click();
+      for (const name of [/^1 → 2/, /^1 → 3/]) {
+        await button(page, name).click();
+        const isInView = await button(page, "Release").evaluate((release) => {
+          const { x, y, width, height } = release.getBoundingClientRect();
+          return document.elementFromPoint(x + width / 2, y + height / 2) === release;
+        });
+        expect(isInView, String(name)).toBe(true);
+        await button(page, "Release").click();
+      }
+      expect(await page.locator(".more").innerText()).not.toContain("Start over");
+      await button(page, "Switch node 1 off").click();
+      expect(await page.locator(".more").innerText()).toContain("Start over");
+    },
+    { hash: "#lesson=figure-8&step=7", drawers: [] },
+  ));
+
+test("log repair tells rejections from acknowledgements, and Shift+Space goes back in a lecture", () =>
+  visit(
+    STILL,
+    async (page) => {
+      expect(await page.locator(".flight.reply .token").count()).toBe(3);
+      await page.keyboard.press("Shift+Space");
+      expect(await hash(page)).toContain("step=3");
+      await goTo(page, "#lesson=log-repair&step=6");
+      expect(await page.locator(".flight.reply .token").count()).toBe(0);
+    },
+    { hash: "#lesson=log-repair&step=4&lecture", drawers: [] },
   ));

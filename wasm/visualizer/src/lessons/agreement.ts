@@ -34,7 +34,7 @@ export const agreement: Lesson = {
     },
     {
       says: "When a [[majority]] has x = 7, the leader sets x and answers the client.",
-      more: "Two of three are enough, so nobody waits for node 3. The command is now [[committed|commit]]: no crash can take it back.",
+      more: "Two of three are enough, so nobody waits for node 3. The command is now [[committed|commit]]: no crash can take it back. The lesson on figure 8 shows when a majority is not enough.",
       counts: [{ entry: "x = 7", knownTo: 1 }],
       plot: [until(allAre("committed")), answer],
       nodes: [1],

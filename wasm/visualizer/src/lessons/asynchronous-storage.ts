@@ -26,7 +26,7 @@ export const asynchronousStorage: Lesson = {
     },
     {
       says: "A [[leader]] that waits for a frozen disk sends no [[heartbeats|heartbeat]], and is replaced.",
-      more: "Node 1 gets a [[command]], and does nothing else until the [[entry]] is stored. That is safe, but the others elect node 2.",
+      more: "Node 1 still commits the [[entry]] of one [[command]], x = 7, and then stands still. That is safe, but the others elect node 2.",
       plot: [freezeDisk(1), send(1, "x = 7"), until(has("leader", 2))],
       nodes: [1, 2],
       speed: 0.05,

@@ -52,7 +52,7 @@ export const electionRestriction: Lesson = {
     },
     {
       says: "The leader crashes, and node 5, which lacks x = 8, is the first to ask for [[votes|vote]].",
-      more: "Its request names the last entry of its log: term 1, index 3.",
+      more: "Its request names the last entry of its log: term 1, index 3. The cells of x = 8 are dashed, because no running node knows that it is committed.",
       plot: [crash(1), restart(4, 5), wait(10), timeOut(5), wait(9)],
       counts: COUNTS,
       nodes: [5],
@@ -69,7 +69,7 @@ export const electionRestriction: Lesson = {
     },
     {
       says: "A [[majority]] has x = 8 and a majority must vote, so one node is always in both.",
-      more: "Node 5 needs the vote of node 1, 2 or 3, and each would refuse. So every new leader has every committed entry.",
+      more: "Node 5 needs the vote of node 1, 2 or 3, and each would refuse. So a new leader has every committed entry. For a newer log that lacks an entry, see figure 8, next.",
       counts: COUNTS,
       nodes: [1, 2, 3],
       code: { excerpt: vote, lines: ["is_up_to_date"] },

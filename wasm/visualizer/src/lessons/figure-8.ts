@@ -36,6 +36,11 @@ function matches(moment: Moment, id: number): boolean {
   return node(moment, 1)?.matchIndexes.get(BigInt(id)) === 3n;
 }
 
+/** Only as the leader of term 4 can node 1 commit the entry of that term by counting. */
+function stillLeads(moment: Moment): boolean {
+  return has("leader", 1)(moment) && node(moment, 1)?.currentTerm === 4n;
+}
+
 const OLD_ENTRY = { entry: "x = 7", knownTo: 1 };
 const NEW_ENTRY = { entry: 4, knownTo: 1 };
 
@@ -147,7 +152,8 @@ export const figure8: Lesson = {
     drawer: "Messages",
     speed: 0.01,
     code: { excerpt: commit, lines: ["index < leader.term_start()", "self.commit_index.max(index)"] },
-    isDone: commits(1, 4),
+    isDone: (moment) => stillLeads(moment) && commits(1, 4)(moment),
+    isLost: (moment) => !stillLeads(moment),
     done: "A majority now ends with term 4, and would refuse node 5. So that entry is committed, and x = 7 with it.",
   },
 };

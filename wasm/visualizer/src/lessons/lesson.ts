@@ -44,6 +44,8 @@ export interface Exercise extends Step {
   readonly from?: number;
   /** Returns whether the exercise is solved. Called after every line. */
   readonly isDone: (moment: Moment) => boolean;
+  /** Returns whether the exercise can no longer be solved. */
+  readonly isLost?: (moment: Moment) => boolean;
   /** The sentence that follows the exercise. */
   readonly done: string;
 }

@@ -65,7 +65,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "Nodes 2, 3 and 6 lack that earlier entry, and reject the new one.",
-      more: "They answer where their own logs could agree. In a few steps, the leader finds the last index at which both logs are equal.",
+      more: "Each “no” tells the leader where the two logs could agree. A red border marks an entry that the leader does not have.",
       plot: [until(isNoted(/6 rejects entries/), isNoted(/2 rejects entries/), isNoted(/3 rejects entries/)), wait(2)],
       nodes: [2, 3, 6],
       speed: 0.005,

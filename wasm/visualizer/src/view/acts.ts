@@ -1,11 +1,12 @@
 import { presentLeader } from "../model/log.js";
+import { isExercise } from "./lesson-state.js";
 import { isCalm } from "./motion.js";
 import { act, isPlaying, message, moment, selectedNode, stopAt, view } from "./store.js";
 
-/** Lets time pass, so that the result of an act is seen. */
+/** Lets time pass, so that the result of an act is seen. An exercise needs that result even with reduced motion. */
 function playOn(): void {
   stopAt.value = undefined;
-  if (!isCalm()) isPlaying.value = true;
+  if (!isCalm() || isExercise.value) isPlaying.value = true;
 }
 
 function togglePower(id: number): void {

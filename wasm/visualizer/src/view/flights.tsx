@@ -1,3 +1,4 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { type Flight, messageKind } from "raftbare/simulator";
 import { progress } from "../engine/flight.js";
 import { flightGist, flightText, payloadText } from "../model/words.js";
@@ -50,13 +51,16 @@ export function Flights() {
   const { moment: shown, now } = view.value;
   const flights = [...shown.flights.values()];
   const selected = shown.flights.get(selectedFlight.value ?? -1);
+  const chosen = useRef<HTMLDivElement>(null);
+  // In a low drawer, the list and the buttons of the chosen message are not in view together.
+  useLayoutEffect(() => void chosen.current?.scrollIntoView({ block: "nearest" }), [selected?.number]);
   return (
     <section class="card flights" aria-label="Messages in flight">
       <h2>
         Messages in flight <small>{flights.length}</small>
       </h2>
       {selected && (
-        <div class="chosen">
+        <div class="chosen" ref={chosen}>
           <p>
             <b>
               {selected.from} → {selected.to}

@@ -71,7 +71,7 @@ const KEYS: Actions = Object.fromEntries(BINDINGS.flatMap(({ actions = {} }) => 
 /** In a lecture, the keys are those of slides. */
 function lectureKeys(): Actions {
   const space = isExercise.value ? togglePlay : next;
-  return { ...KEYS, " ": space, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
+  return { ...KEYS, " ": space, "Shift+ ": back, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
 }
 
 /** Returns whether the focused element handles the key itself. */
@@ -84,12 +84,17 @@ function isTaken(event: KeyboardEvent): boolean {
   return event.key === " " && target.closest('button, summary, [tabindex="0"]') !== null;
 }
 
+/** The name of a key in {@link Actions}. Shift is no part of it where it only selects a character, such as `?`. */
+function nameOf({ key, shiftKey }: KeyboardEvent): string {
+  const isShifted = shiftKey && (key.length > 1 || key === " ");
+  return isShifted || key === "P" ? `Shift+${key}` : key;
+}
+
 export function startKeys(): void {
   addEventListener("keydown", (event) => {
     if (isTaken(event)) return;
     const node = Number(event.key);
-    const name =
-      event.shiftKey && event.key.length > 1 ? `Shift+${event.key}` : event.key === "P" ? "Shift+P" : event.key;
+    const name = nameOf(event);
     const keys = isLecture.value ? lectureKeys() : KEYS;
     if (node >= 1 && view.value.ids.includes(node)) selectedNode.value = node;
     else if (keys[name] !== undefined) keys[name]();

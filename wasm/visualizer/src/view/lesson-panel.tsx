@@ -9,6 +9,7 @@ import * as state from "./lesson-state.js";
 function More({ step }: { step: Step }) {
   const [isAsked, ask] = useState(false);
   if (state.isDone.value) return <p class="more">{state.lesson.value!.exercise.done}</p>;
+  if (state.isLost.value) return <p class="more">That no longer works from here. Press “Start over”.</p>;
   if (state.isExercise.value && !isAsked) {
     return (
       <p class="more">

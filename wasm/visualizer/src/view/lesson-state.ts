@@ -39,6 +39,12 @@ export const step = computed((): Step | undefined => lesson.value && stepsOf(les
 export const isExercise = computed(() => lesson.value !== undefined && place.value === lesson.value.steps.length);
 export const isSimplified = computed(() => lesson.value?.isSimplified === true && recording.value === undefined);
 
+/** Whether the exercise cannot be solved from the shown moment. */
+export const isLost = computed(() => {
+  void view.value; // The run is no signal, so this subscribes to its changes.
+  return isExercise.value && lesson.value?.exercise.isLost?.(branch.value.run.moment) === true;
+});
+
 let played: PlayedLesson | undefined;
 
 const NO_COUNTS: readonly Count[] = [];

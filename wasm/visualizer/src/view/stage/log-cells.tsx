@@ -99,7 +99,7 @@ function Snapshot({ index, column }: { index: number; column: Column }) {
 
 /** A witness has no entries: only a mark at its one position, and dashed marks where it counts without one. */
 function Position({ term, index, label, counted }: NonNullable<StageRow["witnessed"]>) {
-  const { log } = layout.value;
+  const { log, isNarrow } = layout.value;
   const mark = (at: number, kind: string) => {
     const column = columns.value.get(at);
     return (
@@ -110,7 +110,7 @@ function Position({ term, index, label, counted }: NonNullable<StageRow["witness
     <g class={`marks term-${termColour(term)}`}>
       <line x1={log.x} x2={log.x + log.width} y1={-9} y2={-9} />
       <text class="detail" x={log.x + 2} y={11}>
-        {label}
+        {isNarrow ? label.replace(/^has the |node /, "") : label}
       </text>
       {mark(index, "position")}
       {counted.map((at) => mark(at, "counted"))}

@@ -3,6 +3,7 @@ import { progress } from "../../engine/flight.js";
 import type { Parcel } from "../../model/client.js";
 import { arrowPath, termColour } from "../../model/geometry.js";
 import { rowY } from "../../model/layout.js";
+import { isRejection } from "../../model/refusal.js";
 import { type Exchange, type Token, type Trip, placeTokens, route } from "../../model/traffic.js";
 import { flightKind, flightLabel, isResponse, payloadText } from "../../model/words.js";
 import { openDrawer } from "../drawer-state.js";
@@ -10,7 +11,7 @@ import { isSimplified } from "../lesson-state.js";
 import { pointedEnds } from "../pointing.js";
 import { inspect, recording, selectedFlight, view } from "../store.js";
 import { seen } from "./client.js";
-import { ids, layout, rowOf } from "./scene.js";
+import { ids, layout, rowOf, showsProgress } from "./scene.js";
 
 const HEART = "M 0 8 C -13 -1 -8 -11 0 -4 C 8 -11 13 -1 0 8 Z";
 /** A held message waits no farther than this share of its way. */
@@ -76,9 +77,10 @@ function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token
 }
 
 function tripOfFlight(flight: Flight): Trip {
-  const { moment, now } = view.value;
+  const { moment, now, servers } = view.value;
   const { from, to, payload, isHeld } = flight;
-  const word = flightLabel(payload, moment.commands, isSimplified.value);
+  const isRejected = showsProgress.value && isRejection(flight, servers, moment);
+  const word = isRejected ? "no" : flightLabel(payload, moment.commands, isSimplified.value);
   return {
     ...exchangeOf(from, to, isResponse(payload)),
     callerId: isResponse(payload) ? to : from,
