@@ -1,1 +1,2 @@
-import Raft.Moves
+import Raft.Examples
+import Raft.Proof.Theorems
