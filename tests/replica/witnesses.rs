@@ -190,3 +190,31 @@ fn a_commit_allocates_nothing_at_the_leader_or_the_witness() {
         }
     }
 }
+
+#[test]
+fn a_witness_that_is_removed_and_added_again_does_not_end_its_grant_below_a_commit() {
+    for mut pair in Pair::both(&[1, 2, 3]) {
+        pair.lose_follower();
+        for _ in 0..10 {
+            pair.propose(1);
+            pair.settle();
+        }
+        assert_eq!(pair.witness.record().alone, Some(id(1)));
+        let _check = pair.replica(1).begin_quorum_check();
+        let committed = pair.propose(1);
+        for node in [2, 3] {
+            pair.replica(1).remove_member(id(node)).expect("it leads");
+            pair.beat(1, 3);
+        }
+        assert_eq!(*pair.replica(1).node().config(), config(&[1]));
+        pair.replica(1).set_witnesses([]);
+        pair.replica(1).set_witnesses([id(3)]);
+        pair.seen.positions.clear();
+        pair.replica(1).add_member(id(3)).expect("it leads");
+        pair.beat(1, 3);
+        assert_eq!(*pair.replica(1).node().config(), config(&[1, 3]));
+        // Node 2 still takes the witness for a voter. With a lower position, the witness could elect it.
+        let is_safe = |it: &LogPosition| *it == LogPosition::ZERO || *it >= committed;
+        assert!(pair.seen.positions.iter().all(is_safe));
+    }
+}

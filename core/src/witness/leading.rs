@@ -16,7 +16,8 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// | the node has handled a timeout | call [`note_timeout`](Self::note_timeout) |
 /// | you have executed the node's actions, or reported a write | send each [`next_call`](Self::next_call) |
 ///
-/// Nothing here needs storing. Mistakes can cost availability, but never safety.
+/// Nothing here needs storing. **Safety rests on the first row:** to a witness, a heartbeat of the node is a position, which
+/// can end a grant below a commit. So every witness must be [`set`](Self::set) whenever it is a member.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witnesses {
     rows: Vec<Row>,
@@ -70,6 +71,10 @@ impl Witnesses {
         for id in ids {
             let row = old.iter().find(|row| row.id == id);
             self.rows.push(row.copied().unwrap_or(Row::new(id)));
+        }
+        // A witness that returns may still hold a grant, which an earlier probe would end below a commit.
+        if old.iter().any(|row| !self.contains(row.id)) {
+            self.probe = LogIndex::ZERO;
         }
     }
 
