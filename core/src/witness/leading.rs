@@ -17,7 +17,7 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// | you have executed the node's actions, or reported a write | send each [`next_call`](Self::next_call) |
 ///
 /// Nothing here needs storing. **Safety rests on the first row:** to a witness, a heartbeat of the node is a position, which
-/// can end a grant below a commit. So every witness must be [`set`](Self::set) whenever it is a member.
+/// can end a grant below a commit. Other mistakes cost only availability.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witnesses {
     rows: Vec<Row>,

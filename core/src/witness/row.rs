@@ -139,9 +139,10 @@ impl Row {
             self.index = self.index.min(need.index);
         }
         if self.index > self.highest {
-            // An earlier row of this witness can have sent any position that is on the disk, even beyond the limit.
+            // Before this row was made, the witness can have got any position of the log: from an earlier row, or in a
+            // heartbeat, while it was taken for a server.
             self.highest = if self.positions == 0 {
-                node.durable_index()
+                node.log().last_position().index
             } else {
                 self.index
             };

@@ -128,6 +128,22 @@ fn thesis_10_2_1_the_grant_counts_only_for_entries_on_the_leaders_disk() {
 }
 
 #[test]
+fn section_5_4_1_a_request_is_above_each_heartbeat_that_was_sent_before_the_witness_was_set() {
+    let mut leader = Leader::new(1);
+    leader.node = with_options(leader.node, |it| it.asynchronous_storage = true);
+    // From here on, a heartbeat for a server has the position 2/4, although that is not stored yet.
+    assert_eq!(leader.propose(), []);
+    assert_eq!(leader.timeout(), [call(6, 0, at(2, 3))]);
+    leader.reply(6, at(2, 3));
+    leader.node.handle_log_persisted(at(2, 4));
+    assert_eq!(leader.calls(), [call(7, 3, at(2, 4))]);
+    leader.reply(7, at(2, 4));
+    assert_eq!(leader.propose(), []);
+    leader.node.handle_log_persisted(at(2, 5));
+    assert_eq!(leader.calls(), [call(9, 6, at(2, 5))]);
+}
+
+#[test]
 fn section_8_the_grant_confirms_no_read() {
     let mut leader = Leader::granted();
     let token = leader.node.read_index().expect("it leads");
