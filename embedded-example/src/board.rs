@@ -37,6 +37,21 @@ pub trait Board {
 
     /// The reset reason: `power`, `watchdog`, `lockup`, `stack-overflow`, a text that begins with `hardfault` or `panic`,
     /// or any other text.
+    ///
+    /// | Reason | Meaning |
+    /// |---|---|
+    /// | `power` | power-on, the reset button, a reset by your code, or new firmware |
+    /// | `watchdog` | the executor was blocked, or the clock has stopped |
+    /// | `panic:main.rs:31` | a panic at this line. In `alloc.rs`, the heap is exhausted |
+    /// | `panic:defmt` | a panic in a macro such as `defmt::unwrap!`. Only the log has its line |
+    /// | `hardfault:0x10001234` | a CPU exception at this address. `llvm-addr2line -fCe PROGRAM 0x10001234` names the function |
+    /// | `stack-overflow` | the stack is exhausted: look for recursion and large local variables |
+    /// | `lockup` | a fault within the fault handler, on an nRF52840. Other chips report `watchdog` |
+    /// | `hardfault:ecc`, `hardfault:nmi` | on a Nucleo, the program's flash is damaged, or another NMI has occurred |
+    /// | `reset` | on an ESP32-C3, any other reset, such as by the USB host |
+    ///
+    /// After a crash, the node waits 3 seconds before it opens its store, so that a console can show the reason even in a
+    /// crash loop. A service does not wait if it knows which work to avoid, and your own tasks never wait.
     #[doc(alias = "reset_reason")]
     fn start_reason(&self) -> &'static str {
         "power"

@@ -4,6 +4,23 @@
 //! The console echoes input as an event: `* > status`. A script can skip the echo like any other event, or send `echo
 //! off` first.
 //!
+//! A response begins with `ok` or `error`. The settings firmware has these commands:
+//!
+//! | Command | Effect |
+//! |---|---|
+//! | `put KEY VALUE`, `del KEY` | changes a setting at the leader, and responds after the commit |
+//! | `get KEY` | linearizable read, at the leader |
+//! | `status` | shows the role, the log, frame counters, free heap and stack, and the reset reason |
+//! | `peers` | shows each link, and the route to each node. `3:none` means no recent message from node 3, which is normal between followers |
+//! | `add NODE`, `remove NODE` | changes the voters by joint consensus. Start and `format` a new node first: `add` rejects a node that does not respond |
+//! | `snapshot` | takes a snapshot now |
+//! | `format [yes] [NODE...]` | creates an empty store, and with node IDs a cluster, also on a store that is still empty. `yes` erases existing data |
+//! | `echo off`, `echo on` | switches the echo, until the next boot |
+//!
+//! In `status`, the number after `stack` is the bytes of stack that were never used. The table holds 28 keys of up to 24
+//! bytes, with values of up to 80 bytes. Ctrl-C or Ctrl-U clears the line. Pasted lines are answered in order, except that
+//! `status`, `peers`, `echo` and `help` do not wait for an earlier line.
+//!
 //! May import `app`, `link` and `options`.
 
 mod draft;

@@ -3,6 +3,9 @@
 //! The worker owns the batch that it stores. Meanwhile, the event loop handles inputs, and sends heartbeats and RPC
 //! requests. Votes and acknowledgements wait until the batch is durable.
 //!
+//! A sector erase stalls most chips completely, so the node erases one sector at a time, after it has responded. If an
+//! erase of the leader takes close to the election timeout, another node may be elected, and no data is lost.
+//!
 //! May import `store`, `link`, `options` and `crash`.
 
 use alloc::vec::Vec;

@@ -1,4 +1,11 @@
 //! [`OPTIONS`]: the limits of a replica on a board. Imports only `link`.
+//!
+//! Snapshots wear the flash, so a node compacts its log late: after 80 of at most 96 entries, or after 48 in a service with
+//! less than 32 KiB of free heap.
+//!
+//! A node rejects proposals while its log is full, or while less than 8 KiB of the heap are free (4 KiB in a service). A
+//! follower accepts a few entries more, and the rest after its next snapshot, so its heap is bounded too. At boot, the
+//! replica takes over the log that the store has read without copying it, so that the log fits into the heap again.
 
 use raftbare::NodeId;
 use raftbare::replica::ReplicaOptions;

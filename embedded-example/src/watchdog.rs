@@ -19,6 +19,41 @@
 //! const _: () = assert!(4_000 >= min_takeover_ms(DEFAULT_MS));
 //! ```
 //!
+//! # The rule
+//!
+//! **Takeover delay ≥ (staleness + 0.5 s + watchdog period) × 9/8.** A partitioned board treats its state as current for
+//! the maximum staleness, by default 1.5 s. A flash erase can then block it for 0.5 s, and it can hang before it switches
+//! the output off. The factor allows for clock drift.
+//!
+//! The period can be 1 to 8 s. `take` and `take_all` use 8 s, which needs a delay of 11.25 s. The node feeds the watchdog
+//! every 250 ms, once you poll `run`. With the shortest period, your code must not block the executor for more than 0.5 s,
+//! and `apply` for a quarter of that, because a board replays four commands between two feeds.
+//!
+//! # What the rule assumes
+//!
+//! The rule is tested only on emulated Picos, with hangs and `HardFault`s but without clock drift. **It does not replace a
+//! hardware interlock where people can be hurt.**
+//!
+//! - **Clocks.** The boards need no common time. But the timer of the next board must not run more than 12.5 % faster than
+//!   the timer and the watchdog of the previous one. The Nucleo's watchdog runs on an RC oscillator: check its tolerance at
+//!   your temperatures.
+//! - **Blocking.** An erase takes up to 400 ms on a Pico and 85 ms on an nRF52840. If your flash or your code blocks for
+//!   more than 0.5 s without a reset, add the difference to the delay.
+//! - **Hung tasks.** The watchdog detects only a hang of the node's executor. It misses a task that awaits something
+//!   forever, or that hangs on another core or a lower-priority executor. Drive the output from the node's executor, in a
+//!   task that awaits only its `Watcher` and, concurrently, timers.
+//! - **Resets.** A panic or a `HardFault` resets the board at once. A `HardFault` handler of your own must reset the board,
+//!   or leave that to the watchdog. On a Pico or Pico 2, `SCB::sys_reset` resets only the core, and pins stay driven until
+//!   the next boot releases them. A reset of the chip turns pins into inputs, so add a resistor that holds each output in
+//!   its safe state, and allow for the time that a relay needs to open. A reset does not clear a latching relay, a port
+//!   expander or a drive on a bus.
+//! - **Mixed firmware.** Every board's delay must cover the longest watchdog period and staleness in the cluster, or two
+//!   outputs can overlap. The boards do not compare these values. Install a longer delay on all boards before you raise
+//!   either of them, and lower them on all boards before you shorten the delay.
+//! - **Versions.** If `apply` computes a lease or a delay, raise `VERSION` when you change its length.
+//! - **Debuggers.** A debugger that halts the processor can pause the watchdog too, while the outputs stay on. With
+//!   `defmt`, the reset after a panic waits for the probe.
+//!
 //! This module imports only constants, from `board` and `service`.
 
 use crate::board::FEED_MS;

@@ -10,6 +10,18 @@
 //! | two short flashes a second | the witness belongs to no cluster |
 //! | slow blinking | the store cannot be used: `status` says why |
 //!
+//! At the console, `status` shows the term and the vote, and these fields:
+//!
+//! | Field | Meaning |
+//! |---|---|
+//! | `witness 3`, `witness free`, `witness stopped` | its node ID; it is in no cluster; its store is unusable, and the previous line says why |
+//! | `last` | the newest log position that it has acknowledged |
+//! | `alone` | the server that continues alone from that position |
+//! | `servers` | the servers heard in the last 1.5 seconds |
+//! | `records`, `erases`, `writes-left` | records saved, sectors erased, and positions left until the rated erase cycles |
+//!
+//! `format yes` erases the record and any data of other firmware. Remove the witness from its cluster first.
+//!
 //! This module may import `board`, `console`, `crash`, `log` and `store`.
 
 mod console;

@@ -1,4 +1,4 @@
-//! Checks the recordings of a cluster against the [rules](crate::rules). `docs/reference/formats.md` has the format.
+//! Checks the recordings of a cluster against the [rules](crate::rules).
 //!
 //! The clocks of two machines differ, so the steps of different nodes are never put into one order. A rule is either about
 //! one node and its own steps, or about facts that hold forever, such as "node 2 leads term 5". Hence a recording can also
@@ -13,6 +13,32 @@
 //! let report = check(&[("votes.jsonl", votes)]);
 //! assert!(report.to_string().starts_with("votes.jsonl:3: node 3 breaks One vote per term (§5.2)"));
 //! ```
+//!
+//! # Format
+//!
+//! A recording has one JSON object per line.
+//!
+//! | Field | Meaning |
+//! |---|---|
+//! | `at` | whole microseconds, since the start of the recording or since 1970, on a clock that all nodes share |
+//! | `node` | the node ID |
+//! | `did` | `start`, `crash`, `timeout`, `propose`, `send`, `receive`, `drop` or `note`. An unknown value is shown as a note |
+//! | `to` | the receiver. Write one `send` for each receiver of a broadcast. A `drop` without `to` means that `node` could not receive |
+//! | `message` | the `Display` text of the message, or `snapshot POSITION CONFIG` |
+//! | `text` | optional, for `propose` and `note` |
+//! | `durable` | optional: the index of the last entry on the node's disk |
+//! | `now` | optional: the `Display` text of the `Node` after the event |
+//! | `witness` | `true` beside each `now` of a witness, whose log is empty and begins at its stored position |
+//! | `alone` | beside `witness`: the leader that holds a grant. A `now` without this field ends the grant |
+//!
+//! - Write `now` when the role, term, commit index, log or grant has changed, in the last line of that step. Without
+//!   asynchronous storage, write it only once the entries are on disk. Without any `now`, the visualizer shows no logs, and
+//!   the checker skips the rules that need them.
+//! - Each node can write its own file. Open the files together, or join them with `cat`. The visualizer sorts lines by
+//!   `at`, keeps the order of equal times, and matches each `receive` with the oldest `send` of the same text and receiver.
+//! - A node that acts before its first `start` counts as running from the beginning. Unknown fields are ignored.
+//! - Files are UTF-8 or UTF-16, with any line endings. Joined files need the same encoding.
+//! - The visualizer refuses a file with an unreadable line.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

@@ -2,6 +2,15 @@
 //!
 //! `device` opens a serial device, and `identify` finds the node behind it. `boards` asks for each change of power or
 //! links, and verifies that change at the consoles. `steps` adapts the commands of a script to physical boards.
+//!
+//! On Linux, the test follows a renamed device through `/dev/serial/by-id`. Afterwards, the boards hold the cluster of the
+//! last script. The test skips:
+//!
+//! - The script for five boards.
+//! - `tear`, which writes a torn item into an emulator's flash. The user's power cuts hit idle boards, so they do not test
+//!   torn writes.
+//! - The replacement of an isolated leader's uncommitted entry, because the leader steps down while the user pulls its
+//!   wires. The test checks instead that this node refuses a write.
 
 mod boards;
 mod device;

@@ -11,6 +11,10 @@ use embedded_io_async::{ErrorType, Read, Write};
 /// Only one board can send at a time. So a board waits until the bus is idle, and then for a random number of slots. If
 /// two boards still start at the same moment, their frames collide, and are retransmitted later.
 ///
+/// Five boards need a longer [election timeout](crate::service::Config::timing). If they all write without a pause, the
+/// state of a follower can still become stale. If you set up the UART yourself, pull RX up against noise on the idle bus. A
+/// board that hangs while it sends jams all others: see the hardware guide.
+///
 /// Give the port to a [`Link`](super::Link) or a [`Service`](crate::service::Service) with one port:
 ///
 /// ```

@@ -8,6 +8,8 @@
 //! | 2 | sequence number, counted by the source, little-endian |
 //! | 0 to 256 | payload |
 //! | 4 | CRC-32 of all preceding bytes, little-endian |
+//!
+//! With COBS and the zeros, the overhead is 12 bytes. A receiver finds the next frame after noise by its zero.
 
 use cobs::CobsEncoder;
 

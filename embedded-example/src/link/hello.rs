@@ -5,6 +5,9 @@
 //! | 2 | nonce, little-endian |
 //! | 2 | label, little-endian |
 //! | 1 | address of the neighbour that the source hears on this link; 0 for none; 255 in the first second after a boot |
+//!
+//! Hellos make an idle link differ from a dead link. The random nonce tells a loopback from a second board with the same
+//! ID. A hello takes 17 bytes on the wire, and changes no routes.
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 

@@ -4,6 +4,9 @@
 //! frame, the frame is flooded to all ports. So routes are learned in a ring as well as in a triangle, and again after
 //! a wire breaks. Nodes forward frames that have hops left. Duplicates are recognized by their sequence number, and
 //! dropped.
+//!
+//! Snapshot chunks are exempt from the periodic flooding, and Raft messages have priority over them. Forwarded frames
+//! alternate with the node's own.
 
 mod hellos;
 

@@ -1,6 +1,8 @@
 //! [`AdmissionControl`]: keeps commands out of the log that would fill the flash or the heap, or that panic.
 //!
 //! The leader finds that out in a dry run, on a copy of the state.
+//! The dry run comes after the entries in flight, and costs one copy for each write. A rejection needs no log entry, so it
+//! also works while a board is off, and between versions whose states differ in size.
 
 use alloc::vec::Vec;
 

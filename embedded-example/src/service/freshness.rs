@@ -1,4 +1,7 @@
 //! [`Freshness`]: bounds the staleness of this node's state.
+//!
+//! Once a task has called `watch`, the node starts a linearizable read every 375 ms by default. The state counts as current
+//! for the maximum staleness after the *start* of the last confirmed read.
 
 use raftbare_service::engine::RequestId;
 

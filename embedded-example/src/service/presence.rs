@@ -127,6 +127,9 @@ impl<M: StateMachine> Service<M> {
     ///
     /// Updates may exceed the [size limit](super::Usage) of the state, as long as the store and the heap have room. An
     /// update that fails is retried, and shown in [`Status::background_error`](super::Status::background_error).
+    ///
+    /// Because of that exception, a takeover also works in a full state.
+    /// If your `apply` adds more with each update, such as a history, bound it.
     pub async fn track_presence(
         &self,
         presence: fn(&M) -> &Presence,

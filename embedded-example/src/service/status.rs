@@ -123,6 +123,13 @@ impl fmt::Display for Waiting {
 }
 
 /// The size of a state, and its two limits. The leader refuses commands that would make it grow beyond either.
+///
+/// The heap must hold the state twice, once more if you watch it, and two snapshots. A `Vec` that doubles needs three times
+/// its size on top. The smallest useful heap has 24 kB.
+///
+/// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
+/// checks, so give all boards the same memory. It cannot refuse growth in `wake`. Keep answers short, because the state
+/// retains the last answers of up to 32 boots for deduplication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {

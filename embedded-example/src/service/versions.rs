@@ -1,4 +1,11 @@
 //! [`Versions`]: the progress of a firmware upgrade, for the tasks of a board.
+//!
+//! A board takes a snapshot at each compaction, and when a version is finalized. A board that cannot read its snapshot is
+//! *outdated*: after a rollback, or when it falls behind during an upgrade and receives a snapshot from an upgraded board.
+//!
+//! An outdated board has no current state, and its calls return `Error::Outdated`. It still votes and stores entries, but
+//! cannot compact its log. If the quorum depends on that board, the cluster accepts at most 96 more commands. Then calls
+//! time out until the board is upgraded or another one returns. No acknowledged write is lost.
 
 use core::fmt;
 

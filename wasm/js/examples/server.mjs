@@ -2,6 +2,9 @@
 //
 //   node server.mjs 1              node server.mjs 2              node server.mjs 3
 //   curl -d milk 127.0.0.1:7001    curl 127.0.0.1:7002
+//
+// The environment variable `SERVERS` sets other addresses, separated by spaces. This example takes no snapshots, cannot
+// change its membership, trusts anyone who reaches its port, and limits neither requests nor clients.
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { closeSync, fsyncSync, openSync, readFileSync, truncateSync, writeFileSync } from "node:fs";

@@ -1,5 +1,42 @@
 //! Shared by all Cortex-M boards: heap, stack measurement, the flash area of the store, and handlers for panics and
 //! HardFaults that reset the board and record the reason.
+//!
+//! # Your own `memory.x`
+//!
+//! The store is the region `STORE`, plus the sectors that it uses for wear levelling. The linker rejects a store that
+//! overlaps the program. Keep a boot loader out of both. For example, the UF2 boot loader of nRF52840 boards begins at
+//! 0xF4000, and programs begin at 0x26000 or 0x27000:
+//!
+//! ```text
+//! MEMORY
+//! {
+//!   FLASH : ORIGIN = 0x00027000, LENGTH = 776K
+//!   STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH), LENGTH = 44K
+//!   RAM   : ORIGIN = 0x20000000, LENGTH = 240K
+//! }
+//!
+//! INCLUDE store.x
+//! INCLUDE stack.x
+//! ```
+//!
+//! `stack.x` puts the stack below the statics, so that an overflow leaves RAM and faults. The reason for a restart is then
+//! kept at the end of `RAM`, so leave out the part that a boot loader uses for its own stack.
+//!
+//! | Setting before the `INCLUDE` | Effect |
+//! |---|---|
+//! | `_store_before = 384K;`, `_store_after = 212K;` | levels the wear over this much more flash around `STORE`, which extends its lifetime in proportion. `FLASH` must leave room |
+//! | `_store_snapshot_len = 8K;` | sets the size limit of the state. Lengthen `STORE` by twice the increase |
+//!
+//! | Board | Store | Program |
+//! |---|---|---|
+//! | Pico | 1,068 KiB | 960 KiB |
+//! | Pico 2 | 1,580 KiB | 2,496 KiB |
+//! | nRF52840-DK | 428 KiB | 576 KiB |
+//! | Nucleo-G474RE | 256 KiB | 256 KiB |
+//! | ESP32-C3 (`store` and `spread` in `partitions.csv`) | 960 KiB | 1,024 KiB |
+//!
+//! For a larger program, choose a smaller `_store_before`. **Decide this before the first boot: later firmware can extend
+//! the store, but must not shrink or move it.**
 #![no_std]
 
 mod allocator;

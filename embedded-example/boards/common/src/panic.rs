@@ -1,4 +1,12 @@
 //! The panic handler, unless the application has its own. It logs the message, and resets the board.
+//!
+//! With `defmt`, the board first waits until the probe has read the message. On a Pico, the reset then disconnects the
+//! probe. If you have unplugged the probe since the boot, the outputs stay on until the watchdog resets the board.
+//!
+//! The feature `custom-panic-handler` leaves this handler out. `panic-probe` ends in a `HardFault`, so the board still
+//! resets and recovers, but the reason is `hardfault`, without the line of the panic. End a handler of your own with a
+//! fault too, such as `cortex_m::asm::udf()`: after a plain reset, the board does not know that it has crashed.
+//! `probe-rs run` halts at a `HardFault` with the outputs on, unless you pass `--no-catch-hardfault`.
 
 use core::fmt::{self, Display};
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};

@@ -3,6 +3,9 @@
 //! esp-hal watches a single word, which most stack frames skip, and the boot loader has locked the PMP. So the debug
 //! assistant watches the lowest sixteenth of the stack, and raises an interrupt at the first write. Its monitor of the stack
 //! pointer would mistake the threads of esp-radio, whose stacks are in the heap, for an overflow.
+//!
+//! A frame that is larger than the guard can skip it, and within a critical section the overflow is reported only
+//! afterwards.
 
 use core::ops::Range;
 use core::ptr;

@@ -4,6 +4,9 @@
 //! |---|---|
 //! | GP26 | sensor: 0 V for an empty tank, 3.3 V for a full one |
 //! | GP15 | alarm: also on while this board has no contact to the others |
+//!
+//! To try it, connect a potentiometer of 10 kΩ between 3V3 (pin 36) and AGND (pin 33) of each board, with the wiper at GP26
+//! (pin 31). Never apply more than 3.3 V. The last reading of a failed board stays in the state.
 #![no_std]
 #![no_main]
 

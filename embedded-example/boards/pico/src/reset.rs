@@ -1,6 +1,8 @@
 //! Resets the whole chip, and tells a hang from other resets.
 //!
 //! On these chips, `SCB::sys_reset` resets only the core that calls it. The peripherals go on, and drive their pins.
+//! So a crash triggers the watchdog instead. An RP2040 keeps the watchdog's reason over a reset of the core, so a boot
+//! reports `watchdog` only if the UARTs were reset too.
 
 use embassy_rp::pac;
 use embassy_rp::peripherals::WATCHDOG;

@@ -5,6 +5,8 @@
 //! | head, the first in a sector | `witness` and the format 1; generation (4); number of records (8); the record, if any |
 //! | step | the increase of the index (3), if nothing else has changed |
 //! | record | [`Record::encode`] |
+//!
+//! A step takes 8 bytes.
 
 use embedded_storage_async::nor_flash::NorFlash;
 use raftbare_service::witness::Record;

@@ -1,4 +1,14 @@
 //! Finds the newest record of a witness in a flash.
+//!
+//! | At boot, the board finds | Result |
+//! |---|---|
+//! | an item that is intact in one sector | the item counts |
+//! | a damaged last item, and nothing at that place in the other sector | a torn write, which was not acknowledged |
+//! | an item that is damaged in both sectors | the record is lost: the board does not vote until `format yes` |
+//! | a node's store, or unknown data | nothing is erased until `format yes` |
+//! | erased flash | a new witness, which servers do not accept in place of the old witness |
+//!
+//! The board skips a sector that it cannot write, and stops if a sector keeps its first item after an erase.
 
 use core::fmt;
 

@@ -38,6 +38,8 @@ export interface ClientOptions {
  *
  * The type parameters are the state, its commands and their responses, and its queries and their results, as serde
  * serializes them.
+ *
+ * After a cluster is restored from a backup, its clients follow it to the older state.
  */
 export class Client<State, Command, Answer = unknown, Query = unknown, Found = unknown> {
   readonly #endpoints: Endpoints;

@@ -30,6 +30,9 @@ export interface Context {
  *
  * Commands and the state are stored as JSON, so use plain objects, arrays, strings, numbers and booleans. For a state of
  * another kind, add `save` and `load`.
+ *
+ * When writes pause, a node with a state below 64 kB also replays its latest commands, and reports a different result.
+ * `write` catches most exceptions in a dry run, but not those of a race.
  */
 export interface Machine<State, Command, Saved = unknown> {
   /** The state before the first command. */
@@ -69,6 +72,13 @@ export interface Machine<State, Command, Saved = unknown> {
    * With this function, upgrades are rolling: the cluster finalizes a new version only when all nodes run it. Until
    * then, `apply` gets the old version, old nodes keep working, and `write` rejects commands that need the new version.
    * Keep this function in all later versions.
+   *
+   * You can add this function to a deployed application. Until all nodes have it, new nodes write in the highest
+   * version in the data. With it, a node that is older than its data votes and stores, but rejects calls and does not
+   * compact its log. Without it, that node stops, or does not start.
+   *
+   * Nodes take a snapshot after 1,000 commands, so an old node that falls far behind can be outdated before the new
+   * version is finalized.
    */
   readonly needsVersion?: (command: Command) => number;
   /**
@@ -76,6 +86,8 @@ export interface Machine<State, Command, Saved = unknown> {
    *
    * Increase it when you delete the code for old versions: a node refuses data that needs that code. Nodes take a
    * snapshot as soon as a version is finalized, and need no older version after that.
+   *
+   * Wait until all nodes have shown this version in `status.version`.
    */
   readonly oldestVersion?: number;
   /**
@@ -91,6 +103,9 @@ export interface Machine<State, Command, Saved = unknown> {
    * Returns the state that `save` was given. `version` is the version of the application that saved it.
    *
    * Without `save`, it gets the state as JSON, and can convert the state of an earlier version.
+   *
+   * Each node converts at a different log index. So give new fields their initial values, and leave them unchanged
+   * until their version is finalized.
    */
   readonly load?: (saved: Saved, version: number) => State;
 }

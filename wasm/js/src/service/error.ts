@@ -65,6 +65,9 @@ export class ServiceError extends Error {
  * ```ts
  * if (seats.includes(seat)) throw new Rejection(`${seat} is taken`);
  * ```
+ *
+ * The order of the log decides, so a rejection needs a quorum like any write. The cluster remembers its last 4,096
+ * rejections. A writer that returns later gets the detail `unknown`.
  */
 export class Rejection extends ServiceError {
   constructor(message: string) {

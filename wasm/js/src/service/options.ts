@@ -7,7 +7,20 @@ import type { Transport } from "./transport.js";
 
 /** The options of {@link Service.start}. All tabs of a browser that use the same name are one node. */
 export interface NamedOptions<State, Command, Saved = unknown> extends Joining {
-  /** The name of the state. All tabs and machines that share it need the same. */
+  /**
+   * The name of the state. All tabs and machines that share it need the same.
+   *
+   * One tab runs the node, with its own options. A service that starts later takes the node over if it has another
+   * `apply`, `rejectOnError` or `label`, or the first `transport`. The new `apply` then replays the commands since the
+   * last snapshot. Another `ticket` takes over only while the node is `refused`, and another address only while it is
+   * `offline`.
+   *
+   * If the tab with the node freezes, the visible tab takes over after about a second, and fences it off from the
+   * store. A hidden tab takes over later, and only if it has a call waiting. A tab that has missed messages, as in the
+   * back-forward cache, is `joining` until it has caught up. If the browser loses its storage process, the service
+   * reopens the store. Where that fails, as in WebKit, it stops with the detail `storage-lost`, and a reload brings the
+   * data back.
+   */
   readonly name: string;
   /** The state, and how commands change it. All tabs and machines need the same. */
   readonly machine: Machine<State, Command, Saved>;
@@ -45,6 +58,17 @@ export interface WriteOptions {
 /**
  * The options of {@link Service.start} for a cluster with static membership. New applications should use
  * {@link NamedOptions}.
+ *
+ * There are no pending commands, and calls time out after 10 seconds. In a browser, each node needs its own
+ * `indexedDb(name)`, and `broadcastChannel` or `messagePort` connects tabs and workers. In the back-forward cache, a
+ * page releases its store and fails its calls, and its node restarts when it returns.
+ *
+ * To migrate, replace `id` and `firstNodes` by `name`. There is no way to roll back.
+ *
+ * - **One store per tab:** also remove `store` and the transport between tabs. The service copies the newest of the
+ *   {@link NamedOptions.formerStores}. It fails with `in-use` while an old page is open.
+ * - **One store per machine:** keep `store` and the transport. Each machine keeps its node ID, and writes resume once a
+ *   majority has migrated. Without the transport, a member continues alone, as after `recover()`.
  */
 export interface ServiceOptions<State, Command, Saved = unknown> {
   /** The node ID, from 1. No other node of the cluster may have it, now or later. */

@@ -76,6 +76,9 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * with the detail `deleted`. Other machines keep their replicas. Await this before you leave the page.
    *
    * **Without another member, the state is gone for good.** If this browser is a voter, its cluster loses that vote.
+   *
+   * Stores from which the state was migrated stay. In WebKit, the next start in a tab can hang if that tab has
+   * navigated before this call has resolved.
    */
   static async delete(name: string): Promise<void> {
     checkNotApplying();
@@ -108,6 +111,8 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * The commands of all tabs that are stored on this machine and not confirmed yet, the oldest first. They survive a reload.
    *
    * With `firstNodes`, commands are not stored, and the list is empty.
+   *
+   * A browser's commands are applied in the order in which they were stored. At most 4,096 can wait.
    */
   get pending(): readonly Pending<Command>[] {
     return this.#backend.pending;
@@ -139,6 +144,8 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * Withdraws a command of {@link pending}, or removes a command that is `refused` or `unknown`.
    *
    * Resolves to `false` if that is too late: the command has been applied, or may have left this machine.
+   *
+   * After a reload, the service assumes that each command may have left this machine.
    */
   discard(id: string): Promise<boolean> {
     checkNotApplying();
@@ -164,6 +171,9 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * Recovers from a permanent loss of quorum. Warn the user first: confirmed commands that this machine lacks are lost.
    *
    * Rejects while there is a leader, and on a member whose replica is incomplete.
+   *
+   * This member bootstraps a new cluster from its replica. Other members follow if they have no leader, and no entries
+   * that the new cluster lacks.
    */
   recover(): Promise<void> {
     checkNotApplying();
@@ -173,6 +183,8 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
   /**
    * Discards the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. If that
    * cluster does not admit this member within ten seconds, the call rejects, and nothing changes.
+   *
+   * The pending commands go to the new cluster.
    */
   join(): Promise<void> {
     checkNotApplying();

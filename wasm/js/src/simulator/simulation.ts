@@ -73,6 +73,9 @@ export interface Rough {
  * const violation = world.run(10_000); // undefined: no guarantee is broken
  * world.servers.map((server) => server.node?.role ?? "down");
  * ```
+ *
+ * You can also drop, delay and duplicate messages, crash servers and cut links. {@link Simulation.rough} derives the
+ * faults from the seed, and a `Flaw` plants a bug for the checker to find.
  */
 export class Simulation extends Handle<RawSimulation> {
   static {

@@ -2,14 +2,24 @@
 //!
 //! | File | Content |
 //! |---|---|
-//! | `log-*` | the log: one [record] for each batch, with its [rows] |
-//! | `newest-segment-NUMBER` | a marker that the log has reached this segment |
+//! | `log-*` | the log: one [record] for each batch, with its [rows], in preallocated segments of up to 16 MiB that are recycled after compaction |
+//! | `newest-segment-NUMBER` | a marker that the log has reached this segment, which reveals a lost `log-*` file |
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | an incomplete snapshot that this node is writing or receiving |
 //! | `service`, `database`, `joined` | markers: the service's name, that the state is a database, and that this node has begun to join |
 //! | `address` | the listed address with which a node with a peer list last started |
+//! | `removed` | empty: the node has learned of a removal that its log lacks, and does not start |
+//! | `diverged` | the index, in decimal, at which the state differed from the majority |
+//! | `copied` | empty: the state is a copy that does not count towards a majority yet |
 //! | `panicked-INDEX` | a marker that this command has crashed the process |
 //! | `lock` | empty; its lock keeps a second process out |
+//!
+//! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.
+//!
+//! If it is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices the
+//! missing directory within two seconds, and reports it. While the voters that still have a store are no majority, commands
+//! fail with `Error::Excluded`. A witness counts only if the leader has its store. Reads, backups and membership changes
+//! continue.
 
 use std::collections::BTreeMap;
 use std::fs;

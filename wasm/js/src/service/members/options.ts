@@ -12,6 +12,9 @@ export interface Applicant {
 
 /**
  * The rules for admission and for the choice of voters. The leader applies them, so give all members the same rules.
+ *
+ * A cluster has at most 200 members. When it is full, it evicts the longest-absent member, or refuses the applicant if
+ * all are present. Deduplication permanently keeps 16 bytes for each machine that has written.
  */
 export interface Joining {
   /** The name that the others show for this member, such as `"Ann's phone"`. At most 100 characters. */
@@ -25,7 +28,14 @@ export interface Joining {
    * This is not authentication: anyone on the transport can read tickets, and act as any member.
    */
   readonly admit?: ((applicant: Applicant) => boolean | Promise<boolean>) | undefined;
-  /** The labels of the voters, such as the servers. By default, the leader chooses among long-lived members. */
+  /**
+   * The labels of the voters, such as the servers. By default, the leader chooses among long-lived members.
+   *
+   * One member for each label votes, even while it is absent. Until one of them joins, the voters stay unchanged.
+   *
+   * Without this option, one or two eligible members have one voter, three or four have three, and more have five. The
+   * leader demotes a voter that is silent for five seconds, so members can leave one after another, down to two.
+   */
   readonly voters?: readonly string[] | undefined;
   /**
    * A member can become a voter after it was present for this many milliseconds without a break. Default: ten minutes.

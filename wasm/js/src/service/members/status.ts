@@ -17,6 +17,9 @@ import type { Discovery, NodeState } from "./discovery.js";
  * | `no-majority` | too many voters are away: wait, or call `recover()` |
  * | `storage-full` | it shows its last state, and resumes when the browser has free storage again |
  * | `stopped` | it has stopped for good |
+ *
+ * While the storage is full, `write` rejects, and `read` works only if no other machine votes. An interrupted write
+ * with the detail `pending` or `unknown` can still be applied. Other members see this machine as absent.
  */
 export type Condition =
   "ready" | "no-cluster" | "joining" | "refused" | "offline" | "no-majority" | "storage-full" | "stopped";

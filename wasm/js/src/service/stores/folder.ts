@@ -24,6 +24,15 @@ const PRIVATE = 0o600;
  *
  * Only one node at a time can use a directory: a kernel lock excludes other processes, containers and worker threads of
  * the same machine. The lock does not exclude other machines that mount the directory.
+ *
+ * The lock ends with its holder. **Do not delete the lock of a running node:** a second node could start and corrupt
+ * the data. On Linux, the lock is a Unix socket in `lock.d`, which you leave out when you copy the directory. On macOS,
+ * BSD and Windows, which the tests do not cover, it is an exclusive open of `lock.held`. If the file system or a
+ * sandbox does not support the lock, `folder` emits a process warning, and relies on the PID file `lock`, which
+ * excludes neither containers nor worker threads.
+ *
+ * A missing directory is created. If the disk fills up, the service stops with the detail `storage-full`, and keeps all
+ * confirmed and pending commands.
  */
 export function folder(path: string): Store {
   const directory = resolve(text(path, "path"));

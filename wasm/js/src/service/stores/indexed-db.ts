@@ -17,6 +17,8 @@ const LOCK_POLLS = 3;
  *
  * A browser can delete the store, and Safari does so after seven days without a visit. The cluster then refuses the
  * node.
+ *
+ * The data is in the object store `rows`. Transactions use `durability: "strict"`, which is only a hint to the browser.
  */
 export function indexedDb(name: string): Store {
   const fullName = `raftbare:${text(name, "name")}`;

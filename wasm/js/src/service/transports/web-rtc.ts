@@ -38,6 +38,10 @@ export interface WebRtc extends Transport {
  * ```ts
  * const transport = webRtc((text) => navigator.clipboard.writeText(text));
  * ```
+ *
+ * Both texts reveal the browser's network addresses. Browsers do not forward packets, so each pair needs a connection.
+ * Connections end when the tab that runs the node closes, reloads or is silent for 10 seconds, and then need a new
+ * invitation.
  */
 export function webRtc(signal: (text: string) => unknown, options?: WebRtcOptions): WebRtc;
 /**
@@ -46,6 +50,8 @@ export function webRtc(signal: (text: string) => unknown, options?: WebRtcOption
  * ```ts
  * const transport = webRtc(webSocket("wss://example.org/list"));
  * ```
+ *
+ * Established connections outlive the relay, and the relay restores connections that have ended.
  */
 export function webRtc(signal: Transport, options?: WebRtcOptions): Transport;
 export function webRtc(
