@@ -166,7 +166,7 @@ fn record_results(ends: &mut Ends, results: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Shows what survives, and the rows for the table in `tests/mutants.md`.
+/// Shows what survives, and for each file the numbers of all, killed, surviving and uncompilable mutants.
 fn report(ends: &Ends) {
     let mut files = BTreeMap::<_, [usize; 4]>::new();
     for (mutant, &end) in ends {

@@ -28,7 +28,7 @@ impl Kind {
         match self {
             Self::Etcd => "etcd",
             Self::Raftbare => "raftbare-kv",
-            Self::Locks => "README program",
+            Self::Locks => "Lock service",
         }
     }
 }
