@@ -42,9 +42,10 @@ impl Node {
     /// Creates a node from the data that it has stored (figure 2, "persistent state").
     ///
     /// It starts as a follower whose commit index is that of its snapshot, and learns later commits from the leader.
-    /// Precondition: the term, the vote and the log are complete, as the executed actions have stored them. This is not
-    /// checked. If the last entry has a later term than `current_term`, because a snapshot was stored but its term was
-    /// not, the term is raised and the vote cleared.
+    /// Precondition: the term, the vote and the log are complete, as the executed actions have stored them. Stored
+    /// entries that do not contain the position of the snapshot are left out, because they do not continue it. This is
+    /// not checked. If the last entry has a later term than `current_term`, because a snapshot was stored but its term
+    /// was not, the term is raised and the vote cleared.
     ///
     /// Actions: [`SetElectionTimeout`](crate::Action::SetElectionTimeout), and if the term was raised
     /// [`SaveCurrentTerm`](crate::Action::SaveCurrentTerm) and [`SaveVotedFor`](crate::Action::SaveVotedFor).
@@ -113,8 +114,8 @@ impl Node {
     /// candidate than the intended one, a term can have two leaders. So put the receiver into each frame, and drop
     /// frames for other nodes.
     ///
-    /// Otherwise, messages may be late, duplicated, reordered or forged, or come from a node outside the cluster:
-    /// invalid ones are dropped, and do no harm.
+    /// Messages may be late, duplicated or reordered, and may come from a node that is no longer or not yet a member. No
+    /// message causes a panic, but a forged one can break the cluster: authenticate links that others can reach.
     ///
     /// Actions: a reply, and the changes of term, vote, log, role and timer that the message causes.
     ///

@@ -97,7 +97,8 @@ impl Node {
         is_leader
     }
 
-    /// The highest index that is known to be committed (§5.3). Apply all entries up to here to the state machine.
+    /// The highest index that is known to be committed (§5.3). Apply all entries up to here to the state machine, as
+    /// far as they are [stored](Self::durable_index).
     ///
     /// A leader computes this when it is called. It counts only entries of its own term; earlier ones are committed
     /// with them (§5.4.2).

@@ -92,7 +92,7 @@ impl Node {
     /// The node that has this node's vote in the current term. [`SaveVotedFor`](crate::Action::SaveVotedFor) stores it.
     ///
     /// Once the leader of the term has sent a call, this is the leader, whoever had the vote. So you can direct clients
-    /// to it, and the node cannot vote twice. See also [`leader_id`](Self::leader_id).
+    /// to it, and no other candidate gets the vote. See also [`leader_id`](Self::leader_id).
     ///
     /// ```
     /// # use raftbare::{Node, NodeId};

@@ -2,17 +2,19 @@
 # The protocol of `raftbare`, and what is claimed about it
 
 This file is all that you must read to know what is proven. "§" is a section of the Raft paper, and
-"thesis" is Ongaro's dissertation. Each rule names its function in `core/src`.
+"thesis" is Ongaro's dissertation. The rules name their functions in `core/src`.
 
-* The network is the list of all messages that were ever sent. Any node may receive any of them at
-  any time, or never. So messages are lost, duplicated, reordered and misdelivered.
+* The network is the list of all messages that were ever sent. Each may arrive at any time, again and
+  again, or never. None is forged. A vote and a call to a witness reach only the node that they name;
+  the real ones name none, so that is a precondition of `handle_message`.
 * A log is whole, from index 1. A snapshot is the prefix of a log that it stands for.
 * What only serves progress is left open: who campaigns and when, when a leader steps down, and what
   it sends to whom. So every choice is safe, including that of the library.
 * One call of the library is a few moves. A crash can come between any two moves.
 * A witness is a node whose log stays empty. A server is a node whose `mark` stays zero.
 
-Notation: `a <+: b` means that the list `a` is a prefix of `b`, and `{ x with … }` is an updated copy.
+Notation: `a <+: b` means that the list `a` is a prefix of `b`, `list[i]?` is the element after the
+first `i`, if there is one, and `{ x with … }` is an updated copy.
 -/
 namespace Raft
 
@@ -31,7 +33,7 @@ deriving DecidableEq
 structure Entry where
   term : Nat
   config : Option Config
-  /-- Anything else: the kind of the entry, its command, the learners. -/
+  /-- Anything else: the kind of the entry, and its learners. A `Node` never sees a command's bytes. -/
   data : Nat
 deriving DecidableEq
 
@@ -65,7 +67,8 @@ def Quorum (c : Config) (nodes : List Nat) : Prop :=
 
 /-! ## Messages -/
 
-/-- A linearizable read. `seqno` is the highest number that its leader had sent when it began. -/
+/-- A linearizable read. `seqno` is the highest number that its leader had sent when it began, so it
+is below the number in a `ReadToken`. -/
 structure Read where
   id : Nat
   term : Nat
@@ -118,16 +121,18 @@ def Message.confirms (read : Read) (n : Nat) : Message → Bool
 inductive Role | follower | candidate | leader
 deriving DecidableEq
 
-/-- Whether a witness lets its leader go on alone. `since` is the number of the first request. -/
+/-- Whether a witness lets its leader go on alone. `since` is the number of the first request.
+The library's fourth state, `Ending`, is `no`. -/
 inductive Alone | no | asked (since : Nat) | granted
 deriving DecidableEq
 
-/-- One witness, as the leader of one term sees it (`witness/row.rs`). -/
+/-- One witness, as the leader of one term sees it (`witness/row.rs`). The library can make a row
+anew within a term, and then bounds these indexes by the end of its log and by its commit index. -/
 structure Row where
   alone : Alone := .no
   /-- No call of this term has had a higher index. -/
   highest : Nat := 0
-  /-- The highest index for which the witness has counted under a grant. -/
+  /-- The highest index for which the witness has counted under a grant (`match_index`). -/
   counted : Nat := 0
 
 structure Node where
@@ -173,6 +178,7 @@ def Row.MaySend (row : Row) (index : Nat) (alone : Bool) : Prop :=
 
 variable [Cluster]
 
+/-- The entry of `create_cluster`. Its `data` is how traces write a configuration without learners. -/
 def firstEntry : Entry := ⟨0, some ⟨Cluster.initialVoters, []⟩, 2⟩
 
 /-- §6: the latest configuration in the log is in force, committed or not. -/
@@ -219,7 +225,8 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
       x.vote = none →
       Move net me x { x with vote := some candidate } []
   /-- §5.4.1, `handle_request_vote_call`, `grant_vote`: the saved vote is sent, also to the node
-  itself. The last two conditions are those of a witness (`Record::position_for`). -/
+  itself. The last two conditions are those of a witness (`Record::position_for`). A vote that
+  waits for its write is a message that the network delays. -/
   | sendVote candidate last :
       .voteRequest x.term candidate last ∈ net →
       x.savedTerm = x.term → x.savedVote = some candidate → x.vote = some candidate →
@@ -293,9 +300,9 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
   | offerSnapshot index :
       index ≤ x.commit →
       Move net me x x [.snapshot (x.log.take index)]
-  /-- §7, `handle_snapshot_installed`: at any time, even if it was committed in a later term than
-  this node knows. Only a follower replaces its log. A leader commits entries of its own term only
-  by counting (`is_uncommitted_here`). -/
+  /-- §7, `handle_snapshot_installed`: at any time, whatever the term of its sender. The node first
+  takes the term of the snapshot's last entry (`newTerm`). Only a follower replaces its log. A leader
+  commits entries of its own term only by counting (`is_uncommitted_here`). -/
   | installSnapshot log :
       .snapshot log ∈ net → lastTerm log ≤ x.term →
       (Contains x.log (endOf log) ∨ x.role = .follower) →
@@ -381,14 +388,23 @@ def ElectionSafety : Prop :=
   ∀ (s s' : State) (a b : Nat), Run {} s → Run s s' →
     (s.node a).role = .leader → (s'.node b).role = .leader → (s.node a).term = (s'.node b).term → a = b
 
-/-- Figure 3: a leader has every entry that was committed in its own or an earlier term. A node can
-know of a commit in a later term than its own, so the bound is on the terms of all nodes in `s`. -/
+/-- Figure 3: two logs with the same term at an index are equal up to that index. -/
+def LogMatching : Prop :=
+  ∀ (s s' : State) (a b index : Nat), Run {} s → Run s s' →
+    endOf ((s.node a).log.take index) = endOf ((s'.node b).log.take index) →
+    (s.node a).log.take index = (s'.node b).log.take index
+
+/-- All that node `a` knows to be committed was committed in the term `t` or earlier. Either `a` has
+committed it itself, as a leader, or no later term exists. A follower's own term would prove nothing,
+because a snapshot can tell it of a commit in a later term. -/
+def State.CommittedBy (s : State) (a t : Nat) : Prop :=
+  let x := s.node a
+  (x.role = .leader ∧ lastTerm x.committed = x.term ∧ x.term ≤ t) ∨ ∀ n, (s.node n).savedTerm ≤ t
+
+/-- Figure 3: a leader has every entry that was committed in its own or an earlier term. -/
 def LeaderCompleteness : Prop :=
   ∀ (s s' : State) (a b : Nat), Run {} s → Run s s' → (s'.node b).role = .leader →
-    (∀ n, (s.node n).savedTerm ≤ (s'.node b).term) ∨
-      ((s.node a).role = .leader ∧ lastTerm (s.node a).committed = (s.node a).term ∧
-        (s.node a).term ≤ (s'.node b).term) →
-    (s.node a).committed <+: (s'.node b).log
+    s.CommittedBy a (s'.node b).term → (s.node a).committed <+: (s'.node b).log
 
 /-- Figure 3: no two nodes ever commit different entries at one index. -/
 def StateMachineSafety : Prop :=
