@@ -67,7 +67,7 @@ fn data_move(unit: &str) -> Result<()> {
     }
     ensure!(!starts(), "the unit starts an empty node beside old data");
 
-    let guide = fs::read_to_string(root().join("docs/guides/deployment.md"))?;
+    let guide = fs::read_to_string(root().join("docs/guides/earlier-releases.md"))?;
     let mut blocks = guide.split("```").filter_map(|it| it.strip_prefix("sh\n"));
     let commands = blocks.find(|it| it.contains("mv store"));
     let commands = commands.context("the guide has no commands that move the store")?;

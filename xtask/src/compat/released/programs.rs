@@ -179,7 +179,7 @@ impl Programs<'_> {
                 continue;
             }
             let directory = emptied(self.release.directory().join(package))?;
-            fs::create_dir(directory.join("src"))?;
+            fs::create_dir_all(directory.join("src/bin"))?;
             fs::create_dir(directory.join("tests"))?;
             let mut compiler = self.compiler.clone();
             for (path, text) in titled_blocks(&read(&sources.join(page))?) {
@@ -191,7 +191,7 @@ impl Programs<'_> {
                         let library = build(Output::Library)?;
                         compiler.libraries.add(package, library);
                     }
-                    "src/main.rs" => drop(build(Output::Check)?),
+                    "src/main.rs" | "src/bin/add.rs" => drop(build(Output::Check)?),
                     _ if path.starts_with("tests/") => {
                         self.run(package, &build(Output::Tests)?, one_seed)?;
                     }

@@ -1,4 +1,4 @@
-//! Produces the table of failures in the witness guide.
+//! Produces the table in `failures.md`, of which the witness guide shows a few rows.
 
 use std::collections::BTreeSet;
 
@@ -7,6 +7,7 @@ use raftbare_sim::service::cluster::{Thread, WITNESS};
 use super::site::Site;
 
 const GUIDE: &str = include_str!("../../../../../docs/guides/witness.md");
+const TABLE: &str = include_str!("failures.md");
 const MEMBERS: [(u64, &str); 3] = [(1, "leader"), (2, "follower"), (WITNESS, "witness")];
 
 #[derive(Clone, Copy)]
@@ -124,7 +125,7 @@ fn the_guide_has_the_outcome_and_the_pause_of_each_failure() {
                 Vec::from_iter(outcomes).join(" or ")
             );
             let pause_ms = pauses.into_iter().max().flatten();
-            let documented = GUIDE
+            let documented = TABLE
                 .lines()
                 .find_map(|it| it.strip_prefix(&row)?.strip_suffix(" |"));
             is_documented &= match (documented, pause_ms) {
@@ -143,12 +144,18 @@ fn the_guide_has_the_outcome_and_the_pause_of_each_failure() {
     }
     assert!(
         is_documented,
-        "the guide differs from this table, in milliseconds:\n{table}"
+        "failures.md differs from this table, in milliseconds:\n{table}"
     );
     let is_row = |line: &&str| {
         MEMBERS
             .iter()
             .any(|it| line.starts_with(&format!("| the {} |", it.1)))
     };
-    assert_eq!(GUIDE.lines().filter(is_row).count(), table.lines().count());
+    assert_eq!(TABLE.lines().filter(is_row).count(), table.lines().count());
+
+    let excerpt = Vec::from_iter(GUIDE.lines().filter(is_row));
+    assert!(!excerpt.is_empty(), "the guide shows no row");
+    for row in excerpt {
+        assert!(TABLE.lines().any(|it| it == row), "not in the table: {row}");
+    }
 }
