@@ -1,6 +1,26 @@
 //! The command line: parses the arguments, runs a subcommand, and turns its result into an exit code.
 //!
 //! May import every other module.
+//!
+//! # A running node
+//!
+//! A node listens as a server does by default (`Builder::listen`), at its own address in `--peers`. Ctrl-C stops a node
+//! gracefully. A second Ctrl-C stops it at once, and loses no acknowledged write. A node whose store fails exits with code 3.
+//!
+//! `--create-cluster` does nothing while the store has data. A node that bootstraps alone has only best-effort protection
+//! against a missing volume, and `status` warns if its addresses lead to different clusters. `add-node` refuses a node of
+//! another cluster, a second node with the same ID, and a copy of a running node.
+//!
+//! # A witness in `status`
+//!
+//! | `status` says that the witness | Meaning |
+//! |---|---|
+//! | rests | both servers keep up. A follower says `votes` in this state and the next |
+//! | stands in for a server | **new writes are on one disk.** Keep the leader running until the other server has caught up |
+//! | waits for node 1 | only node 1 has the newest writes: start it |
+//! | cannot be used; is not a member | the next line or the server's log has the reason |
+//!
+//! For a board, `status` also shows how many writes its flash has left.
 
 mod args;
 pub mod lists;

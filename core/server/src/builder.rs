@@ -184,6 +184,8 @@ impl<M: StateMachine + Send> Builder<M> {
     ///
     /// The leader's limit applies. To change the limit, do a rolling restart. (Above 64 MiB, do not send larger commands
     /// until all nodes have the new limit, and do not lower it.)
+    ///
+    /// On a slow link, the arriving bytes of a long command count as heartbeats, and reads wait behind them.
     #[doc(alias = "max_request_bytes")]
     pub fn max_command(mut self, bytes: usize) -> Self {
         self.settings.max_command = bytes;

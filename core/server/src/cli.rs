@@ -15,6 +15,22 @@
 //! ```
 //!
 //! For your own flags, subcommands or tasks, put [`Serve`] and [`ctl::Command`] into your own clap parser.
+//!
+//! # Shutdown
+//!
+//! At SIGTERM or Ctrl-C, an application that has called `shutdown.requested()` gets ten seconds to return; any other is
+//! cancelled. Then a leader hands over, and the node closes its store. After a second signal, or 20 seconds in all, the process
+//! exits with 1 and loses no acknowledged write. SIGHUP is ignored.
+//!
+//! A node also stops if the cluster needs it, or if no other server takes over. It then logs a warning, and still exits with 0.
+//!
+//! # Logs
+//!
+//! A missing member or leader is normal during a start or a restart, so it becomes a warning only after 30 seconds. The status
+//! and the metrics do not wait. A node warns of an unknown `RAFTBARE_` variable.
+//!
+//! A separate thread writes the log to standard error. If nobody reads it, 10,000 lines wait, further lines are dropped, and the
+//! log later says how many.
 
 // May import `ctl` and the modules before it in `lib.rs`.
 

@@ -177,7 +177,8 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     /// [`query`](Self::query). A state of more than 64 MiB is refused.
     ///
     /// The state of a node with an older [`VERSION`](StateMachine::VERSION) goes through [`upgrade`](StateMachine::upgrade).
-    /// So when the type of the state changes, upgrade the clients before the nodes.
+    /// So when the type of the state changes, upgrade the clients before the nodes. A client that cannot decode a node's
+    /// state tries the other nodes, and then fails with [`Error::Invalid`].
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
         let known = known.and_then(|it| it.downcast::<State<M>>().ok());
@@ -252,6 +253,9 @@ fn decode_state<M: StateMachine>(bytes: &[u8], version: Option<u32>) -> Result<M
 }
 
 /// A subscription to the state of a cluster, created by [`Client::watch`].
+///
+/// The watch also leaves a node that has other voters and is blocked for three seconds, or that is quarantined. A client of a
+/// SQLite service has only [`Client::watch_query`].
 pub struct Watch<'a, M> {
     client: &'a Client<M>,
     state: Option<Arc<State<M>>>,

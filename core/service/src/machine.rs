@@ -54,7 +54,8 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// The name of this service. Default: no name.
     ///
     /// Servers refuse the clients, peers, data directories and backups of a service with another name, even if their
-    /// bytes happen to decode. You can name a running service in a rolling restart. Never change the name afterwards.
+    /// bytes happen to decode. Unnamed clients, peers and data are accepted, so you can name a running service in a
+    /// rolling restart. Never change the name afterwards.
     const SERVICE_NAME: &'static str = "";
 
     /// The version of this state machine. Default: 0.
@@ -163,6 +164,7 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// their snapshots, up to the limit of the log. Boards do not call it.
     ///
     /// A server uses the result only if `upgrade` restores exactly the same state from it, and reports a problem otherwise.
+    /// A `HashMap` prevents that. The check needs memory for up to three more copies of the state.
     #[must_use]
     #[doc(alias("rollback"))]
     fn downgrade(&self, version: u32) -> Option<Vec<u8>> {

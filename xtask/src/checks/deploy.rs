@@ -1,4 +1,10 @@
 //! Checks the files in `docs/deploy` with the tools of systemd, Prometheus and Kubernetes.
+//!
+//! | File | Check |
+//! |---|---|
+//! | `jobs.service` | `systemd-analyze verify` has no warning. The unit's assertion fails until the commands in `earlier-releases.md` have moved the data |
+//! | `kubernetes.yaml` | the API server of Kubernetes 1.34 accepts it under the `restricted` Pod Security Standard. The controllers create three pods, whose names are the peers. The disruption budget admits one eviction of a ready pod, and refuses a second. A rollout waits for a pod that is not ready, and scaling down does not. The repair pod has the volume, but no probes and no labels |
+//! | `alerts.yaml` | `promtool` accepts the rules, and sees each alert stay silent and fire. `cargo test` checks that running nodes export each metric of the rules |
 
 use crate::{
     setup::{deploy, tools::Tool},

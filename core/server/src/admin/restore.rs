@@ -46,6 +46,9 @@ use crate::{Stop, StopKind};
 ///
 /// With the feature `sqlite`, `file` can also be the `state.sqlite` of a node that was shut down. The file of a running or
 /// crashed node is refused, because it may lack acknowledged writes.
+///
+/// An edited SQLite backup is refused if it has a deferred foreign key, or a trigger or an index on a `raftbare` table. For any
+/// other difference from `SCHEMA`, the node logs a warning when it starts. Edits are not checked against foreign keys.
 #[doc(alias = "snapshot_restore")]
 pub fn restore(file: impl AsRef<Path>, id: u64, data_dir: impl AsRef<Path>) -> Result<(), Stop> {
     let file = file.as_ref();

@@ -45,6 +45,10 @@ impl<M: StateMachine + Send> Service<M> {
     /// | is empty | all respond, are empty, and have the same list | bootstraps a cluster |
     /// | is empty | anything else | waits without a timeout, and logs why |
     ///
+    /// Order, case and an `http://` prefix do not matter. A missing port or a repeated address fails the start with exit code 2.
+    /// Without `address`, the node waits until the names tell which peer it is, or until the IP address of its last start is
+    /// back. If several peers are on its machine, it takes the address of its last start, or else fails.
+    ///
     /// `start` returns once this node is a voter. Drop its future to stop waiting.
     ///
     /// **Losing every listed volume looks like a first start,** and bootstraps an empty cluster. Once the cluster exists, turn

@@ -2,6 +2,17 @@
 //!
 //! The [bootstrap rule](raftbare_service::bootstrap) cannot protect a node that bootstraps alone. But the members of its
 //! real cluster keep connecting to its address under its node ID. Each such handshake is a *claim*.
+//!
+//! The members make claims if a majority of them is up, or if one has a snapshot.
+//!
+//! | The members connect | The node |
+//! |---|---|
+//! | during the second for which the node listens before it bootstraps | does not start |
+//! | later, to the same process | stops. Its data directory has the only copy of the writes since its start |
+//! | after the node has restarted or gained a member | **keeps serving** and reports a problem, so that a wrong address in another cluster cannot stop it. While the node is alone, `backup` does not replace an existing file |
+//!
+//! A node in `first_nodes` learns its cluster's identity with the first log entries. Until then, another cluster that has this
+//! node's address by mistake can stop the node, with "the cluster knows another node".
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -4,6 +4,10 @@
 //! report: a node whose files fail them keeps running.
 //!
 //! The text of a trouble is never freed, so no text here may change while the files stay the same.
+//!
+//! The problem `certificate_expiring` appears in the last tenth of the lifetime of a certificate or its CA, at most 30 days
+//! before the end. With `certificate_invalid`, a node keeps running, but its peers and clients refuse it, and it hands the
+//! leadership to a server with valid files. The dates of the CA itself are not enforced.
 
 #![cfg_attr(
     not(feature = "tls"),

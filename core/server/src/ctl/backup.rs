@@ -28,6 +28,8 @@ const FRAME_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_FRAME: usize = 1 << 20;
 
 /// The arguments of `backup`.
+///
+/// `--replace` replaces an earlier backup of the same service, unless that has a higher log index, and no other file.
 #[derive(Debug, clap::Args)]
 pub struct Backup {
     /// The file to write, on this machine

@@ -17,6 +17,8 @@ use crate::net::tls_report::HANDSHAKE_FAILS;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The arguments of `doctor`.
+///
+/// With `--json`, each of the `steps` has a typed `remedy`, its condition `only_if`, its `command`, and its `alternatives`.
 #[derive(Debug, clap::Args)]
 pub struct Doctor {
     /// Print JSON

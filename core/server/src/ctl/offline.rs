@@ -98,6 +98,9 @@ impl Restore {
 }
 
 /// The arguments of `recover`.
+///
+/// The command refuses while another server answers with its data. It also refuses on a node that has learned of its removal,
+/// until you move its file `store/removed` aside.
 #[derive(Debug, clap::Args)]
 pub struct Recover {
     /// The data directory of the stopped server that continues

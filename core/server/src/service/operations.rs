@@ -29,6 +29,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// The cluster keeps serving meanwhile. When this returns `Ok`, the file is complete and durable; an existing file of
     /// this name is replaced only then. [`restore`](crate::restore) bootstraps a new cluster from the file.
     ///
+    /// Of overlapping backups to one file, the last to finish wins. The backup of a diverged node comes with a warning. The
+    /// backup of a database is an ordinary SQLite file, and the call fails if that copy fails `PRAGMA quick_check`.
+    ///
     /// The file records the [version](StateMachine::VERSION) that it needs. That is the finalized version, except for a state
     /// in memory on an upgraded node without [`downgrade`](StateMachine::downgrade).
     ///
@@ -96,6 +99,16 @@ impl<M: StateMachine + Send> Service<M> {
     /// command on all servers first. It fails, and skips nothing, if a server has completed the command or cannot be reached.
     ///
     /// Fails if the command has opened a client session on which later writes of that client depend.
+    ///
+    /// # Interrupting SQL
+    ///
+    /// The interrupted servers roll back and halt as after a panic.
+    ///
+    /// | If | Then |
+    /// |---|---|
+    /// | a server has completed the command | the call fails and the command stays. The interrupted nodes copy that server's database |
+    /// | a server does not answer | the call fails, and apply stays halted. Make sure that this server is stopped or reachable, then repeat the call. That skips the command, even if the silent server has acknowledged it |
+    /// | a node that was down reaches the command before it learns of the skip | repeat the call at that node |
     #[doc(alias = "poison_command")]
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
         self.handle.skip_command(index).await
@@ -108,6 +121,10 @@ impl<M: StateMachine + Send> Service<M> {
     /// does not apply, and the resync continues if you drop the future.
     ///
     /// Fails with [`Error::Invalid`] unless the node has the problem `diverged`, and a server of the majority answers.
+    ///
+    /// The file is `diverged-ID-N.backup`. The node needs a quorum, and room for both copies. If it crashes meanwhile and is
+    /// still named as diverged, repeat the call. A node that postpones its snapshots during an upgrade refuses: first roll the
+    /// upgrade back on all servers.
     #[doc(alias("repair", "resynchronize"))]
     pub async fn resync(&self, id: u64) -> Result<PathBuf, Error> {
         self.handle

@@ -65,6 +65,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// To learn the index of a write, return [`Context::index`](crate::Context::index) in its answer. Fails with
     /// [`Error::TimedOut`] after the [timeout](crate::Builder::timeout), and with [`Error::Stopped`] if this node stops first.
     /// An index from before a [`restore`](crate::restore) means nothing in the restored cluster.
+    ///
+    /// A `Client` has no such call: use its linearizable `query`.
     #[doc(alias("wait_applied", "read_your_writes", "barrier"))]
     pub async fn wait_for_applied(&self, index: u64) -> Result<(), Error> {
         let result = self.handle.wait_for(|status| status.applied >= index).await;
@@ -94,6 +96,10 @@ impl<M: StateMachine + Send> Service<M> {
 type Read<M, T> = Arc<dyn Fn(&M) -> Result<T, String> + Send + Sync>;
 
 /// A watch on a part of the state. [`Service::watch`] and [`Service::watch_query`] create it.
+///
+/// A node with watches checks its contact with a quorum through linearizable reads, and gives up after 1.5 s without a response.
+/// A slow election can have the same effect. A watch waits behind slow queries on its node. For a state in memory, queries and
+/// watches wait a second time for a slow command, while the second copy applies it.
 #[doc(alias("Subscription", "Watcher"))]
 #[must_use = "nothing happens until you call `next`"]
 pub struct Changes<'a, M: StateMachine + Send, T> {

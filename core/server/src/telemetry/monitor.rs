@@ -25,6 +25,17 @@ pub(crate) const MAX_PROBES: usize = 64;
 ///
 /// Take it from [`Builder::monitor`](crate::Builder::monitor), and it already answers while `start` waits. It also answers
 /// while `apply` hangs. Clones are cheap, and do not keep the node running.
+///
+/// | The node | Live | Ready | Problem |
+/// |---|---|---|---|
+/// | waits for peers or a quorum | yes | no | the reason |
+/// | opens its store, loads a snapshot, or catches up | yes | no | |
+/// | works through many slow commands, as in a replay, or migrates or replaces its SQLite database | yes | no | `long_work` |
+/// | has diverged from the majority | yes | unless it is quarantined | `diverged`, `quarantined` |
+/// | has spent over 3 s in one command, read or log call | no | no | `hung` |
+///
+/// While a node waits for its store or is blocked, it exports only its role, term, leader, voters, critical members, problems
+/// and request latency. After the node has stopped, the metrics have `raftbare_running 0`.
 #[doc(alias("health", "healthz", "probe"))]
 #[derive(Clone)]
 pub struct Monitor {

@@ -1,5 +1,8 @@
 //! [`RemovalCheck`]: a leader removes a voter only on fresh evidence that the remaining voters work. A joint configuration
 //! that cannot be committed cannot be taken back either.
+//!
+//! The remaining voters must respond to the leader, and must store a new entry or position. Otherwise the removal is refused
+//! within about 3 s.
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, QuorumCheck};

@@ -2,6 +2,9 @@
 //!
 //! With [`downgrade`](crate::StateMachine::downgrade), snapshots keep the old format. Otherwise the node postpones them, and the
 //! window closes when the log reaches its limit. A database needs neither, because its tables change only at the finalization.
+//!
+//! A node that gets past a command only by copying another member's state reports `replay_failed`. It holds the upgrade until it
+//! has another binary, even against `finalize-upgrade`.
 
 use raftbare::replica::{Payload, Problem, Trouble};
 

@@ -31,6 +31,26 @@
 //! a [resync], which replaces the node's state. The verdict ends with that resync, when the node's checksum equals that of the
 //! trusted servers again, when the trusted servers differ among themselves without a majority, or when none of them is left.
 //! *Trusted* servers are the voting servers that have not diverged.
+//!
+//! # What the check misses
+//!
+//! Nodes compare every second for a small state, and less often for a large state.
+//!
+//! - Until a checksum shows the difference, a node serves and spreads its state, and a copy of that state can come to count.
+//!   With SQLite, that can take minutes.
+//! - A member that falls behind the leader's log gets the leader's state, unless the leader is named as diverged. That also
+//!   happens while their states differ without a majority, and only a backup then has the member's state.
+//! - A restart replays the log of a state in memory. Until you have corrected `apply`, a node can diverge again.
+//! - For a state in memory, the checksums come from the node's second copy. They miss a difference that arises only in the first
+//!   copy.
+//! - A new member that gets the whole log, and no snapshot, computes its own state. It can differ from a diverged node that you
+//!   kept.
+//! - The iteration order of a `HashMap` counts as a difference, so use a `BTreeMap`. Two nodes can then agree by chance. The
+//!   third node drops its verdict if clones of its own state have different checksums, but tests that only for states up to 32
+//!   MiB. The same test lets a node that has panicked copy a state that differs. Leave the quarantine off for such a state.
+//!
+//! A state that an operator has chosen with `resync --from` counts towards a majority at once. `recover` ends the verdict on the
+//! surviving node.
 
 use alloc::collections::BTreeMap;
 

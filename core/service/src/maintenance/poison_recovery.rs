@@ -38,6 +38,14 @@
 //! acknowledges nothing: a follower gives a remote client only the leader's result, and the command is older than all local
 //! callers of the new process. Any node that has applied a skipped command halts at the skip entry with [`Fault::NotSkipped`],
 //! and adopts the state of a donor.
+//!
+//! # Special cases
+//!
+//! - A node keeps its own state, and reports `keeps_state`, if the donor is the only other server or is known to differ from the
+//!   node. Either state can be wrong then.
+//! - If `wake` panics on all members, only a corrected binary helps.
+//! - A node that cannot decode a command stops instead of halting if it is the only member.
+//! - With `panic = "abort"`, a second poison command that is in the log at the restart needs a request or a corrected binary.
 
 use alloc::vec::Vec;
 

@@ -6,6 +6,12 @@
 //! | are silent or stuck (`servers`) | checks its own network (`connectivity`), and then uses the witness or gives way |
 //!
 //! Safety does not depend on any of this: the policy only delays commits, and lets a leader step down.
+//!
+//! While both servers keep up, the witness learns no log positions, and writes to its store only at elections. When it stands
+//! in, the first six batches of writes wait until it has stored their position, and then it stores a grant (see
+//! `raftbare::witness`). It becomes idle again when the other server has nearly caught up, and writes wait while that server
+//! closes the remaining gap. If the leader loses the witness while it stands in, and the other server returns, the cluster
+//! continues on two disks, but only this leader can be elected until it reaches the witness.
 
 use raftbare::replica::Payload;
 use raftbare::{NodeId, Term};

@@ -43,6 +43,26 @@ pub trait Database: 'static {
     ///
     /// Begin a step that rebuilds a table with `PRAGMA foreign_keys=OFF;`. Without it, the step is not finalized while its
     /// `DROP TABLE` would delete, change or orphan rows of another table.
+    ///
+    /// The nodes compare hashes of the texts. They ignore the amount of white space, except within quotes and for the newline
+    /// that ends a `--` comment. CRLF equals LF everywhere, so write a line break in a literal as `char(10)` if your checkouts
+    /// differ in their line endings.
+    ///
+    /// | If a step | Then |
+    /// |---|---|
+    /// | has invalid SQL, `BEGIN`, a pragma, a temporary table or a deferred foreign key, or was edited after it ran | the node does not start |
+    /// | differs between two nodes | no new step is finalized. The status names the node, and the log names the step |
+    /// | is new, and a member runs raftbare 0.1.4, which sends no hashes | it is not finalized until you upgrade that member. Only the first steps of a new cluster are exempt |
+    /// | fails in the rehearsal of any node, or drops a table that other rows reference | no new step is finalized |
+    /// | passes the rehearsal, but fails on one node | that node copies the database of another member, unless it reports `keeps_state`, as with only two servers |
+    /// | passes the rehearsal, but fails on all nodes | apply halts: correct the step |
+    /// | takes long, such as an index on millions of rows | the nodes serve no requests until it ends, and may then elect another leader |
+    ///
+    /// Once a node has run the correction of a failed step, nodes with the failing text copy its database and exit with code 3.
+    ///
+    /// Only the first steps of a new cluster may cascade in a `DROP TABLE`. After the first statement of a step, `PRAGMA
+    /// foreign_keys` and `foreign_key_check` are ignored. Any step can read `quick_check`, `data_version` and `page_size`. Other
+    /// pragmas are refused, including `defer_foreign_keys` and `legacy_alter_table`.
     #[doc(alias = "migrations")]
     const SCHEMA: &'static [&'static str];
 
@@ -53,6 +73,14 @@ pub trait Database: 'static {
     /// time. Default: none.
     ///
     /// A new service uses `Some(0)`. For an existing service, add a step, which can be empty, and name its number here.
+    ///
+    /// - The time is constant within a command. It **can go back** when a clock is set or the leader changes, so measure
+    ///   timeouts with `context.time_ms`, which is not a date. `wakes_at` has no calendar time, and reads use the clock of their
+    ///   node.
+    /// - An index or a generated column must not depend on the time. If either one calls a function such as `date(x)`, that
+    ///   function refuses `'now'` in all calls with the same number of arguments. Write `date(CURRENT_TIMESTAMP)` in your other
+    ///   statements. A step that would break a default in this way is held back. A node warns at its start of each default that
+    ///   cannot work.
     const CALENDAR_TIME_SINCE: Option<u32> = None;
 
     /// Registers your functions, collations and tokenizers. Runs once for each connection that executes your SQL.
@@ -61,6 +89,24 @@ pub trait Database: 'static {
     /// tables here, and set no pragmas, hooks or handlers. If this fails, the node does not start.
     ///
     /// Commands and steps see these additions once all servers run raftbare 0.1.5 or newer.
+    ///
+    /// A collation must order every text. In a service with its own collations, any panic during a command makes it a poison
+    /// command, even a panic that is caught. The node notices that with a panic hook, so install your own hook before you start
+    /// the node.
+    ///
+    /// rusqlite has no safe API for tokenizers, so register those through `connection.handle()`.
+    ///
+    /// ```
+    /// use raftbare_server::sqlite::rusqlite::functions::FunctionFlags;
+    /// use raftbare_server::sqlite::rusqlite::{Connection, Result};
+    ///
+    /// fn prepare(connection: &Connection) -> Result<()> {
+    ///     connection.create_collation("by_length", |a, b| (a.len(), a).cmp(&(b.len(), b)))?;
+    ///     connection.create_scalar_function("words", 1, FunctionFlags::SQLITE_DETERMINISTIC, |call| {
+    ///         Ok(call.get::<String>(0)?.split_whitespace().count())
+    ///     })
+    /// }
+    /// ```
     #[doc(alias("on_connect", "after_connect", "create_function", "extension"))]
     fn prepare(connection: &Connection) -> Result<()> {
         let _ = connection;
@@ -72,6 +118,9 @@ pub trait Database: 'static {
     /// If this returns an error, all its changes are rolled back, and the sender gets
     /// [`Error::Invalid`](crate::Error::Invalid) with [SQLite's code](crate::Error::sqlite_code). Propagate the errors that
     /// you do not expect: after a disk error, this node stops without responding.
+    ///
+    /// `OR ROLLBACK` and `RAISE(ROLLBACK)` fail the whole command, with code 516 if you ignore their error. They cost more than
+    /// `ABORT`, because the node applies the other commands of its transaction again.
     fn apply(
         tables: &Connection,
         command: Self::Command,

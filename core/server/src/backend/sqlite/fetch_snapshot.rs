@@ -1,4 +1,8 @@
 //! [`Fetcher`]: downloads another member's database into the staging file, verifies it, and retries with backoff.
+//!
+//! The check is `PRAGMA quick_check`. It reads every page, and finds a broken structure, but not a changed value or a stale
+//! full-text index. It is several times slower if the copy does not fit into the page cache. If the copy is damaged, the member
+//! keeps its file, names the sender in its status and log, and tries the other members, with pauses of up to 30 s.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

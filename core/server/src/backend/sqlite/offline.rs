@@ -27,7 +27,19 @@ use crate::{Stop, StopKind};
 /// create. The cluster runs only the later steps. Close the file before the call, which copies it together with its WAL, and
 /// does not change it. Afterwards, start the node, and add others with [`Builder::join`](crate::Builder::join).
 ///
-/// See [the guide](super#import-an-existing-database) for what is refused.
+/// Rowids, page size, text encoding and statistics are kept.
+///
+/// The node starts only if those steps create the same tables, indexes, views and triggers as the file has. Layout, comments,
+/// and the case and quoting of names can differ, and the file can have a migration tool's table, such as `_sqlx_migrations`.
+/// Those steps may use `BEGIN`, pragmas and temporary tables, but then no cluster can start without the file, and neither can
+/// `check` or a simulation.
+///
+/// | The import refuses | What to do in a copy of the file |
+/// |---|---|
+/// | an object that a step could not create, such as a deferred foreign key or a name that begins with `raftbare` | rebuild or rename the table that the error names |
+/// | a row that violates a foreign key | correct the rows that `PRAGMA foreign_key_check` lists |
+/// | a file that fails `PRAGMA integrity_check` | correct the rows, or use `REINDEX` or `.recover` in `sqlite3` |
+/// | the rowid 2^63 − 1 | give that row another ID |
 pub fn import<D: Database>(
     file: impl AsRef<Path>,
     id: u64,

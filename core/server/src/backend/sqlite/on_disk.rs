@@ -3,6 +3,18 @@
 //! A Raft snapshot is only a marker here, so a node needs a database that reaches the snapshot's index before it accepts the
 //! snapshot. The node fetches that database first, from a *donor*: another member whose database is new enough.
 //! [`catch_up`](super::catch_up) explains how it then reaches the snapshot.
+//!
+//! The Raft log makes a write durable, so the database is not synced for each write. Commands share a transaction with their log
+//! index and the deduplication state, until 50 ms have passed or a read arrives. After about 4 MiB of commands, the node syncs
+//! the database and compacts the log. After a power failure, the database is consistent, and the node replays the missing
+//! commands.
+//!
+//! For a member that lags or is down, the leader keeps log entries in memory: as many bytes as the database has, between 64 and
+//! 256 MiB. A member that is further behind needs a copy.
+//!
+//! A running node stops if another process writes to the file, and the consistency check finds a change that was made after a
+//! crash. A node whose WAL was deleted moves its commits into the database, and stops. A node whose disk is full deletes an
+//! incomplete copy, and stops.
 
 mod copies;
 

@@ -1,4 +1,9 @@
 //! [`PageCheck`]: the thread that looks for corrupt pages, including those that no command and no checksum reads.
+//!
+//! To find corrupt pages, each node runs `PRAGMA integrity_check` on one table at a time, on another thread, also without
+//! writes. It waits one second for each MiB of the file before each round, and the WAL grows while a large table is checked. The
+//! node keeps running after a finding, but stops if a command or a checksum needs that page. Files over 256 MiB get only
+//! `quick_check`, which misses a changed index entry.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

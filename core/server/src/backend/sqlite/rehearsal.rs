@@ -6,6 +6,19 @@
 //! The leader makes a *last check* when it has drained its commands. That is a trial in place if the steps are quick. Otherwise
 //! the leader relies on a rehearsal that has ended after all members were ready, so the steps can still fail on a row that was
 //! written since that rehearsal began.
+//!
+//! While the cluster writes, a node repeats a failed rehearsal.
+//!
+//! | Database | Rehearsal | Pause before a repetition, at least 1 s |
+//! |---|---|---|
+//! | up to 8 MiB | in a transaction that is rolled back. Requests wait meanwhile | 20 times its duration |
+//! | larger | on a copy in the data directory, while the node serves and reports `rehearsing`. That takes as long as `VACUUM INTO` and the steps, and needs space for the copy and for what the steps write. The WAL grows during the copy | 4 times its duration |
+//!
+//! A rehearsal leaves half of the free space unused, or 1 GiB if that is less. If the rest does not suffice, the node deletes
+//! the copy, and holds the steps back until there is space.
+//!
+//! Steps count as quick if they took at most 100 ms. The leader rehearses once more if an empty table has gained rows since its
+//! copy, or a dropped table its first reference.
 
 mod limits;
 mod on_copy;

@@ -6,6 +6,18 @@
 //!
 //! The slices of a table depend on no other table's rows. So a large table delays no other, and only the checksums of
 //! divergent tables differ. Members compare the results, so the limits and the hashed bytes are a wire format.
+//!
+//! Each second, the nodes read the next 1,024 rows or 128 KiB of eight tables, which take turns. So a pass takes proportionally
+//! longer with more than eight tables. Each table is read from both ends in turn, so inserts that outrun one scan hide no older
+//! rows. When writes end, the nodes compare all responses and the next eight slices once more. The other rows wait for the next
+//! writes.
+//!
+//! An alarm survives restarts, and names `sqlite_schema` if the definitions differ. If it names no table after all have had a
+//! turn, only responses differ.
+//!
+//! - For FTS5 and R-Tree, the check compares the entries, not their layout. Of a frequent FTS5 term, it reads at most the first
+//!   1,024 occurrences. For FTS3 and FTS4, it compares only the documents.
+//! - The statistics of `ANALYZE` are not compared.
 
 mod catalog;
 mod divergence;

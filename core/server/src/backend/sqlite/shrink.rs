@@ -1,6 +1,9 @@
 //! [`Shrinker`]: returns the free pages of a running node's database to the file system.
 //!
 //! An incremental vacuum moves whole pages and changes no row, so each node decides for itself, without a log entry.
+//!
+//! It begins when a quarter of the file is free, and at least 4 MiB. It works for about 5 ms at a time, between transactions. A
+//! long read or a copy postpones the truncation, and the WAL keeps up to 128 MiB until the node shuts down.
 
 use std::time::{Duration, Instant};
 

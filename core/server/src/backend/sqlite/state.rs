@@ -19,6 +19,15 @@ use super::writer::{Redo, Writer};
 ///
 /// It dereferences to a [`Connection`], with which reads and conditions run SQL. Outside of a `Service`, the database is
 /// in memory.
+///
+/// Reads run on up to 16 threads, each in its own transaction. A long read does not delay writes, but `state.sqlite-wal` grows
+/// until the read ends. If reads overlap without a gap, new reads wait for the running ones each time the WAL has reached about
+/// 48 MiB. The metric `raftbare_wal_bytes` has the size of the WAL, which is the problem `large_wal` above 128 MiB.
+///
+/// | Call | SQL is interrupted after |
+/// |---|---|
+/// | `read`, `peek`, `watch` and `query` of a `Service` | 90 % of `Builder::timeout`: 9 s by default |
+/// | `query` and `watch_query` of a `Client` or a browser | 1.5 s |
 pub struct Sqlite<D> {
     pub(super) writer: Writer,
     /// The step at which this state has panicked.

@@ -3,6 +3,9 @@
 //! The removal precedes the addition. A lost voter counts toward the size of the quorum but never toward a majority, so
 //! removing it first cannot lower availability, whereas a fourth voter would raise the quorum of three voters to three. And
 //! a new node that is a member has nothing left to clean up, whenever it crashes.
+//!
+//! Before the removal, the leader checks that the new node responds at the old member's address, and that the old member
+//! responds at no known address and has been silent for three seconds. A member that has moved and still answers stays.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

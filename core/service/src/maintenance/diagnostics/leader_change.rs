@@ -28,6 +28,27 @@ pub struct LeaderChange {
 }
 
 /// The cause of a [`LeaderChange`].
+///
+/// Until the former leader has reported, a change counts in the gauge `raftbare_unexplained_leader_changes`. Then it counts in
+/// `raftbare_leader_changes_total`, with one of these labels:
+///
+/// | `cause` | The former leader |
+/// |---|---|
+/// | `operator`, `shutdown` | handed over for `transfer_leadership`, `remove_node`, a divergence or invalid TLS files, or for `shutdown` |
+/// | `stalled_state` | handed over at a poison command |
+/// | `crash` | exited without a handover, or together with all other nodes |
+/// | `disk` | waited 3 s for one write. A leader with a slow disk below that limit stays |
+/// | `pause` | was paused by a signal, a debugger, swapping or a hypervisor |
+/// | `starvation` | got no CPU. Only Linux distinguishes this from `pause` |
+/// | `busy` | was blocked in one call, such as `apply`, a read, or a write to a full log pipe |
+/// | `link_both_ways`, `link_outgoing`, `link_incoming` | was running, but lost its link |
+/// | `no_majority` | heard no majority, and the new leader does not know why |
+/// | `founding` | does not exist, because the cluster is new, restored or recovered |
+/// | `unknown` | noticed nothing, was not back within eight more changes, or runs raftbare before 0.1.4 |
+///
+/// A paused virtual machine often stops its clock, and notices no pause. So the former leader compares its clock with those of
+/// its peers, and a lost outgoing link is named only if no time is missing. From 2 s of missing time, the cause is `pause`. With
+/// less, or if the former leader runs 0.1.4, the cause is `unknown`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
