@@ -60,6 +60,8 @@ impl<M: StateMachine + Send> Service<M> {
 
     /// Returns metrics of this node in the text format of Prometheus.
     ///
+    /// `raftbare_reachable_voters` counts this node, the servers that it has heard within 2 s, and its connected witnesses.
+    ///
     /// Serve them over HTTP with the content type `text/plain; version=0.0.4`. Each metric has a help line. If the node has
     /// stopped, `raftbare_running` is 0 and the other metrics are missing. If the node's thread is blocked, this call returns
     /// after about three seconds at most, with only the role, the term, the leader, the voters, the problems and the latencies.

@@ -26,6 +26,8 @@ pub(crate) const MAX_PROBES: usize = 64;
 /// Take it from [`Builder::monitor`](crate::Builder::monitor), and it already answers while `start` waits. It also answers
 /// while `apply` hangs. Clones are cheap, and do not keep the node running.
 ///
+/// The probes tell these states apart:
+///
 /// | The node | Live | Ready | Problem |
 /// |---|---|---|---|
 /// | waits for peers or a quorum | yes | no | the reason |
