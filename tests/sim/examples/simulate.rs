@@ -46,6 +46,9 @@ struct Arguments {
     /// Add random leadership transfers and random node options
     #[arg(long, conflicts_with = "replicas")]
     options: bool,
+    /// Also do what the documentation allows a runtime, but a usual one rarely does, such as late snapshots in any role
+    #[arg(long)]
+    liberties: bool,
     /// Number of events to show before a violation
     #[arg(long, value_name = "N", default_value_t = 0)]
     trace: usize,
@@ -173,20 +176,27 @@ fn run(
     let (counts, verdict) = if arguments.heavy {
         heavy.options = options;
         let world = heavy.start::<Box<[u8]>>(seed, None);
-        run_world(world, steps, heavy.live_within_us(), watch)
+        run_world(arguments, world, steps, heavy.live_within_us(), watch)
     } else if arguments.replicas {
         let manner = Manner::of_seed(seed);
         let world = replica::world::<Vec<u8>>(seed, options, manner, None);
-        run_world(world, steps, Options::LIVE_WITHIN_US, watch)
+        run_world(arguments, world, steps, Options::LIVE_WITHIN_US, watch)
     } else if arguments.async_storage {
         run_nodes(
+            arguments,
             async_storage::world(seed, options, None),
             nodes,
             steps,
             watch,
         )
     } else {
-        run_nodes(Simulation::new(seed, options), nodes, steps, watch)
+        run_nodes(
+            arguments,
+            Simulation::new(seed, options),
+            nodes,
+            steps,
+            watch,
+        )
     };
     let broken = verdict.err().map(|violation| Broken {
         seed,
@@ -199,6 +209,7 @@ fn run(
 
 /// As [`run_world`], with these options for the nodes.
 fn run_nodes<I: Integration>(
+    arguments: &Arguments,
     mut world: Simulation<I>,
     nodes: Option<NodeOptions>,
     steps: u64,
@@ -207,15 +218,19 @@ fn run_nodes<I: Integration>(
     if let Some(nodes) = nodes {
         world.set_node_options(nodes);
     }
-    run_world(world, steps, Options::LIVE_WITHIN_US, watch)
+    run_world(arguments, world, steps, Options::LIVE_WITHIN_US, watch)
 }
 
 fn run_world<I: Integration>(
+    arguments: &Arguments,
     mut world: Simulation<I>,
     steps: u64,
     live_within_us: u64,
     mut watch: impl FnMut(&dyn Fn() -> Option<String>),
 ) -> (Counts, Verdict) {
+    if arguments.liberties {
+        world.take_liberties();
+    }
     let mut verdict = Ok(());
     for _ in 0..steps {
         watch(&|| world.next_event());
@@ -266,6 +281,7 @@ fn report(arguments: &Arguments, broken: &Broken) {
         (arguments.heavy, "--heavy "),
         (arguments.async_storage, "--async-storage "),
         (arguments.options, "--options "),
+        (arguments.liberties, "--liberties "),
     ];
     let kind: String = chosen.iter().filter(|it| it.0).map(|it| it.1).collect();
     eprintln!(

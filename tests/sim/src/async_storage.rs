@@ -19,6 +19,9 @@ use crate::write::Report;
 
 /// The simulator's server with an asynchronous disk. Writes wait in a queue. Each write is reported some time after it
 /// completes, alone or together with later writes, once or twice.
+///
+/// With [liberties](Simulation::take_liberties), a snapshot can overtake the pending writes, and the report of one write
+/// can come long after that of a later write of the other kind.
 #[derive(Debug, Clone)]
 pub struct AsyncStorageServer {
     server: Server,
@@ -32,6 +35,9 @@ pub struct AsyncStorageServer {
     failed: Option<&'static str>,
     /// A write takes up to this long, in microseconds.
     disk_us: u64,
+    takes_liberties: bool,
+    /// A completed write was not reported, so the disk's work is not finished.
+    owes_report: bool,
 }
 
 impl AsyncStorageServer {
@@ -53,6 +59,8 @@ impl AsyncStorageServer {
             has_stored: false,
             failed: None,
             disk_us,
+            takes_liberties: false,
+            owes_report: false,
         };
         this.set_node_options(options);
         this
@@ -64,9 +72,14 @@ impl AsyncStorageServer {
         &self.server
     }
 
+    /// Returns whether to take a liberty now. Without liberties, it draws no random number.
+    fn takes_liberty(&mut self) -> bool {
+        self.takes_liberties && self.random.chance(300)
+    }
+
     /// Completes the oldest pending write, or several at once.
     fn finish_writes(&mut self) -> Result<(), &'static str> {
-        if self.random.chance(100) {
+        if mem::take(&mut self.owes_report) || self.random.chance(100) {
             // Repeats the last report while a newer write is pending.
             let newest: Vec<_> = self.server.newest_reports().collect();
             newest.into_iter().for_each(|it| self.server.report(it));
@@ -105,6 +118,10 @@ impl AsyncStorageServer {
             reports.reverse();
         }
         for report in reports.into_iter().flatten() {
+            if self.takes_liberty() {
+                self.owes_report = true;
+                continue;
+            }
             for _ in 0..=u64::from(self.random.chance(100)) {
                 self.server.report(report);
             }
@@ -163,7 +180,10 @@ impl Integration for AsyncStorageServer {
     }
 
     fn receive(&mut self, packet: Box<Payload>) {
-        Integration::receive(&mut self.server, packet);
+        match *packet {
+            Payload::Snapshot(snapshot) if self.takes_liberty() => self.server.install(snapshot),
+            _ => Integration::receive(&mut self.server, packet),
+        }
     }
 
     fn propose(&mut self, command: u64) -> LogPosition {
@@ -184,7 +204,7 @@ impl Integration for AsyncStorageServer {
     }
 
     fn disk_work(&mut self) -> DiskWork {
-        if self.server.waiting_writes().len() == 0 {
+        if self.server.waiting_writes().len() == 0 && !self.owes_report {
             return DiskWork::None;
         }
         match mem::replace(&mut self.is_working, true) {
@@ -212,6 +232,7 @@ impl Integration for AsyncStorageServer {
         self.server.crash_within_writes(count, within);
         self.is_working = false;
         self.has_stored = false;
+        self.owes_report = false;
     }
 
     fn restart(&mut self) {
@@ -237,6 +258,18 @@ impl Integration for AsyncStorageServer {
 
     fn take_snapshot(&mut self) {
         self.server.take_snapshot();
+    }
+
+    fn snapshot(&self) -> Option<Box<Payload>> {
+        self.server.snapshot()
+    }
+
+    fn take_liberties(&mut self) {
+        self.takes_liberties = true;
+    }
+
+    fn calm_down(&mut self) {
+        self.takes_liberties = false;
     }
 
     fn cut(&self, packet: &mut Box<Payload>, len: usize) {

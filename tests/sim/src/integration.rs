@@ -143,6 +143,19 @@ pub trait Integration {
     /// Takes a snapshot of the current state. Does nothing if you do not support snapshots.
     fn take_snapshot(&mut self) {}
 
+    /// Returns a packet with a snapshot of the current state, without compacting the log. `None` if the machine is down
+    /// or has applied nothing.
+    ///
+    /// Only a simulation that [takes liberties](crate::simulation::Simulation::take_liberties) asks for one. It delivers
+    /// the packet to any machine, at any later time.
+    fn snapshot(&self) -> Option<Self::Packet> {
+        None
+    }
+
+    /// The simulation [takes liberties](crate::simulation::Simulation::take_liberties). If your machine has some of its
+    /// own, take them until [`calm_down`](Self::calm_down).
+    fn take_liberties(&mut self) {}
+
     /// Truncates the call in a packet to its first `len` entries, as for a small datagram. If you do not support this,
     /// leave the packet unchanged.
     fn cut(&self, _packet: &mut Self::Packet, _len: usize) {}

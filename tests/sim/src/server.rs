@@ -207,7 +207,7 @@ impl Server {
     }
 
     /// Writes a snapshot to the disk. It counts as stored when the node has accepted it.
-    fn install(&mut self, snapshot: Snapshot) {
+    pub(crate) fn install(&mut self, snapshot: Snapshot) {
         let Some(node) = &mut self.node else { return };
         if !node.handle_snapshot_installed(snapshot.position, snapshot.config.clone()) {
             if self.flaw == Some(Flaw::TakesOlderSnapshots) {
@@ -223,32 +223,31 @@ impl Server {
         self.disk.install(snapshot);
     }
 
+    /// The present state with its position and configuration.
+    fn snapshot_of_state(&self) -> Option<Snapshot> {
+        let log = self.node.as_ref()?.log();
+        let (position, config) = log.get_position_and_config(self.state.applied)?;
+        Some(Snapshot {
+            position,
+            config: config.clone(),
+            state: self.state,
+        })
+    }
+
     /// Takes a snapshot of the present state.
     pub fn take_snapshot(&mut self) {
-        let has_async_storage = self.has_async_storage();
-        let Some(node) = &mut self.node else { return };
-        let Some((position, config)) = node.log().get_position_and_config(self.state.applied)
-        else {
+        let Some(mut snapshot) = self.snapshot_of_state() else {
             return;
         };
-        let mut config = config.clone();
-        let state = self.state;
-        if has_async_storage {
-            return self.begin_snapshot(Snapshot {
-                position,
-                config,
-                state,
-            });
+        if self.has_async_storage() {
+            return self.begin_snapshot(snapshot);
         }
-        if node.handle_snapshot_installed(position, config.clone()) {
+        let Some(node) = &mut self.node else { return };
+        if node.handle_snapshot_installed(snapshot.position, snapshot.config.clone()) {
             if self.flaw == Some(Flaw::SnapshotWithLatestConfig) {
-                config = node.config().clone();
+                snapshot.config = node.config().clone();
             }
-            self.disk.install(Snapshot {
-                position,
-                config,
-                state,
-            });
+            self.disk.install(snapshot);
         }
     }
 

@@ -36,9 +36,11 @@ mod event;
 mod faults;
 mod healing;
 mod lasting;
+mod liberties;
 
 pub use control::Pending;
 use event::{Event, Scheduled};
+use liberties::Liberties;
 
 /// Numbers of events so far.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -80,6 +82,10 @@ struct Machine {
     slow_disk_until: u64,
     /// Until this time it fails again after each restart.
     resets_until: u64,
+    /// Until this time its timer does not fire.
+    timer_held_until: u64,
+    /// Until this time an input is not followed by its actions.
+    busy_until: u64,
     /// Pending reads.
     reads: Vec<Read>,
 }
@@ -92,6 +98,8 @@ impl Machine {
         paused_until: 0,
         slow_disk_until: 0,
         resets_until: 0,
+        timer_held_until: 0,
+        busy_until: 0,
         reads: Vec::new(),
     };
 }
@@ -103,6 +111,8 @@ impl Machine {
 pub struct Simulation<I: Integration = Server> {
     options: Options,
     hardware: Hardware,
+    /// While this is `None`, no liberty draws a random number, so that saved seeds keep their runs.
+    liberties: Option<Liberties>,
     random: Random,
     now: u64,
     next_number: u64,
@@ -160,6 +170,7 @@ impl<I: Integration> Simulation<I> {
             proposed: Vec::new(),
             options,
             hardware: Hardware::default(),
+            liberties: None,
             node_options: None,
         };
         this.bootstrap();
@@ -248,6 +259,11 @@ impl<I: Integration> Simulation<I> {
             Event::Reset { server, crashes } => self.reset(server, crashes),
             Event::Client => self.act_as_client(),
             Event::Fault => self.act_as_fault(),
+            Event::Liberty => self.act_with_liberty(),
+            Event::Transfer { from, to } => {
+                self.transfer_snapshot(from, to);
+                Ok(())
+            }
         }
     }
 
@@ -315,6 +331,11 @@ impl<I: Integration> Simulation<I> {
         if self.machines[Self::index_of(id)].timer != timer
             || self.postpone(id, Event::Timeout { server: id, timer })
         {
+            return Ok(());
+        }
+        let held_until = self.machines[Self::index_of(id)].timer_held_until;
+        if held_until > self.now {
+            self.schedule(held_until - self.now, Event::Timeout { server: id, timer });
             return Ok(());
         }
         self.server_mut(id).handle_timeout();
@@ -385,9 +406,12 @@ impl<I: Integration> Simulation<I> {
             property: "Committed entries can be applied",
             detail: format!("{id}: {what}"),
         };
-        while server.apply_next().map_err(wrong)? {
-            self.checker.check_applied(id, server.state())?;
+        while self.server_mut(id).apply_next().map_err(wrong)? {
+            let state = self.server_mut(id).state();
+            self.checker.check_applied(id, state)?;
+            self.scatter_snapshot(id);
         }
+        let server = &mut self.servers[Self::index_of(id)];
         while let Some(event) = server.next_event() {
             self.checker.check_event(id, event)?;
             self.counts.handovers += u64::from(matches!(

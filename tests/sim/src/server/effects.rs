@@ -103,6 +103,12 @@ impl Integration for Server {
         Self::take_snapshot(self);
     }
 
+    fn snapshot(&self) -> Option<Box<Payload>> {
+        let snapshot = self.snapshot_of_state()?;
+        let has_applied = snapshot.position.index > LogIndex::ZERO;
+        has_applied.then(|| Box::new(Payload::Snapshot(snapshot)))
+    }
+
     fn cut(&self, packet: &mut Box<Payload>, len: usize) {
         let Payload::Raft(Message::AppendEntriesCall { entries, .. }, commands) = &mut **packet
         else {

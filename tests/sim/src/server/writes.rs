@@ -166,7 +166,10 @@ impl Server {
         };
         if let Write::Snapshot(snapshot) = &write {
             self.install(snapshot.clone());
-            if self.disk.snapshot.position != snapshot.position {
+            // Meanwhile a newer snapshot can have overtaken this one, or the node can have won an election.
+            let is_outdated = self.disk.snapshot.position.index > snapshot.position.index;
+            let leads = (self.node.as_ref()).is_some_and(|node| node.role().is_leader());
+            if self.disk.snapshot.position != snapshot.position && !is_outdated && !leads {
                 return Err("the node refuses a snapshot that it has wanted");
             }
             return Ok(Some(write));

@@ -13,7 +13,11 @@ impl<I: Integration> Simulation<I> {
     /// After every input: checks the server, and executes all or some of its actions.
     pub(super) fn follow_input(&mut self, id: NodeId) -> Verdict {
         self.check(id)?;
-        if self.random.chance(self.options.partial_drain) {
+        let busy_until = self.machines[Self::index_of(id)].busy_until;
+        if busy_until > self.now {
+            self.schedule(busy_until - self.now, Event::Drain { server: id });
+            Ok(())
+        } else if self.random.chance(self.options.partial_drain) {
             let some = self.random.below(5) as usize;
             let delay = self.random.below(20_000);
             self.schedule(delay, Event::Drain { server: id });
@@ -146,6 +150,10 @@ impl<I: Integration> Simulation<I> {
         if !is_known || !self.network.connects(from, to) || self.random.chance(self.options.loss) {
             return;
         }
+        if self.defers_transfer(from, to, &packet) {
+            return;
+        }
+        self.repeat_late(to, &packet);
         if self.random.chance(self.options.duplication) {
             self.deliver(from, to, packet.clone());
         }
@@ -165,6 +173,7 @@ impl<I: Integration> Simulation<I> {
                 link.arrive(sent + delay, is_straggler) - self.now
             }
         };
+        let delay = delay + self.held_us(from, to);
         self.schedule(delay, Event::Arrival { to, packet });
     }
 

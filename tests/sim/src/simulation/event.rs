@@ -27,6 +27,10 @@ pub(super) enum Event<P> {
     Client,
     /// A random fault occurs.
     Fault,
+    /// The runtime of a server takes a random liberty.
+    Liberty,
+    /// The transfer of a snapshot begins, long after the action that asked for it.
+    Transfer { from: NodeId, to: NodeId },
 }
 
 impl<P> Event<P> {
@@ -47,6 +51,8 @@ impl<P> Event<P> {
             Self::Reset { server, .. } => format!("{server} fails again"),
             Self::Client => "a client".into(),
             Self::Fault => "a fault".into(),
+            Self::Liberty => "a liberty".into(),
+            Self::Transfer { from, to } => format!("{from} sends its newest snapshot to {to}"),
         }
     }
 }

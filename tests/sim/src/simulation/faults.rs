@@ -47,14 +47,7 @@ impl<I: Integration> Simulation<I> {
                 self.machines[Self::index_of(id)].paused_until =
                     self.now + self.random.below(2_000_000);
             }
-            13..=15 if self.options.snapshots => {
-                self.counts.snapshots += 1;
-                let server = &mut self.servers[Self::index_of(id)];
-                if server.node().is_some() {
-                    server.take_snapshot();
-                }
-                return self.follow_input(id);
-            }
+            13..=15 if self.options.snapshots => return self.compact(id),
             16..=18 if self.options.membership => return self.change_membership(),
             _ => {
                 // A spurious timeout.
@@ -63,6 +56,16 @@ impl<I: Integration> Simulation<I> {
             }
         }
         self.check(id)
+    }
+
+    /// A server takes a snapshot.
+    pub(super) fn compact(&mut self, id: NodeId) -> Verdict {
+        self.counts.snapshots += 1;
+        let server = self.server_mut(id);
+        if server.node().is_some() {
+            server.take_snapshot();
+        }
+        self.follow_input(id)
     }
 
     /// Asks a leader to transfer leadership to a random server, suitable or not, or aborts a transfer.
@@ -81,7 +84,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Proposes a new configuration at a leader.
-    fn change_membership(&mut self) -> Verdict {
+    pub(super) fn change_membership(&mut self) -> Verdict {
         let leaders = self.nodes().filter(|node| node.role().is_leader());
         let leaders: Vec<NodeId> = leaders.map(Node::id).collect();
         let Some(&id) = self.random.pick(&leaders) else {

@@ -17,6 +17,7 @@ impl<I: Integration> Simulation<I> {
     pub fn heal(&mut self) -> Verdict {
         self.options = Options::calm(self.options.servers, self.options.voters);
         self.network.heal();
+        let took_liberties = self.liberties.take().is_some();
         self.schedule_next_client();
         for id in self.ids() {
             let machine = &mut self.machines[Self::index_of(id)];
@@ -24,8 +25,13 @@ impl<I: Integration> Simulation<I> {
             machine.paused_until = self.now;
             machine.slow_disk_until = self.now;
             machine.resets_until = self.now;
+            machine.timer_held_until = self.now;
+            machine.busy_until = self.now;
             self.server_mut(id).calm_down();
             self.restart(id)?;
+            if took_liberties {
+                self.allow_leading(id);
+            }
             self.drain(id, usize::MAX)?;
         }
         Ok(())
