@@ -185,7 +185,13 @@ pub mod snapshots {
     //!
     //! When a follower needs entries that are gone, the leader gives you
     //! [`InstallSnapshot`](crate::Action::InstallSnapshot). Send your newest snapshot, in whatever way suits you. The
-    //! follower stores it, makes the same call, and replaces its state.
+    //! follower stores it, and makes the same call. If the call returns `true` and the snapshot is ahead of the state,
+    //! the follower replaces its state.
+    //!
+    //! A snapshot may arrive late, more than once, and at a node in any role and term. So a transfer need not end with
+    //! its sender's term, although ending it saves traffic. But **never store a snapshot in place of a newer one**: the
+    //! entries between the two are gone, and the node has acknowledged them. With asynchronous storage, an append that you took
+    //! before the snapshot may continue the replaced log: skip that write, but report it.
 }
 
 pub mod members {

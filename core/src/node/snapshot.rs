@@ -4,7 +4,7 @@ use super::Node;
 use crate::{ClusterConfig, LogEntries, LogIndex, LogPosition, Message, NodeId, Term};
 
 impl Node {
-    /// Call this when a snapshot is stored: one of your own, or one from the leader (§7).
+    /// Call this when a snapshot is stored: one of your own, or one from another node (§7).
     ///
     /// First store the snapshot with its position and configuration. It replaces all log entries up to
     /// `last_included_position`. If the log contains this position, the entries after it are kept; otherwise all
@@ -19,7 +19,7 @@ impl Node {
     ///
     /// Everything up to the position must be committed. Only a leader can check this, and only for entries of its own
     /// term; otherwise the node relies on you. If it is wrong, two nodes can commit different entries at the same
-    /// index.
+    /// index. It does not matter which node sent the snapshot, or when. But never store a snapshot in place of a newer one.
     ///
     /// Actions: [`SaveCurrentTerm`](crate::Action::SaveCurrentTerm) and [`SaveVotedFor`](crate::Action::SaveVotedFor)
     /// if the snapshot has a higher term. A pending append keeps its entries above the snapshot. If stored entries

@@ -139,7 +139,7 @@ impl Node {
         self.actions.append_log_entries = entries;
     }
 
-    /// §7: records a snapshot, which is stored after all earlier writes.
+    /// §7: records a stored snapshot. Earlier writes can still be in progress.
     pub(super) fn record_snapshot_stored(&mut self, position: LogPosition, is_in_log: bool) {
         let entries = self.log.entries();
         if let Some(unstored) = &mut self.unstored {

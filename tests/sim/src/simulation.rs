@@ -112,7 +112,7 @@ pub struct Simulation<I: Integration = Server> {
     options: Options,
     hardware: Hardware,
     /// While this is `None`, no liberty draws a random number, so that saved seeds keep their runs.
-    liberties: Option<Liberties>,
+    liberties: Option<Liberties<I::Packet>>,
     random: Random,
     now: u64,
     next_number: u64,
@@ -314,6 +314,12 @@ impl<I: Integration> Simulation<I> {
         if self.machines[Self::index_of(to)].paused_until > self.now {
             self.postpone(to, Event::Arrival { to, packet });
             return Ok(());
+        }
+        if self.defers_arrival(to, &packet) {
+            return Ok(());
+        }
+        if self.liberties.is_some() && matches!(I::content(&packet), Content::Snapshot(_)) {
+            self.echo(to);
         }
         let server = &mut self.servers[Self::index_of(to)];
         match (I::content(&packet), server.node()) {

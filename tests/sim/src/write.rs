@@ -47,6 +47,8 @@ impl Write {
                     disk.append(&rest, &commands, usize::MAX)?;
                 }
             }
+            // A newer snapshot has overtaken this one, which would take the log back.
+            Self::Snapshot(snapshot) if snapshot.position.index < disk.snapshot.position.index => {}
             Self::Snapshot(snapshot) => disk.install(snapshot),
         }
         Ok(())

@@ -6,6 +6,8 @@ use raftbare_sim::options::Options;
 use raftbare_sim::random::Random;
 use raftbare_sim::simulation::Simulation;
 
+mod common;
+
 fn random_world(seed: u64, flaw: Option<AsyncStorageFlaw>) -> Simulation<AsyncStorageServer> {
     async_storage::world(
         seed,
@@ -19,9 +21,10 @@ fn no_guarantee_is_broken_and_every_healed_cluster_agrees() {
     let mut steps = 0;
     for seed in 0..500 {
         let mut world = random_world(seed, None);
+        let flag = common::take_liberties(seed, &mut world);
         if let Err(violation) = world.run_and_heal(4_000) {
             panic!(
-                "{violation}\nTo see it again: cargo xtask simulate --async-storage --seeds {seed}..{} --steps 4000 --trace 50",
+                "{violation}\nTo see it again: cargo xtask simulate{flag} --async-storage --seeds {seed}..{} --steps 4000 --trace 50",
                 seed + 1
             );
         }
@@ -36,6 +39,7 @@ fn whatever_options_each_server_has_no_guarantee_is_broken_and_every_healed_clus
     let mut crashes = 0;
     for seed in 0..500 {
         let mut world = async_storage::mixed_world(seed);
+        common::take_liberties(seed, &mut world);
         let verdict = world.run_and_heal(4_000);
         verdict.unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         crashes += world.counts().crashes;

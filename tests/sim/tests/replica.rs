@@ -12,14 +12,17 @@ use raftbare_sim::replica::{
 };
 use raftbare_sim::simulation::Simulation;
 
+mod common;
+
 /// Runs worlds of trouble, each healed at its end. Returns the steps, and what has come up.
 fn run<P: Command>(seeds: Range<u64>, steps: u64) -> (u64, Vec<Seen>) {
     let (mut total, mut seen) = (0, Vec::new());
     for seed in seeds {
         let mut world = world_with_random_faults::<P>(seed);
+        let flag = common::take_liberties(seed, &mut world);
         if let Err(violation) = world.run_and_heal(steps) {
             panic!(
-                "{violation}\nTo see it again: cargo xtask simulate --replicas --seeds {seed}..{} --steps {steps} --trace 50",
+                "{violation}\nTo see it again: cargo xtask simulate{flag} --replicas --seeds {seed}..{} --steps {steps} --trace 50",
                 seed + 1
             );
         }

@@ -7,6 +7,8 @@ use raftbare_sim::options::Options;
 use raftbare_sim::random::Random;
 use raftbare_sim::simulation::Simulation;
 
+mod common;
+
 const WORLDS: u64 = 2_000;
 const STEPS: u64 = 5_000;
 
@@ -15,13 +17,14 @@ fn run(seeds: impl Iterator<Item = u64>) -> u64 {
     seeds
         .map(|seed| {
             let mut simulation = Simulation::with_random_faults(seed);
+            let flag = common::take_liberties(seed, &mut simulation);
             simulation
                 .run(STEPS)
                 .and_then(|()| simulation.heal())
                 .and_then(|()| simulation.run_until_live(Options::LIVE_WITHIN_US))
                 .unwrap_or_else(|violation| {
                     panic!(
-                        "{violation}\nTo see it again: cargo xtask simulate --seeds {seed}..{} --steps {STEPS} --trace 50",
+                        "{violation}\nTo see it again: cargo xtask simulate{flag} --seeds {seed}..{} --steps {STEPS} --trace 50",
                         seed + 1
                     )
                 });
@@ -88,6 +91,7 @@ fn with_stable_leadership_no_guarantee_is_broken_and_every_healed_cluster_agrees
     for seed in 0..500 {
         let mut simulation = Simulation::with_random_faults(seed);
         simulation.set_node_options(stable());
+        common::take_liberties(seed, &mut simulation);
         let verdict = simulation.run_and_heal(4_000);
         verdict.unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
@@ -108,10 +112,11 @@ fn leaders_hand_over_and_no_guarantee_is_broken() {
     let (mut transfers, mut handovers) = (0, 0);
     for seed in 0..600 {
         let mut simulation = world_with_nodes(seed);
+        let flag = common::take_liberties(seed, &mut simulation);
         let verdict = simulation.run_and_heal(5_000);
         verdict.unwrap_or_else(|violation| {
             panic!(
-                "{violation}\nTo see it again: cargo xtask simulate --options --seeds {seed}..{} --steps 5000 --trace 50",
+                "{violation}\nTo see it again: cargo xtask simulate{flag} --options --seeds {seed}..{} --steps 5000 --trace 50",
                 seed + 1
             )
         });

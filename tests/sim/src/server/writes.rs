@@ -174,11 +174,27 @@ impl Server {
             }
             return Ok(Some(write));
         }
-        write.clone().make(&mut self.disk)?;
+        if !self.continues_replaced_log(&write) {
+            write.clone().make(&mut self.disk)?;
+        }
         if let Some(Report::Log(end)) = write.report() {
             self.writes.log_end = Some(end);
         }
         Ok(Some(write))
+    }
+
+    /// Returns whether this is an append to a log that a snapshot has replaced since, on the disk and in the node. A
+    /// restart would drop its entries, because they do not continue the snapshot.
+    fn continues_replaced_log(&self, write: &Write) -> bool {
+        let (Write::Append(entries, _), Some(node)) = (write, &self.node) else {
+            return false;
+        };
+        let (prev, snapshot) = (entries.prev_position(), self.disk.snapshot.position);
+        let is_replaced = snapshot != LogPosition::ZERO && self.disk.entries.is_empty();
+        is_replaced
+            && prev.index >= snapshot.index
+            && !node.log().entries().contains(prev)
+            && prev != snapshot
     }
 
     /// The disk makes `count` of the pending writes, and reports the newest of each kind, which covers all earlier

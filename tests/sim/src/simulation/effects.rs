@@ -99,6 +99,9 @@ impl<I: Integration> Simulation<I> {
 
     fn set_timer(&mut self, id: NodeId) {
         let role = self.server_mut(id).node().map(Node::role);
+        if role == Some(Role::Candidate) {
+            self.lag_by_chance(id);
+        }
         let machine = &mut self.machines[Self::index_of(id)];
         machine.timer += 1;
         let (timer, rate) = (machine.timer, machine.clock_rate);
@@ -173,7 +176,6 @@ impl<I: Integration> Simulation<I> {
                 link.arrive(sent + delay, is_straggler) - self.now
             }
         };
-        let delay = delay + self.held_us(from, to);
         self.schedule(delay, Event::Arrival { to, packet });
     }
 

@@ -84,7 +84,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Proposes a new configuration at a leader.
-    pub(super) fn change_membership(&mut self) -> Verdict {
+    fn change_membership(&mut self) -> Verdict {
         let leaders = self.nodes().filter(|node| node.role().is_leader());
         let leaders: Vec<NodeId> = leaders.map(Node::id).collect();
         let Some(&id) = self.random.pick(&leaders) else {

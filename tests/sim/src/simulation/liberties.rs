@@ -11,7 +11,7 @@ use crate::random::Random;
 
 /// How often one run takes each liberty. Probabilities are per mille, and times in microseconds.
 #[derive(Debug, Clone)]
-pub(super) struct Liberties {
+pub(super) struct Liberties<P> {
     /// The mean time between two [`Liberty`]s.
     every_us: u64,
     /// The weight of each of [`Liberty::ALL`]. A run omits some, so that the others meet more often.
@@ -22,16 +22,22 @@ pub(super) struct Liberties {
     repeats: u64,
     /// The probability that a transfer of a snapshot begins late.
     late_transfers: u64,
-    /// The probability that the state after an entry later reaches a random server as a snapshot.
+    /// The probability that the state after an entry reaches a server as a snapshot.
     stray_snapshots: u64,
+    /// The probability that a link delivers its last message again in an [echo](Liberty::Echo).
+    echoes: u64,
+    /// The probability that a new candidate [lags](Liberty::Lag). Otherwise that role is too short for much to happen.
+    lagging_candidates: u64,
     /// Until when each link delivers nothing, by sender and receiver.
     held_links: BTreeMap<(NodeId, NodeId), u64>,
+    /// The message that each link has delivered last, by sender and receiver.
+    last_messages: BTreeMap<(NodeId, NodeId), P>,
 }
 
 /// Something that happens to a random server.
 #[derive(Debug, Clone, Copy)]
 enum Liberty {
-    /// Its timer and each link to it are held, each for a time of its own.
+    /// Its timer and some links to it are held, each for a time of its own.
     Lag,
     /// It gets inputs, but executes no actions for a long time.
     Busy,
@@ -39,6 +45,8 @@ enum Liberty {
     Timeouts,
     /// It sends its state to some other servers as a snapshot, whatever their roles and terms.
     Snapshots,
+    /// Some links to it deliver their last message again. This also follows each snapshot, which changes what they mean.
+    Echo,
     /// It is asked for a heartbeat, whatever its role.
     Heartbeat,
     /// Its node gets other options.
@@ -50,7 +58,7 @@ enum Liberty {
 }
 
 impl Liberty {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Lag,
         Self::Busy,
         Self::Timeouts,
@@ -59,10 +67,11 @@ impl Liberty {
         Self::NodeOptions,
         Self::Compaction,
         Self::Membership,
+        Self::Echo,
     ];
 }
 
-impl Liberties {
+impl<P> Liberties<P> {
     fn draw(random: &mut Random) -> Self {
         let mut some = |most: u64| match random.chance(750) {
             true => random.between(1, most),
@@ -72,10 +81,13 @@ impl Liberties {
             weights: Liberty::ALL.map(|_| some(10)),
             repeats: some(200),
             late_transfers: some(1_000),
-            stray_snapshots: some(300),
-            every_us: random.between(5_000, 100_000),
+            stray_snapshots: some(1_000),
+            echoes: some(1_000),
+            lagging_candidates: some(600),
+            every_us: 128_000 >> random.below(7),
             longest_us: random.between(200_000, 2_000_000),
             held_links: BTreeMap::new(),
+            last_messages: BTreeMap::new(),
         }
     }
 
@@ -92,7 +104,7 @@ impl Liberties {
 
     /// Returns a delay of any order of magnitude, so that it can end within a round trip, or several terms later.
     fn delay(&self, random: &mut Random) -> u64 {
-        random.below(self.longest_us) >> random.below(6)
+        random.below(self.longest_us) >> random.below(14)
     }
 }
 
@@ -102,7 +114,7 @@ impl<I: Integration> Simulation<I> {
     ///
     /// - A transfer of a snapshot begins late, also after its sender's term, and then carries the sender's newest state.
     /// - A snapshot of any committed index reaches any server, in any role and term.
-    /// - A packet arrives many times, over several terms.
+    /// - A packet arrives many times, over several terms, and again right after a snapshot.
     /// - The timer of a server and single links to it stand still, or several timers fire at once.
     /// - A server gets inputs for several election timeouts before it executes its actions.
     /// - [`Node::heartbeat`] and [`Node::set_options`] are called at any time.
@@ -150,6 +162,7 @@ impl<I: Integration> Simulation<I> {
                     }
                 }
             }
+            Some(Liberty::Echo) => self.echo(id),
             Some(Liberty::Heartbeat) => {
                 self.server_mut(id).node_mut().map(Node::heartbeat);
                 return self.follow_input(id);
@@ -157,7 +170,7 @@ impl<I: Integration> Simulation<I> {
             Some(Liberty::NodeOptions) => self.change_node_options(id),
             Some(Liberty::Compaction) if self.options.snapshots => return self.compact(id),
             Some(Liberty::Membership) if self.options.membership => {
-                return self.change_membership();
+                return self.resize_cluster();
             }
             _ => {}
         }
@@ -173,11 +186,54 @@ impl<I: Integration> Simulation<I> {
         let Some(liberties) = &mut self.liberties else {
             return;
         };
-        let mut until = || self.now + self.random.below(longest_us);
-        self.machines[Self::index_of(id)].timer_held_until = until();
+        self.machines[Self::index_of(id)].timer_held_until =
+            self.now + self.random.below(longest_us);
         for from in ids {
-            liberties.held_links.insert((from, id), until());
+            if self.random.chance(500) {
+                let until = self.now + self.random.below(longest_us);
+                liberties.held_links.insert((from, id), until);
+            }
         }
+    }
+
+    /// A server has become a candidate.
+    pub(super) fn lag_by_chance(&mut self, id: NodeId) {
+        if let Some(liberties) = &self.liberties
+            && self.random.chance(liberties.lagging_candidates)
+        {
+            self.lag(id, liberties.longest_us);
+        }
+    }
+
+    /// Some links to a server deliver their last message again.
+    pub(super) fn echo(&mut self, to: NodeId) {
+        for from in self.ids() {
+            if let Some(liberties) = &self.liberties
+                && let Some(packet) = liberties.last_messages.get(&(from, to))
+                && self.random.chance(liberties.echoes)
+            {
+                let packet = packet.clone();
+                self.schedule(0, Event::Arrival { to, packet });
+            }
+        }
+    }
+
+    /// A leader proposes any number of voters, and stays one of them, so that several changes fit into one term.
+    fn resize_cluster(&mut self) -> Verdict {
+        let leaders = self.nodes().filter(|node| node.role().is_leader());
+        let Some(leader) = leaders.max_by_key(|node| node.current_term()) else {
+            return Ok(());
+        };
+        let (id, mut config) = (leader.id(), leader.config().clone());
+        let share = self.random.between(200, 800);
+        let all = self.ids().into_iter();
+        let voters = all.filter(|&other| other == id || self.random.chance(share));
+        config.new_voters = voters.collect();
+        config.non_voters = &config.non_voters - &config.new_voters;
+        if !self.server_mut(id).propose_config(config).is_invalid() {
+            self.counts.config_changes += 1;
+        }
+        self.follow_input(id)
     }
 
     fn change_node_options(&mut self, id: NodeId) {
@@ -217,16 +273,23 @@ impl<I: Integration> Simulation<I> {
         is_deferred
     }
 
-    /// A server has applied an entry: its state can become a snapshot that arrives anywhere, even at that server.
+    /// A server has applied an entry. The state of a leader then goes to random servers as a snapshot, also to itself.
     pub(super) fn scatter_snapshot(&mut self, id: NodeId) {
-        if let Some(liberties) = &self.liberties
-            && self.options.snapshots
-            && self.random.chance(liberties.stray_snapshots)
-            && let Some(packet) = self.servers[Self::index_of(id)].snapshot()
+        let server = &self.servers[Self::index_of(id)];
+        if self.liberties.is_none()
+            || !self.options.snapshots
+            || !server.node().is_some_and(|node| node.role().is_leader())
         {
-            let delay = liberties.delay(&mut self.random);
-            let to = self.random_id();
-            self.schedule(delay, Event::Arrival { to, packet });
+            return;
+        }
+        for to in self.ids() {
+            if let Some(liberties) = &self.liberties
+                && self.random.chance(liberties.stray_snapshots)
+                && let Some(packet) = self.servers[Self::index_of(id)].snapshot()
+            {
+                let delay = liberties.delay(&mut self.random);
+                self.schedule(delay, Event::Arrival { to, packet });
+            }
         }
     }
 
@@ -241,11 +304,23 @@ impl<I: Integration> Simulation<I> {
         }
     }
 
-    /// Returns for how much longer a link is held.
-    pub(super) fn held_us(&self, from: NodeId, to: NodeId) -> u64 {
-        let liberties = self.liberties.as_ref();
-        let until = liberties.and_then(|it| it.held_links.get(&(from, to)));
-        until.map_or(0, |until| until.saturating_sub(self.now))
+    /// Returns whether this packet is a message on a held link, and arrives later instead.
+    pub(super) fn defers_arrival(&mut self, to: NodeId, packet: &I::Packet) -> bool {
+        let Some(liberties) = &mut self.liberties else {
+            return false;
+        };
+        let Content::Message(message) = I::content(packet) else {
+            return false;
+        };
+        let link = (message.from(), to);
+        let held_until = liberties.held_links.get(&link).copied().unwrap_or(0);
+        let (is_held, packet) = (held_until > self.now, packet.clone());
+        if is_held {
+            self.schedule(held_until - self.now, Event::Arrival { to, packet });
+        } else {
+            liberties.last_messages.insert(link, packet);
+        }
+        is_held
     }
 
     /// Lets a running server campaign again, because a cluster can need it as its leader.

@@ -2,11 +2,18 @@
 
 use std::time::Instant;
 
+use raftbare::NodeId;
 use raftbare_sim::checker::Violation;
 use raftbare_sim::flaw::Flaw;
+use raftbare_sim::integration::Integration;
 use raftbare_sim::options::Options;
 use raftbare_sim::random::Random;
+use raftbare_sim::server::Server;
 use raftbare_sim::simulation::Simulation;
+
+mod candidate;
+
+use candidate::KeepsVotes;
 
 const STEPS: u64 = 6_000;
 const SEEDS: u64 = 3_000;
@@ -84,4 +91,28 @@ fn a_vote_for_an_older_log_is_found_at_the_vote() {
     let found = (0..SEEDS).filter_map(|seed| run(seed, options(seed, flaw), Some(flaw)).1);
     let properties = Vec::from_iter(found.take(3).map(|violation| violation.property));
     assert_eq!(properties, ["Election Restriction"; 3]);
+}
+
+/// About one seed in 30,000 exposes this bug, so the search begins shortly before one that does. If a change alters the runs,
+/// the search goes on to another seed, and prints it.
+#[test]
+fn a_candidate_that_keeps_its_votes_across_a_snapshot_becomes_a_second_leader() {
+    const FIRST_SEED: u64 = 69_900;
+    fn run<I: Integration>(seed: u64, start: impl FnMut(NodeId) -> I) -> Option<Violation> {
+        let options = Options {
+            client_every_us: 0,
+            membership: true,
+            snapshots: true,
+            ..Options::calm(7, 7)
+        };
+        let mut simulation = Simulation::with_integration(seed, options, start);
+        simulation.take_liberties();
+        simulation.run(500).err()
+    }
+    let mut seeds = FIRST_SEED..FIRST_SEED + 1_000_000;
+    let found = seeds.find_map(|seed| Some((seed, run(seed, KeepsVotes::new)?)));
+    let (seed, violation) = found.expect("the bug is found");
+    println!("seed {seed}: {violation}");
+    assert_eq!(violation.property, "Election Safety", "seed {seed}");
+    assert_eq!(run(seed, |id| Server::new(id, None)), None, "seed {seed}");
 }

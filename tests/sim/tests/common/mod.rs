@@ -1,0 +1,16 @@
+//! What the tests of `Node` and of `Replica` share.
+
+use raftbare_sim::integration::Integration;
+use raftbare_sim::simulation::Simulation;
+
+/// Lets a quarter of the seeds take liberties. Returns the flag that does the same in `cargo xtask simulate`.
+pub(crate) fn take_liberties<I: Integration>(
+    seed: u64,
+    simulation: &mut Simulation<I>,
+) -> &'static str {
+    if seed % 8 < 6 {
+        return "";
+    }
+    simulation.take_liberties();
+    " --liberties"
+}
