@@ -113,8 +113,9 @@ pub mod commands {
     //! # Apply
     //!
     //! Apply all entries up to [`commit_index`](crate::Node::commit_index), each once and in order, whatever role the
-    //! node has. Store the index of the last one together with the state. If you keep the state in memory, build it
-    //! again after a restart: from the snapshot, and from the entries after it as they become committed.
+    //! node has. Never apply an entry before it is [stored](crate::Node::durable_index). Store the index of the last one
+    //! together with the state. If you keep the state in memory, build it again after a restart: from the snapshot, and
+    //! from the entries after it as they become committed.
     //!
     //! # Answer
     //!
