@@ -14,6 +14,8 @@
 //! | `detailed(NAME)` | the troubles made from the row `NAME` at run time | completes that sentence, with details in braces |
 //! | `named(NAME)` | what the user of the row `NAME` has found | is a sentence, with details in braces |
 
+#[cfg(test)]
+mod page;
 mod row;
 
 use raftbare::replica::{Problem, Trouble};
