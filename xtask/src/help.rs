@@ -22,7 +22,7 @@ pub(crate) const GROUPS: [(&str, &[&str]); 5] = [
         &["simulate", "explore", "chaos", "faults", "fuzz"],
     ),
     ("Measure", &["bench", "counts", "failover"]),
-    ("Build", &["npm", "release"]),
+    ("Build", &["npm", "site", "release"]),
 ];
 
 /// Replaces the list of all commands by the groups.

@@ -11,6 +11,7 @@
 //! | `npm` | builds and tests the npm package |
 //! | `firmware` | builds, flashes and emulates the firmware |
 //! | `visualizer` | builds, serves and tests the visualizer |
+//! | `site` | the manual, the rustdoc and the visualizer as one static site |
 //! | `release` | the files that users install, and the packaged crates |
 //! | `measure` | benchmarks, code size, coverage, mutation testing |
 //! | `checks` | lints, cargo tests, examples, fuzzing, chaos tests |
@@ -26,6 +27,7 @@ mod measure;
 mod npm;
 mod release;
 mod setup;
+mod site;
 mod util;
 mod visualizer;
 
@@ -78,6 +80,11 @@ enum Task {
     Bundlers,
     /// Build the visualizer, and serve it on this machine
     Visualizer(visualizer::Options),
+    /// Build the manual, the rustdoc and the visualizer as one static site, and check its links
+    ///
+    /// The site is in target/site, and works from any web server and under any path. It needs Node.js, and installs mdBook
+    /// and the link checker lychee into target/tools.
+    Site(site::Options),
     /// Run a cluster of emulated microcontrollers; build or flash firmware
     Firmware(firmware::Options),
     /// Run the fuzz targets; with `--seconds`, search for new inputs with libFuzzer
@@ -149,6 +156,7 @@ fn run(task: Task) -> Result<()> {
         Task::Npm(options) => npm::run_with(&options),
         Task::Bundlers => bundlers::run(),
         Task::Visualizer(options) => visualizer::run(&options),
+        Task::Site(options) => site::run(&options),
         Task::Firmware(options) => firmware::run(&options),
         Task::Fuzz(options) => fuzz::run_with(&options),
         Task::Bench(options) => bench::run_with(&options),

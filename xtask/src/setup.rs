@@ -8,5 +8,6 @@ pub(crate) mod deploy;
 pub(crate) mod engines;
 pub(crate) mod javascript;
 pub(crate) mod python;
+pub(crate) mod rust_tools;
 pub(crate) mod toolchain;
 pub(crate) mod tools;

@@ -225,7 +225,7 @@ fn make_page(build: &Path, page: &Path) -> Result<()> {
 }
 
 /// Writes the page as `index.html`, and the picture for shared links. `url` is that of the directory, or empty.
-fn write_site(page: &Path, directory: &Path, url: &str) -> Result<()> {
+pub(crate) fn write_site(page: &Path, directory: &Path, url: &str) -> Result<()> {
     let picture = format!(r#"<meta property="og:image" content="{url}{PREVIEW}" />"#);
     let html = fs::read_to_string(page)?.replacen("<title>", &format!("{picture}<title>"), 1);
     fs::create_dir_all(directory)

@@ -7,7 +7,7 @@ use crate::{
     measure::{bench, failover, panics},
     npm,
     setup::tools::Tool::{self, *},
-    visualizer,
+    site, visualizer,
 };
 use anyhow::Result;
 
@@ -72,6 +72,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("firefox-e2e", "the visualizer in Firefox", engines::visualizer_in_firefox, ENGINES).long_only(),
     step("webkit-npm", "the npm package in WebKit", engines::package_in_webkit, ENGINES).long_only(),
     step("webkit-e2e", "the visualizer in WebKit", engines::visualizer_in_webkit, ENGINES).long_only(),
+    step("site", "the static site, with its links and anchors", site::test, &[Cross, Node]).long_only(),
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node, Unix]).long_only(),
     step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),
     step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[Unix]).long_only(),
