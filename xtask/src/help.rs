@@ -10,6 +10,7 @@ pub(crate) const GROUPS: [(&str, &[&str]); 5] = [
         &[
             "paper",
             "test",
+            "proof",
             "tutorials",
             "windows",
             "bundlers",

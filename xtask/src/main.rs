@@ -32,7 +32,7 @@ mod util;
 mod visualizer;
 
 use crate::{
-    checks::{chaos, faults, fuzz, host, paper, search, targets, tutorials, windows},
+    checks::{chaos, faults, fuzz, host, paper, proof, search, targets, tutorials, windows},
     measure::{bench, coverage, failover, mutants},
     npm::bundlers,
     util::console,
@@ -62,6 +62,12 @@ enum Task {
     Test(ci::Options),
     /// Test the core against the Raft paper: quick, and needs only Rust
     Paper,
+    /// Check the proof of the protocol, and replay simulated clusters in its model
+    ///
+    /// Fails on `sorry`, on `native_decide` and on any axiom beyond Lean's three, if the model cannot explain a step of the
+    /// code, or if a move of the model is never taken. It uses the Lean in PATH if that has the pinned version. Otherwise
+    /// micromamba installs Lean from conda-forge, which takes 4 GB.
+    Proof(proof::Options),
     /// Follow the tutorials of the manual, and check their output
     Tutorials(tutorials::Options),
     /// Check that the workspace compiles for Windows; with `--wine`, test the server
@@ -148,6 +154,7 @@ fn run(task: Task) -> Result<()> {
     match task {
         Task::Test(options) => ci::run(&options),
         Task::Paper => paper::run(),
+        Task::Proof(options) => proof::run_with(&options),
         Task::Tutorials(options) => tutorials::run_with(&options),
         Task::Windows(options) => windows::run_with(&options),
         Task::Faults(options) => faults::run(&options),

@@ -7,6 +7,7 @@ pub(crate) mod debian;
 pub(crate) mod deploy;
 pub(crate) mod engines;
 pub(crate) mod javascript;
+pub(crate) mod lean;
 pub(crate) mod python;
 pub(crate) mod rust_tools;
 pub(crate) mod toolchain;

@@ -145,6 +145,12 @@ impl<P: Command> ReplicaServer<P> {
         self.replica.as_ref()
     }
 
+    /// The running replica, for settings that the simulator does not make.
+    #[doc(hidden)]
+    pub fn replica_mut(&mut self) -> Option<&mut Replica<P>> {
+        self.replica.as_mut()
+    }
+
     /// How its replica and its disk behave.
     #[must_use]
     pub fn manner(&self) -> &Manner {

@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`. Each is also a subcommand.
 
 use crate::{
-    checks::{deploy, engines, examples, host, lint, targets, tutorials, windows},
+    checks::{deploy, engines, examples, host, lint, proof, targets, tutorials, windows},
     compat::{code_size, compilers, released, rusqlite, upstream},
     firmware::{self, chips, pico},
     measure::{bench, failover, panics},
@@ -25,6 +25,7 @@ pub(super) const HOST: &[Step] = &[
     step("windows", "the workspace compiles for Windows", windows::check, &[Cross, MinGw, Unix]).long_only(),
     step("macos", "the workspace compiles for macOS", compilers::check_macos, &[Conda, Unix]).long_only(),
     step("oldest-rust", "each crate compiles with the Rust version that it declares", compilers::check_oldest, &[Conda, Unix]).long_only(),
+    step("proof", "the proof, ten million steps in its model, and planted bugs", proof::run, &[Lean]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
 ];
 

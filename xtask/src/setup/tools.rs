@@ -3,7 +3,7 @@
 use crate::{
     setup::{
         debian::{Found, has_package, install, is_debian_root},
-        deploy, engines, javascript, python, toolchain,
+        deploy, engines, javascript, lean, python, toolchain,
     },
     util::process::{ask, cargo, is_installed, program},
 };
@@ -26,6 +26,8 @@ pub(crate) enum Tool {
     Engines,
     /// The git history, with the released versions.
     History,
+    /// Lean, or what downloads it.
+    Lean,
     /// Linux with glibc, whose calls a test can intercept.
     Linux,
     /// The toolchain with which the size limits were measured.
@@ -94,6 +96,7 @@ impl Tool {
                     None => Found::Missing("this is not a clone of the git repository".to_owned()),
                 }
             }
+            Self::Lean => lean::find(),
             Self::MinGw => by_package(
                 is_installed("x86_64-w64-mingw32-gcc"),
                 "gcc-mingw-w64-x86-64-win32",
