@@ -138,7 +138,7 @@ impl<S: Server> Recorded<S> {
         let node = self.server().and_then(Integration::node);
         if node.is_some_and(|node| !node.options().asynchronous_storage) {
             let mut recorder = self.recorder.borrow_mut();
-            recorder.compare_with_disk(self.id, &self.disk());
+            recorder.compare_with_disk(self.id, &self.durable().entries);
         }
     }
 
@@ -353,11 +353,11 @@ impl<S: Server> Integration for Recorded<S> {
     }
 
     fn lose_power(&mut self, random: &mut Random) {
-        self.recorder.borrow_mut().crash(self.id);
         match &mut self.machine {
             Machine::Server(server) => server.inner_mut().lose_power(random),
             Machine::Witness(witness) => witness.lose_power(),
         }
+        self.recorder.borrow_mut().crash(self.id, &self.disk());
     }
 
     fn restart(&mut self) {

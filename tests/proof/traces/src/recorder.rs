@@ -8,7 +8,7 @@ mod ahead;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftbare::{LogIndex, Message, NodeId, Role};
+use raftbare::{LogEntries, LogIndex, Message, MessageKind, NodeId, Role};
 
 use crate::step::{AnsweredRead, Disk, Input, Sent, Step, Trace, View, covers};
 use ahead::Ahead;
@@ -29,7 +29,8 @@ pub(crate) struct Recorder {
 #[derive(Debug, Default)]
 struct Life {
     steps: Vec<StepId>,
-    ahead: Ahead,
+    /// Only a server with synchronous storage has this.
+    ahead: Option<Ahead>,
 }
 
 impl Recorder {
@@ -65,17 +66,21 @@ impl Recorder {
     }
 
     /// Call this after each call of a server with synchronous storage.
-    pub(crate) fn compare_with_disk(&mut self, node: NodeId, disk: &Disk) {
+    pub(crate) fn compare_with_disk(&mut self, node: NodeId, stored: &LogEntries) {
         if let Some(life) = self.lives.get_mut(&node)
             && let Some(&last) = life.steps.last()
         {
-            life.ahead.update(last, &self.steps[last], disk);
+            let ahead = life.ahead.get_or_insert_default();
+            ahead.update(last, &self.steps[last].view, stored);
         }
     }
 
-    pub(crate) fn crash(&mut self, node: NodeId) {
-        if let Some(life) = self.lives.remove(&node) {
-            let undone = life.ahead.undo(&life.steps, &mut self.steps);
+    /// Records a crash that has left this disk.
+    pub(crate) fn crash(&mut self, node: NodeId, disk: &Disk) {
+        if let Some(life) = self.lives.remove(&node)
+            && let Some(ahead) = life.ahead
+        {
+            let undone = ahead.undo(&life.steps, &mut self.steps, disk);
             self.undone.extend(undone);
         }
     }
@@ -178,7 +183,7 @@ fn grants_vote(step: &Step, candidate: Option<NodeId>) -> bool {
     let own = step.view.log.last_position();
     let is_request = matches!(
         message.kind(),
-        raftbare::MessageKind::Ordinary | raftbare::MessageKind::TransferVote
+        MessageKind::Ordinary | MessageKind::TransferVote
     );
     is_request
         && message.term() == step.view.term

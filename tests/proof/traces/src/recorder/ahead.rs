@@ -5,25 +5,17 @@
 //! taken. If the power fails first, no other node and no client has seen those steps. The model has no such states, so the
 //! trace continues as if the power had failed before them.
 
-use raftbare::{LogPosition, Role, Term};
+use raftbare::{LogEntries, LogPosition, Role};
 
 use super::StepId;
-use crate::step::{Disk, Step, covers};
+use crate::step::{Disk, Step, View, covers};
 
 #[derive(Debug, Default)]
 pub(super) struct Ahead {
-    election: Option<Election>,
     append: Option<Append>,
 }
 
-/// The node has won a term, and its disk does not have its own vote yet.
-#[derive(Debug, Clone, Copy)]
-struct Election {
-    step: StepId,
-    term: Term,
-}
-
-/// An append was taken, and the disk does not have its end yet.
+/// A leader's append was taken in this step, and the disk does not have its end yet.
 #[derive(Debug, Clone, Copy)]
 struct Append {
     step: StepId,
@@ -31,31 +23,22 @@ struct Append {
 }
 
 impl Ahead {
-    /// Compares the newest step of a node with its disk.
-    pub(super) fn update(&mut self, id: StepId, step: &Step, disk: &Disk) {
-        let view = &step.view;
-        let is_saved = |term| term < disk.term || term == disk.term && disk.vote.is_some();
-        self.election.take_if(|it| is_saved(it.term));
-        self.append.take_if(|it| covers(&disk.log, it.end));
-        if view.role != Role::Leader {
-            return;
-        }
-        if !is_saved(view.term) {
-            let term = view.term;
-            self.election.get_or_insert(Election { step: id, term });
-        }
+    /// Compares the newest step of a node with the log on its disk.
+    pub(super) fn update(&mut self, step: StepId, view: &View, stored: &LogEntries) {
+        self.append.take_if(|it| covers(stored, it.end));
         let index = view.durable;
-        let end = view
-            .log
-            .get_term(index)
-            .map(|term| LogPosition { term, index });
-        if let Some(end) = end.filter(|&end| !covers(&disk.log, end)) {
-            self.append.get_or_insert(Append { step: id, end });
+        if view.role == Role::Leader
+            && let Some(term) = view.log.get_term(index)
+        {
+            let end = LogPosition { term, index };
+            if !covers(stored, end) {
+                self.append.get_or_insert(Append { step, end });
+            }
         }
     }
 
-    /// The node has crashed after the steps `life`. Returns those of them that the crash has undone.
-    pub(super) fn undo(self, life: &[StepId], steps: &mut [Step]) -> Vec<StepId> {
+    /// The node has crashed after the steps `life`, and has left this disk. Returns the steps that the crash has undone.
+    pub(super) fn undo(self, life: &[StepId], steps: &mut [Step], disk: &Disk) -> Vec<StepId> {
         // The step that has taken the append stays, because the disk can have some of its entries. Its commit does not.
         if let Some(Append { step, .. }) = self.append
             && let Some(&before) = life.iter().rfind(|&&id| id < step)
@@ -63,10 +46,15 @@ impl Ahead {
             steps[step].view.commit = steps[before].view.commit;
             steps[step].view.durable = steps[before].view.durable;
         }
-        let is_undone = |&id: &StepId| {
-            self.election.is_some_and(|it| id >= it.step)
-                || self.append.is_some_and(|it| id > it.step)
+        let is_kept = |&id: &StepId| {
+            !leads_unsaved_term(&steps[id], disk) && self.append.is_none_or(|it| id <= it.step)
         };
-        life.iter().copied().filter(is_undone).collect()
+        life.iter().copied().skip_while(is_kept).collect()
     }
+}
+
+/// Returns whether the node leads a term for which the disk does not have its own vote.
+fn leads_unsaved_term(Step { node, view, .. }: &Step, disk: &Disk) -> bool {
+    let is_saved = view.term < disk.term || view.term == disk.term && disk.vote == Some(*node);
+    view.role == Role::Leader && !is_saved
 }
