@@ -1,2 +1,3 @@
+import Raft.Checker.Soundness
 import Raft.Examples
 import Raft.Proof.Theorems

@@ -1,4 +1,5 @@
 import Raft.Checker.Replay
+import Raft.Proof.Theorems
 /-!
 # What it means that the checker accepts a trace
 
@@ -43,19 +44,19 @@ theorem Explains.reaches {s steps step} (explains : Explains s steps) (member : 
 def Step.Agrees (a b : Step) : Prop :=
   ∀ index e e', a.view.committed index = some e → b.view.committed index = some e' → e = e'
 
-theorem Explains.agrees (safety : StateMachineSafety) {s steps} (reachable : Run {} s)
-    (explains : Explains s steps) : steps.Pairwise Step.Agrees := by
+theorem Explains.agrees {s steps} (reachable : Run {} s) (explains : Explains s steps) :
+    steps.Pairwise Step.Agrees := by
   induction explains with
   | nil => exact .nil
   | cons run shows _ rest ih =>
     refine .cons (fun later member index e e' first second => ?_) (ih (reachable.trans run))
     obtain ⟨s', run', shows'⟩ := rest.reaches member
-    exact safety _ s' _ _ index e e' (reachable.trans run) run'
+    exact state_machine_safety _ s' _ _ index e e' (reachable.trans run) run'
       (shows.committed first) (shows'.committed second)
 
 /-- In a trace that the checker accepts, real nodes never commit different entries at one index. -/
-theorem accepted_is_safe (safety : StateMachineSafety) {steps counts}
-    (accepted : replay steps = .ok counts) : steps.Pairwise Step.Agrees :=
-  (replay_sound accepted).agrees safety .nil
+theorem accepted_is_safe {steps counts} (accepted : replay steps = .ok counts) :
+    steps.Pairwise Step.Agrees :=
+  (replay_sound accepted).agrees .nil
 
 end Raft
