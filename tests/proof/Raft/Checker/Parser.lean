@@ -85,7 +85,8 @@ def promise : Parser Promise := return { message := ← message, disk := ← dis
 
 def step : Parser Step := return {
   node := ← number, input := ← input, view := ← view, durable := ← number
-  sent := ← list message, promises := ← list promise, answered := ← list answeredRead }
+  sent := ← list message, promises := ← list promise, answered := ← list answeredRead
+  offered := ← list number }
 
 /-- The line before the steps of a trace. -/
 structure Header where

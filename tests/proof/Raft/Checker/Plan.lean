@@ -230,5 +230,6 @@ def plan (step : Step) : Play s Unit := do
   note fun notes => { notes with base := step.view.log.base, durable := step.durable }
   step.sent.forM (send received)
   step.answered.forM confirmRead
+  for index in step.offered do move (.offerSnapshot index)
 
 end Raft

@@ -82,6 +82,8 @@ structure Step where
   sent : List Message
   promises : List Promise
   answered : List AnsweredRead
+  /-- The indexes of snapshots that it has sent without compacting its log. -/
+  offered : List Nat
 
 variable [Cluster]
 

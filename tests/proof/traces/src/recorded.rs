@@ -7,8 +7,8 @@ use std::rc::Rc;
 
 use raftbare::witness::Witness;
 use raftbare::{
-    ClusterConfig, CommitStatus, Event, LogIndex, LogPosition, Message, Node, NodeId, ReadStatus,
-    ReadToken,
+    ClusterConfig, CommitStatus, Event, LogIndex, LogPosition, Message, Node, NodeId, NodeOptions,
+    ReadStatus, ReadToken,
 };
 use raftbare_sim::integration::{Answer, Content, DiskWork, Durable, Effect, Integration, Read};
 use raftbare_sim::random::Random;
@@ -238,6 +238,21 @@ impl<S: Server> Integration for Recorded<S> {
         }
     }
 
+    /// The simulator uses this only for heartbeats. The next step records what they have changed.
+    fn node_mut(&mut self) -> Option<&mut Node> {
+        self.server_mut()?.node_mut()
+    }
+
+    fn set_node_options(&mut self, options: NodeOptions) {
+        self.call(|server| server.set_node_options(options));
+    }
+
+    fn take_liberties(&mut self) {
+        if let Some(server) = self.server_mut() {
+            server.take_liberties();
+        }
+    }
+
     fn create_cluster(&mut self, voters: &[NodeId]) {
         self.call(|server| server.create_cluster(voters));
     }
@@ -346,6 +361,14 @@ impl<S: Server> Integration for Recorded<S> {
 
     fn take_snapshot(&mut self) {
         self.call(Integration::take_snapshot);
+    }
+
+    fn snapshot(&self) -> Option<Self::Packet> {
+        let packet = self.server()?.snapshot()?;
+        self.record_change();
+        let index = self.state().applied;
+        self.recorder.borrow_mut().offer_snapshot(self.id, index);
+        Some(self.depart(packet, None))
     }
 
     fn finish_disk_work(&mut self) {

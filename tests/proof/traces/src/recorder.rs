@@ -61,6 +61,7 @@ impl Recorder {
             view,
             sent: Vec::new(),
             answered: Vec::new(),
+            offered: Vec::new(),
         });
         id
     }
@@ -102,6 +103,13 @@ impl Recorder {
             to: None,
             disk: None,
         });
+    }
+
+    /// Records that a node sends its state at this index as a snapshot.
+    pub(crate) fn offer_snapshot(&mut self, node: NodeId, index: LogIndex) {
+        let last = self.steps_of(node).next_back();
+        let last = last.expect("a node takes a step before it applies an entry");
+        self.steps[last].offered.push(index);
     }
 
     /// Records the answer to the read that the step `begun` has started, unless it has one.

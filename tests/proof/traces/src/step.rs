@@ -25,6 +25,8 @@ pub(crate) struct Step {
     /// The outputs that belong to this step. They can have left the node later.
     pub(crate) sent: Vec<Sent>,
     pub(crate) answered: Vec<AnsweredRead>,
+    /// The indexes of snapshots that the node has sent without compacting its log.
+    pub(crate) offered: Vec<LogIndex>,
 }
 
 /// The cause of a step.

@@ -64,6 +64,7 @@ fn step(step: &Step, witnesses: &[NodeId]) -> Numbers {
         list(sent),
         list(promises),
         list(step.answered.iter().copied().map(read)),
+        list(step.offered.iter().map(|index| vec![index.get()])),
     ]
     .concat()
 }

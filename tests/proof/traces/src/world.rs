@@ -28,6 +28,7 @@ struct World {
     seed: u64,
     options: Options,
     witnesses: WitnessSettings,
+    takes_liberties: bool,
 }
 
 /// Simulates the cluster of this seed for about `steps` steps. Any eight successive seeds have each combination of `Node` or
@@ -48,6 +49,7 @@ pub(crate) fn run(seed: u64, steps: usize, is_checked: bool) -> Result<Trace, Vi
         seed,
         options,
         witnesses,
+        takes_liberties: random.chance(400),
     };
     if has_replicas {
         let mut manner = Manner::drawn(random);
@@ -107,6 +109,9 @@ impl World {
                 recorder.clone(),
             )
         });
+        if self.takes_liberties {
+            simulation.take_liberties();
+        }
         for _ in 0..steps.saturating_mul(MAX_EVENTS_PER_STEP) {
             if recorder.borrow().len() >= steps {
                 break;
