@@ -59,7 +59,8 @@ pub enum Action {
 ///    5. `append_log_entries`, 6. `send_messages`, 7. `install_snapshots`
 ///
 /// Votes and acknowledgements are in `send_messages`, after everything that must be durable before them. The leader
-/// counts itself only for entries that were taken from here. You may process several inputs before taking the actions.
+/// counts itself only for entries that were taken from here. So without asynchronous storage, finish each write before you
+/// send a later message or act on the commit index. You may process several inputs before taking the actions.
 /// Pending actions are then merged: one timer, one append of all entries that are not stored yet, one message per node.
 /// You may also take only some of the actions, if you keep the order.
 ///
