@@ -167,6 +167,10 @@ impl Row {
                 Alone::Asked | Alone::Granted => Alone::Granted,
                 Alone::No | Alone::Ending => Alone::Ending,
             };
+            // A heartbeat repeats the index if the witness is removed and added again. It would end the grant below a commit.
+            if self.alone == Alone::Granted {
+                self.index = LogIndex::ZERO;
+            }
         }
     }
 

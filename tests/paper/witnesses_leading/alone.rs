@@ -1,6 +1,6 @@
 //! A leader that goes on alone, without a position for each write.
 
-use raftbare::witness::Witnesses;
+use raftbare::witness::{Record, Witness, Witnesses};
 use raftbare::{Message, ReadStatus};
 use raftbare_tests::values::{append_reply, at, id, index, leader, with_options};
 
@@ -141,6 +141,28 @@ fn section_5_4_1_a_request_is_above_each_heartbeat_that_was_sent_before_the_witn
     assert_eq!(leader.propose(), []);
     leader.node.handle_log_persisted(at(2, 5));
     assert_eq!(leader.calls(), [call(9, 6, at(2, 5))]);
+}
+
+#[test]
+fn section_6_a_witness_whose_grant_commits_its_removal_keeps_that_grant_when_it_returns() {
+    let mut leader = Leader::alone();
+    let mut witness = Witness::restart(id(3), Record::NEW);
+    assert_eq!(leader.propose(), [call(7, 5, at(2, 4))]);
+    let removal = leader
+        .node
+        .config()
+        .to_joint_consensus(&[], &[id(2), id(3)]);
+    let removal = leader.node.propose_config(removal);
+    let request = leader.timeout().remove(0);
+    let reply = witness.handle_message(request).reply.expect("a grant");
+    leader.witnesses.handle_reply(&mut leader.node, reply);
+    assert_eq!((leader.calls(), leader.commit()), (vec![], 6));
+    let addition = leader.node.config().to_joint_consensus(&[id(3)], &[]);
+    assert!(!leader.node.propose_config(addition).is_invalid());
+    let heartbeat = leader.timeout().remove(0);
+    assert!(witness.handle_message(heartbeat).reply.is_some());
+    // Node 2 can have 2/4 and not the removal. Then the vote of the witness would elect it.
+    assert!(witness.record().position_for(id(2)) >= removal);
 }
 
 #[test]
