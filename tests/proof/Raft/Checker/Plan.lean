@@ -88,7 +88,10 @@ def callWitness (witness seqno index : Nat) (alone : Bool) : Play s Unit := do
   | .asked _, true => if index ≠ row.highest then move (.askAlone witness index)
   | _, true => move (.askAlone witness index)
   | .granted, false => if index ≠ 0 then move (.stopAlone witness)
-  | .asked _, false => move (.stopAlone witness)
+  | .asked since, false =>
+    -- The leader can have taken a grant that has counted for nothing so far.
+    let granted := (← heard).granted.of witness
+    move (if index = 0 ∧ since ≤ granted then .takeGrant witness since granted else .stopAlone witness)
   move (.callWitness witness seqno index alone)
 
 /-! ## Inputs -/
@@ -110,6 +113,7 @@ def hearReply (view : View) (matched : Option Nat) (message : Message) : Play s 
       noteHeard fun heard => { heard with answered := heard.answered.raise sender seqno }
   | .granted term witness seqno =>
     if term = x.term ∧ x.role = .leader then
+      noteHeard fun heard => { heard with granted := heard.granted.raise witness seqno }
       match matched with
       | some index => credit witness seqno index
       -- The commit that this reply has caused can have removed the witness or the leader.

@@ -38,6 +38,8 @@ structure Heard where
   voters : List Nat := []
   matched : Highest := []
   answered : Highest := []
+  /-- The calls that witnesses have answered with a grant. -/
+  granted : Highest := []
   reads : List Read := []
 
 /-- What the checker remembers of a real node between its steps. -/
