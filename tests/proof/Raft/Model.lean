@@ -132,7 +132,7 @@ structure Row where
   alone : Alone := .no
   /-- No call of this term has had a higher index. -/
   highest : Nat := 0
-  /-- The highest index for which the witness has counted under a grant (`match_index`). -/
+  /-- The highest index for which the witness has counted under a grant, beyond its position. -/
   counted : Nat := 0
 
 structure Node where
@@ -365,6 +365,10 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
       Move net me x
         (x.setRow witness { x.rows witness with counted := max (x.rows witness).counted index })
         [.credit x.term witness index]
+  /-- `Row::record_answer`: the witness has stored a position that covers all for which it counted. -/
+  | endGrant witness index :
+      .marked x.term witness index ∈ net → (x.rows witness).counted ≤ index →
+      Move net me x (x.setRow witness { x.rows witness with counted := 0 }) []
 
 /-- A cluster, with a node for each node ID. `{}` is its initial state. -/
 structure State where

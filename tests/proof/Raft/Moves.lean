@@ -52,6 +52,7 @@ inductive Rule
   | answerMark (leader seqno index : Nat) (alone : Bool)
   | takeGrant (witness since seqno : Nat)
   | credit (witness index : Nat)
+  | endGrant (witness index : Nat)
 
 /-- Decides the condition that `next` needs. If it is false, the error is `fault`. -/
 @[macro_inline] def need (fault : String) {p : Prop} {α} [Decidable p] (next : p → Except String α) :
@@ -196,6 +197,10 @@ def Rule.apply (net : List Message) (me : Nat) (x : Node) : Rule → Except Stri
     need "counts a witness without a grant" fun granted =>
     need "counts a witness beyond its own disk" fun stored =>
     pure ⟨.credit witness index role granted stored⟩
+  | .endGrant witness index =>
+    need "takes a position that the witness has not confirmed" fun marked =>
+    need "takes a grant for ended below what it has counted" fun covers =>
+    pure ⟨.endGrant witness index marked covers⟩
 
 /-- A state that can be reached from `s`. -/
 abbrev Reached (s : State) := { s' // Run s s' }

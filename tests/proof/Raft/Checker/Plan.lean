@@ -108,6 +108,8 @@ def hearReply (view : View) (matched : Option Nat) (message : Message) : Play s 
   | .marked term witness index =>
     if term = x.term then
       noteHeard fun heard => { heard with matched := heard.matched.raise witness index }
+      let counted := (x.rows witness).counted
+      if 0 < counted ∧ counted ≤ index then move (.endGrant witness index)
   | .pong term sender seqno =>
     if term = x.term then
       noteHeard fun heard => { heard with answered := heard.answered.raise sender seqno }

@@ -13,7 +13,7 @@ def Rule.names : Array String := #[
   "propose", "replicate", "follow", "accept", "acknowledge", "advanceCommit", "saveTerm",
   "saveVote", "store", "restart", "offerSnapshot", "installSnapshot", "ping", "pong", "beginRead",
   "confirmRead", "askAlone", "stopAlone", "callWitness", "storeMark", "answerMark", "takeGrant",
-  "credit"]
+  "credit", "endGrant"]
 
 /-- A rule without a name would not be counted. -/
 theorem Rule.has_name (rule : Rule) : rule.ctorIdx < Rule.names.size := by

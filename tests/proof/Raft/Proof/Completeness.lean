@@ -39,7 +39,11 @@ theorem backs {n u c last v p} (vote : Voted h n u c last v) (known : Known h p)
       exact (G.fits requested (G.held own known rfl rfl le) lt).imp_right (·.later requestTime)
     · -- The grant was ended, at an index that is not below the counted one.
       cases G.one_leader led led'
-      have : j < since ∨ i ≤ j := G.fits credited plain rfl rfl
+      obtain ⟨j, high, reaches⟩ : ∃ j, i ≤ j ∧ Position.le ⟨lastTerm p, j⟩ last := by
+        rcases G.fits credited plain rfl rfl with below | high | ⟨j, high, marked⟩
+        · omega
+        · exact ⟨j, high, reaches⟩
+        · exact ⟨j, high, G.fits voted marked lt⟩
       exact .inl (Position.le_trans (b := ⟨_, j⟩) (.inr ⟨rfl, by simp; omega⟩) reaches)
 
 /-- The step of the induction: a log `x` with a quorum of votes contains a chosen log `p`, if it

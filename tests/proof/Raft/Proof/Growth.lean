@@ -42,6 +42,8 @@ theorem overtaken {p v} : Overtaken h p v → Overtaken h' p v
 theorem plain {t w j} : Plain h t w j → Plain h' t w j
   | ⟨l, seqno, led, said⟩ => ⟨l, seqno, g.led led, g.said said⟩
 
+theorem marked {t w i} (old : Marked h t w i) : Marked h' t w i := old.imp fun _ => And.imp_right g.said
+
 theorem voted {n u c p v} : Voted h n u c p v → Voted h' n u c p v
   | ⟨⟨a, le, vote⟩, b, le', request⟩ => ⟨⟨a, le, g.said vote⟩, b, le', g.said request⟩
 
@@ -49,12 +51,12 @@ theorem keeps {u c vote} : Keeps h u c vote → Keeps h' u c vote
   | ⟨l, eq, which⟩ => ⟨l, eq, which.imp_right g.led⟩
 
 theorem fits {n f f'} (old : Fits h n f f') : Fits h' n f f' := by
-  have := @g.overtaken; have := @g.led; have := @g.plain; have := @g.ledBefore
+  have := @g.overtaken; have := @g.led; have := @g.plain; have := @g.ledBefore; have := @g.marked
   unfold Fits at *; split <;> grind
 
 theorem holds {n x f} (old : Holds h n x f) : Holds h' n x f := by
   have := fun p (o : Overtaken h p h.now) => (g.overtaken o).later g.now
-  have := @g.led; have := @g.plain; have := @g.keeps
+  have := @g.led; have := @g.plain; have := @g.keeps; have := @g.marked
   cases f <;> simp only [Holds] at * <;> grind
 
 variable [Cluster]

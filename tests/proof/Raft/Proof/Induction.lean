@@ -49,6 +49,7 @@ theorem Before.move (B : Before s h me x) : Move s.net me x y out → Continues 
   | .answerMark _ _ _ _ call term stored => B.answerMark call term stored
   | .takeGrant _ _ _ role asked reply later => B.takeGrant role asked reply later
   | .credit _ _ role granted stored => B.credit role granted stored
+  | .endGrant _ _ reply covers => B.endGrant reply covers
 
 theorem Invariant.run {s'} (I : Invariant s h) (run : Run s s') : Continues h s' := by
   induction run with

@@ -58,6 +58,9 @@ def Overtaken (h : History) (p : Log) (time : Nat) : Prop :=
 def Plain (h : History) (t w index : Nat) : Prop :=
   ∃ l seqno, Led h t l ∧ h.said l (.called t w seqno index false)
 
+/-- The witness `w` has acknowledged a position of term `t` at this index or a higher one. -/
+def Marked (h : History) (t w index : Nat) : Prop := ∃ j, index ≤ j ∧ h.said w (.marked t j)
+
 /-- The leader of the last term of `p` may count node `n` for it. -/
 def Vouched (h : History) (p : Log) (n : Nat) : Prop := ∃ m ∈ h.net, m.vouches (lastTerm p) p.length n
 
@@ -77,7 +80,8 @@ def Fits (h : History) (n : Nat) : Fact → Fact → Prop
   -- A second vote in a term goes to a node that has already won it.
   | .voted u c _ v, .voted u' c' _ v' => u' = u → c' = c ∨ LedBefore h u c v ∨ LedBefore h u c' v'
   -- No plain position, earlier or later, can end a grant below an index that was counted under it.
-  | .credited t w since i, .called t' w' _ j false => t' = t → w' = w → j < since ∨ i ≤ j
+  | .credited t w since i, .called t' w' _ j false =>
+      t' = t → w' = w → j < since ∨ i ≤ j ∨ Marked h t w i
   | _, _ => True
 
 variable [Cluster]
@@ -134,7 +138,7 @@ def Holds (h : History) (n : Nat) (x : Node) : Fact → Prop
   | .called t w seqno i alone =>
       Led h t n ∧ (x.role = .leader → t = x.term → seqno ≤ x.seqno ∧ (x.rows w).Covers seqno i alone)
   | .credited t w since i =>
-      Led h t n ∧ 0 < since ∧ (x.role = .leader → t = x.term → i ≤ (x.rows w).counted)
+      Led h t n ∧ 0 < since ∧ (x.role = .leader → t = x.term → i ≤ (x.rows w).counted ∨ Marked h t w i)
   | .marked t i => Position.le ⟨t, i⟩ x.mark
   | .granted t i => Position.le ⟨t, i⟩ x.mark ∧ (x.alone = none → Plain h x.mark.term n x.mark.index)
 

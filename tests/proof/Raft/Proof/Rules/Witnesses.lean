@@ -118,5 +118,15 @@ theorem credit {witness index} (role : x.role = .leader) (granted : (x.rows witn
       | _ => exact ⟨trivial, trivial⟩
     · exact ⟨trivial, trivial⟩
 
+theorem endGrant {witness index} (reply : .marked x.term witness index ∈ s.net)
+    (covers : (x.rows witness).counted ≤ index) :
+    Continues h (s.after me (x.setRow witness { x.rows witness with counted := 0 }) []) := by
+  have marked : ∀ i, i ≤ (x.rows witness).counted → Marked h x.term witness i := fun i le =>
+    ⟨index, Nat.le_trans le covers, B.justified reply⟩
+  exact B.quiet
+    (B.node.setRow x.seqno (fun role => (B.node.leader role).asked witness)
+      fun role => (B.node.leader role).granted witness)
+    fun f old => by each_fact_of_row f old
+
 end Before
 end Raft
