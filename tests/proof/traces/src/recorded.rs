@@ -40,9 +40,10 @@ pub(crate) enum Packet<P> {
 pub(crate) struct WitnessSettings {
     pub(crate) ids: Vec<NodeId>,
     pub(crate) patience: u8,
-    /// The probabilities per mille that a proposal is followed by a new limit, and by a probe.
+    /// The probabilities per mille that a proposal is followed by a new limit, by a probe, and by a renewal of the list.
     pub(crate) limits: u64,
     pub(crate) probes: u64,
+    pub(crate) renewals: u64,
 }
 
 #[derive(Debug)]
@@ -193,7 +194,7 @@ impl<S: Server> Recorded<S> {
         }
     }
 
-    /// Sometimes changes the limit of the witnesses, or probes them, as the policies of a runtime do.
+    /// Sometimes changes the limit of the witnesses, probes them, or sets them anew, as the policies of a runtime do.
     fn steer_witnesses(&mut self) {
         let (Machine::Server(server), random) = (&mut self.machine, &mut self.random) else {
             return;
@@ -204,6 +205,9 @@ impl<S: Server> Recorded<S> {
         }
         if random.chance(self.settings.probes) {
             server.probe_witnesses();
+        }
+        if random.chance(self.settings.renewals) {
+            server.renew_witnesses(&self.settings.ids);
         }
     }
 }

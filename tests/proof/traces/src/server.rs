@@ -27,6 +27,9 @@ pub(crate) trait Server {
     /// Call this after each start.
     fn set_witnesses(&mut self, ids: &[NodeId], patience: u8);
 
+    /// Drops the witnesses and sets them again, so that a leader forgets their grants.
+    fn renew_witnesses(&mut self, ids: &[NodeId]);
+
     fn set_witness_limit(&mut self, limit: Option<LogIndex>);
 
     /// Lets the witnesses store a position that no commit needs, if this kind of server can.
@@ -93,6 +96,11 @@ impl Server for NodeServer {
         self.sends.clear();
     }
 
+    fn renew_witnesses(&mut self, ids: &[NodeId]) {
+        self.witnesses.set([]);
+        self.witnesses.set(ids.iter().copied());
+    }
+
     fn set_witness_limit(&mut self, limit: Option<LogIndex>) {
         self.witnesses.set_limit(limit);
     }
@@ -152,6 +160,13 @@ impl Server for ReplicaServer<Vec<u8>> {
         if let Some(replica) = self.replica_mut() {
             replica.set_witnesses(ids.iter().copied());
             replica.set_witness_patience(patience);
+        }
+    }
+
+    fn renew_witnesses(&mut self, ids: &[NodeId]) {
+        if let Some(replica) = self.replica_mut() {
+            replica.set_witnesses([]);
+            replica.set_witnesses(ids.iter().copied());
         }
     }
 

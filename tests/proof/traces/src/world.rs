@@ -83,6 +83,7 @@ fn witness_settings(
         patience: random.below(4) as u8,
         limits: random.below(2) * 100,
         probes: random.below(2) * 200,
+        renewals: random.below(2) * 50,
     }
 }
 

@@ -94,9 +94,17 @@ pub(super) const ALL: [Bug; 12] = [
     },
 ];
 
+/// The second half of bug 11. An old probe is its way to harm, and the core guards against that twice.
+const KEEPS_PROBE: Bug = Bug {
+    what: "a leader keeps its probe when it forgets a witness",
+    file: "witness/leading.rs",
+    correct: "if old.iter().any(",
+    planted: "if !BUG && old.iter().any(",
+};
+
 /// Returns the text of a file in `core/src`, with its bugs.
 fn with_bugs(file: &Path, mut text: String) -> Result<String> {
-    let numbered = ALL.iter().zip(1..);
+    let numbered = ALL.iter().zip(1..).chain([(&KEEPS_PROBE, 11)]);
     for (bug, number) in numbered.filter(|(bug, _)| file == Path::new(bug.file)) {
         ensure!(
             text.matches(bug.correct).count() == 1,
