@@ -21,12 +21,13 @@ use std::{
     time::Instant,
 };
 
-const SEEDS: u64 = 10_000;
+/// Some clusters become idle before their last step, so ten million steps need a few more seeds.
+const SEEDS: u64 = 10_080;
 const STEPS: u64 = 1_000;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// The seeds of the simulated clusters: from A to B, without B [default: 0..10000]
+    /// The seeds of the simulated clusters: from A to B, without B [default: 0..10080]
     #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
     seeds: Option<Range<u64>>,
     /// The number of steps for each seed. A step is one call of a node
