@@ -85,7 +85,7 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     expect(await page.locator(".stage .node.witness :is(.role, .detail)").allTextContents()).toEqual([
       "witness",
       "term 3, voted for 2",
-      "has the position of entry 6 in term 2",
+      "position of entry 6 in term 2",
     ]);
     const count = (kinds: string) => page.locator(`.logs [data-node="3"]:is(${kinds})`).count();
     expect([await count(".position"), await count(".entry, .snapshot")]).toEqual([1, 0]);

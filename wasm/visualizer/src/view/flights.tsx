@@ -2,6 +2,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { type Flight, messageKind } from "raftbare/simulator";
 import { progress } from "../engine/flight.js";
 import { flightGist, flightText, payloadText } from "../model/words.js";
+import { WIDE } from "./lesson-state.js";
 import { pointing } from "./pointing.js";
 import { Acts } from "./read-only.js";
 import { act, inspect, selectedFlight, view } from "./store.js";
@@ -52,8 +53,11 @@ export function Flights() {
   const flights = [...shown.flights.values()];
   const selected = shown.flights.get(selectedFlight.value ?? -1);
   const chosen = useRef<HTMLDivElement>(null);
-  // In a low drawer, the list and the buttons of the chosen message are not in view together.
-  useLayoutEffect(() => void chosen.current?.scrollIntoView({ block: "nearest" }), [selected?.number]);
+  // In a low drawer, the list and the buttons of the chosen message are not in view together. On a wide
+  // screen, scrolling would move the diagram away under the pointer that has chosen the message.
+  useLayoutEffect(() => {
+    if (!WIDE.matches) chosen.current?.scrollIntoView({ block: "nearest" });
+  }, [selected?.number]);
   return (
     <section class="card flights" aria-label="Messages in flight">
       <h2>

@@ -25,7 +25,7 @@ import {
 
 const SPEED = 0.025;
 /** In such a window, drawers are beside the stage, and take none of its height. */
-const WIDE = matchMedia("(min-width: 861px) and (min-height: 501px)");
+export const WIDE = matchMedia("(min-width: 861px) and (min-height: 501px)");
 
 export const lesson = signal<Lesson | undefined>(undefined);
 /** The index of the lesson's current step. */
