@@ -8,7 +8,7 @@ use crate::witness::Witnesses;
 /// # Witnesses
 impl<P: Payload> Replica<P> {
     /// Sets the nodes that are [witnesses](crate::witness). Call this at each server after each start, and before you add a
-    /// witness with [`add_member`](Self::add_member).
+    /// witness with [`add_member`](Self::add_member). **Never list another server:** see [`Witnesses::set`].
     ///
     /// A witness gets no commands and no snapshots, and never becomes the leader. The envelopes for it and from it are
     /// plain messages: see [`decode_message`](crate::codec::decode_message).

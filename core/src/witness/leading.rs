@@ -17,7 +17,8 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// | you have executed the node's actions, or reported a write | send each [`next_call`](Self::next_call) |
 ///
 /// Nothing here needs storing. **Safety rests on the first row:** to a witness, a heartbeat of the node is a position, which
-/// can end a grant below a commit. Other mistakes cost only availability.
+/// can end a grant below a commit. It also rests on the list that you [`set`](Self::set). A mistake in the other rows costs
+/// only availability.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witnesses {
     rows: Vec<Row>,
@@ -64,11 +65,17 @@ impl Witnesses {
         }
     }
 
-    /// Sets the nodes that are witnesses. They need not be members yet.
+    /// Sets the nodes that are witnesses. They need not be members yet, and a repeated node ID counts once.
+    ///
+    /// **Never list a server.** It would take a request for a grant as a commit.
     pub fn set(&mut self, ids: impl IntoIterator<Item = NodeId>) {
         // A witness that stays keeps its grant, so its row must stay too.
         let old = core::mem::take(&mut self.rows);
         for id in ids {
+            // A second row would not see the replies, and could end the grant of the first below a commit.
+            if self.contains(id) {
+                continue;
+            }
             let row = old.iter().find(|row| row.id == id);
             self.rows.push(row.copied().unwrap_or(Row::new(id)));
         }

@@ -166,6 +166,15 @@ fn section_6_a_witness_whose_grant_commits_its_removal_keeps_that_grant_when_it_
 }
 
 #[test]
+fn section_5_4_1_a_witness_that_is_listed_twice_gets_no_position_that_would_end_its_grant() {
+    let mut leader = Leader::alone();
+    leader.witnesses.set([id(3), id(3)]);
+    assert_eq!(leader.propose(), [call(7, 5, at(2, 4))]);
+    leader.reply(7, grant());
+    assert_eq!(leader.timeout(), [call(9, 0, NOTHING)]);
+}
+
+#[test]
 fn section_8_the_grant_confirms_no_read() {
     let mut leader = Leader::granted();
     let token = leader.node.read_index().expect("it leads");

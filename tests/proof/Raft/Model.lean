@@ -127,7 +127,8 @@ inductive Alone | no | asked (since : Nat) | granted
 deriving DecidableEq
 
 /-- One witness, as the leader of one term sees it (`witness/row.rs`). The library can make a row
-anew within a term, and then bounds these indexes by the end of its log and by its commit index. -/
+anew within a term, and then bounds these indexes by the end of its log, its commit index and the
+witness's match index. -/
 structure Row where
   alone : Alone := .no
   /-- No call of this term has had a higher index. -/
@@ -202,7 +203,7 @@ def MayPropose (x : Node) : Option Config → Prop
 In each rule, the lines that end in `→` are its conditions. -/
 inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Message → Prop
   -- ### Terms and elections
-  /-- `create_cluster`. -/
+  /-- Thesis §4.4, `create_cluster`. -/
   | bootstrap :
       x.role = .follower → x.log = [] →
       Move net me x { x with log := [firstEntry] } []
@@ -276,6 +277,7 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
   | saveTerm :
       x.savedTerm < x.term →
       Move net me x { x with savedTerm := x.term, savedVote := none } []
+  /-- Figure 2, `handle_hard_state_persisted`: the vote follows its term. -/
   | saveVote :
       x.savedTerm = x.term →
       Move net me x { x with savedVote := x.vote } []
@@ -283,9 +285,9 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
   | store index :
       x.stored <+: x.log.take index →
       Move net me x { x with stored := x.log.take index } []
-  /-- `Node::restart`. The disk has any log that the node ever had, cut anywhere after what was
-  stored. The commit index may fall to zero. An unsaved term or vote is lost; if it happens to have
-  reached the disk, that is a further `newTerm`, `chooseVote` or `follow`. -/
+  /-- Figure 2, `Node::restart`. The disk has any log that the node ever had, cut anywhere after what
+  was stored. The commit index may fall to zero. An unsaved term or vote is lost; if it happens to
+  have reached the disk, that is a further `newTerm`, `chooseVote` or `follow`. -/
   | restart disk commit :
       x.stored <+: disk → (∃ old ∈ x.log :: x.past, disk <+: old) →
       commit ≤ x.commit → x.log.take commit <+: disk →
@@ -296,7 +298,7 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
           vote := if x.savedTerm < lastTerm disk then none else x.savedVote } []
 
   -- ### Snapshots
-  /-- §7: any node may offer a snapshot of committed entries, also to itself. -/
+  /-- §7, `Action::InstallSnapshot`: any node may offer committed entries, also to itself. -/
   | offerSnapshot index :
       index ≤ x.commit →
       Move net me x x [.snapshot (x.log.take index)]
@@ -365,7 +367,8 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
       Move net me x
         (x.setRow witness { x.rows witness with counted := max (x.rows witness).counted index })
         [.credit x.term witness index]
-  /-- `Row::record_answer`: the witness has stored a position that covers all for which it counted. -/
+  /-- `Row::record_answer`: the witness has stored a position that covers all for which it counted.
+  The library compares no index here, because `Row::next_index` ends a grant at the end of its disk. -/
   | endGrant witness index :
       .marked x.term witness index ∈ net → (x.rows witness).counted ≤ index →
       Move net me x (x.setRow witness { x.rows witness with counted := 0 }) []
