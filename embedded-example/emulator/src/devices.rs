@@ -36,7 +36,6 @@ pub(crate) fn run(firmware: &Path, count: usize, dir: &Path) -> Result<()> {
         dir,
         created: 0,
     };
-    boards.qemu.has_fifo = true;
     boards.execute(&Command::Start(Target::All))?;
     println!("ok {HELP}");
     for line in io::stdin().lines() {

@@ -31,16 +31,15 @@ impl Machine {
         node: usize,
         nodes: usize,
         boot: u32,
-        has_fifo: bool,
     ) -> Result<(Self, UnixStream)> {
         let peers: Vec<usize> = (1..=nodes).filter(|&peer| peer != node).collect();
-        let command = command(dir, firmware, node, &peers, boot, has_fifo);
+        let command = command(dir, firmware, node, &peers, boot);
         Self::run(command, dir, node, &peers)
     }
 
-    /// Starts a witness, whose links have a FIFO.
+    /// Starts a witness, and also returns its console.
     pub(crate) fn start_witness(dir: &Path, firmware: &Path) -> Result<(Self, UnixStream)> {
-        let command = command(dir, firmware, WITNESS, &SERVERS, 0, true);
+        let command = command(dir, firmware, WITNESS, &SERVERS, 0);
         Self::run(command, dir, WITNESS, &SERVERS)
     }
 
@@ -125,18 +124,11 @@ fn remove(path: &Path) -> Result<()> {
     }
 }
 
-fn command(
-    dir: &Path,
-    firmware: &Path,
-    node: usize,
-    peers: &[usize],
-    boot: u32,
-    has_fifo: bool,
-) -> Command {
+fn command(dir: &Path, firmware: &Path, node: usize, peers: &[usize], boot: u32) -> Command {
     let mut command = Command::new("qemu-system-arm");
     command.stdin(Stdio::null());
-    // The FIFO is that of QEMU's multiplexer. No byte is its escape character.
-    let link_options = if has_fifo { ",mux=on" } else { "" };
+    // QEMU's multiplexer gives each link a FIFO. Without one, each byte waits twice for the scheduler of the host.
+    // No byte is the multiplexer's escape character.
     command.args(["-echr", "256"]);
     let memory = flash(dir, node);
     command.args(["-display", "none", "-monitor", "none", "-nodefaults"]);
@@ -149,7 +141,7 @@ fn command(
     for &peer in peers {
         let path = link(dir, node, peer);
         command.arg("-chardev").arg(format!(
-            "socket,id=l{peer},path={},server=on,wait=off{link_options}",
+            "socket,id=l{peer},path={},server=on,wait=off,mux=on",
             path.display()
         ));
     }

@@ -22,8 +22,6 @@ pub(crate) struct Qemu {
     /// The number of boots of each node, which seeds its timeouts.
     boots: Vec<u32>,
     pub(crate) wires: Wires,
-    /// Whether the links have a FIFO. Without it, each byte waits twice for the scheduler of the host.
-    pub(crate) has_fifo: bool,
     dir: TempDir,
 }
 
@@ -35,7 +33,6 @@ impl Qemu {
             machines: BTreeMap::new(),
             boots: vec![0; count],
             wires,
-            has_fifo: false,
             // The path of a Unix socket must be short, and that of a directory in the workspace may be long.
             dir: TempDir::with_prefix("raftbare-")?,
         })
@@ -45,14 +42,8 @@ impl Qemu {
     pub(crate) fn start(&mut self, id: usize) -> Result<UnixStream> {
         let (dir, count) = (self.dir.path(), self.boots.len());
         self.boots[id - 1] += 1;
-        let (machine, console) = Machine::start(
-            dir,
-            &self.firmware,
-            id,
-            count,
-            self.boots[id - 1],
-            self.has_fifo,
-        )?;
+        let (machine, console) =
+            Machine::start(dir, &self.firmware, id, count, self.boots[id - 1])?;
         self.machines.insert(id, machine);
         self.wires.record(&format!("power {id} on"));
         for peer in (1..=count).filter(|&peer| peer != id) {
