@@ -36,7 +36,7 @@ impl Wait {
         let result = timeout(Duration::from_secs(seconds.into()), poll).await;
         result.map_err(|_| {
             let hint = last_failure
-                .unwrap_or_else(|| "a server with raftbare before 0.1.5 never reports".into());
+                .unwrap_or_else(|| "the last result above says why. If a server runs raftbare before 0.1.5, it never reports".into());
             Failure::failed(format!(
                 "after {seconds} s, the cluster is not known to survive a failure: stop no member, and see `status`\n\
                  Note: {hint}"
