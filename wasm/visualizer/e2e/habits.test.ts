@@ -100,6 +100,23 @@ test("the browser's Back button returns through steps and lessons, each of which
     { hash: "", drawers: [] },
   ));
 
+test("a link is followed while the page is about to put its run into the address", () =>
+  visit(
+    STILL,
+    async (page) => {
+      await page.evaluate(async () => {
+        document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "p", bubbles: true }));
+        history.pushState(null, "", "#lesson=partition");
+        // Longer than the pause after which the page writes the address. A busy browser delays the event as much.
+        await new Promise((resolve) => setTimeout(resolve, 1_500));
+        dispatchEvent(new HashChangeEvent("hashchange"));
+      });
+      expect(await hash(page)).toMatch(/^#lesson=partition/);
+      expect(await page.locator(".lesson h2").innerText()).toContain("A broken network");
+    },
+    { drawers: [] },
+  ));
+
 test("a link is followed while the time runs", () =>
   visit(
     DESKTOP,

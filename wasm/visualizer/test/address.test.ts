@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { cancelPendingHash, replaceHash } from "../src/view/address.js";
+import { acceptHash, cancelPendingHash, replaceHash } from "../src/view/address.js";
 
 describe.each(["throws", "ignores changes"])("after a rate limit at which the browser %s, the address", (refusal) => {
   beforeEach(() => {
@@ -11,6 +11,7 @@ describe.each(["throws", "ignores changes"])("after a rate limit at which the br
         else if (refusal === "throws") throw new DOMException("too many calls", "SecurityError");
       },
     });
+    acceptHash();
     replaceHash("first");
   });
 

@@ -1,6 +1,14 @@
 const RETRY_MS = 1_000;
 
 let retry: ReturnType<typeof setTimeout> | undefined;
+/** The fragment that the page has written or opened last. After a link or Back, the address differs until its event. */
+let known = "";
+
+/** Call this when the page opens what the address names. */
+export function acceptHash(): void {
+  cancelPendingHash();
+  known = location.hash;
+}
 
 /**
  * Puts a fragment into the address bar. Retries until the browser accepts it: WebKit throws after 100 changes in
@@ -8,18 +16,15 @@ let retry: ReturnType<typeof setTimeout> | undefined;
  */
 function writeHash(hash: string, how: "pushState" | "replaceState"): void {
   cancelPendingHash();
-  const before = location.hash;
-  if (before.slice(1) === hash) return;
+  const isUserLeaving = location.hash !== known;
+  if (isUserLeaving || known.slice(1) === hash) return;
   try {
     history[how](null, "", `#${hash}`);
   } catch (error) {
     if (!(error instanceof DOMException && error.name === "SecurityError")) throw error;
   }
-  if (location.hash !== before) return;
-  retry = setTimeout(() => {
-    // Otherwise, the user has opened another link.
-    if (location.hash === before) writeHash(hash, how);
-  }, RETRY_MS);
+  if (location.hash === known) retry = setTimeout(() => writeHash(hash, how), RETRY_MS);
+  known = location.hash;
 }
 
 /** Changes the fragment without a new entry in the history. */

@@ -2,7 +2,7 @@ import { batch, effect } from "@preact/signals";
 import { ScriptWorld } from "raftbare/simulator";
 import { fromHash, toHash } from "../engine/link.js";
 import { scenarioText } from "../engine/scenario.js";
-import { cancelPendingHash, pushHash, replaceHash } from "./address.js";
+import { acceptHash, cancelPendingHash, pushHash, replaceHash } from "./address.js";
 import { lesson, lessonHash, openLessonOf, place } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
 import { welcome } from "./playground.js";
@@ -53,7 +53,6 @@ function isNewPlace(): boolean {
 
 /** Keeps the URL in step with the lesson, or with the run while the page is paused. */
 export function startSharing(): void {
-  // Writing in every frame would undo a Back before the page has heard of it.
   effect(() => {
     const step = lessonHash();
     if (isNewPlace()) {
@@ -79,6 +78,7 @@ export function startSharing(): void {
 
 /** Shows what the URL's fragment names. Without a fragment, that is the first view. */
 export async function openHash(): Promise<void> {
+  acceptHash();
   // The browser has made the entry for this address, so the visit begins before the URL is kept in step.
   const isLesson = batch(() => {
     const isOpened = openLessonOf(location.hash);
