@@ -86,7 +86,7 @@ impl fmt::Display for Error {
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Unreachable(reasons) => write!(
                 f,
-                "cannot connect to a node ({reasons}): check the addresses, and that the nodes are running"
+                "cannot connect to a node ({reasons}): check the addresses, and that the nodes are running. If they are, run `raftbare-ctl doctor` at one of them"
             ),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
         }

@@ -201,10 +201,10 @@ impl Action {
                 "take NODE off the peer list of each member, which reads its list at its next restart"
             }
             Self::Replace => {
-                "remove NODE, then move its data directory aside, and start it as a new member, under a new node ID"
+                "remove NODE, then move its data directory aside, and start it as a new member. Without `--peers`, give it a new node ID"
             }
             Self::Rejoin => {
-                "stop NODE, move its data directory aside, and start it as a new member, under a new node ID"
+                "stop NODE, move its data directory aside, and start it as a new member. Without `--peers`, give it a new node ID"
             }
             Self::ReplaceDatabase => {
                 "stop NODE, move its files `state.sqlite*` aside, and start it again, so that it copies a member's database"

@@ -150,8 +150,8 @@ table! {
             "has no data, and waits for all listed peers. A peer that does not answer may have the data, and the log of \
              this node names it";
         define(LISTS_DIFFER) => at_node(CorrectSettings),
-            "cannot bootstrap a cluster, because the peer lists differ. All nodes need the same list, and its log shows \
-             both lists";
+            "cannot bootstrap a cluster, because the peer lists differ. All nodes need the same list. Its log shows both \
+             lists, and the mistake can be in that of the other node";
         define(BOOTSTRAP_FORBIDDEN) => at_node(MountVolume),
             "finds no data at any listed peer, and not all nodes allow a bootstrap. Only the first start of a new cluster \
              needs `--allow-bootstrap true`, or `allow_bootstrap(true)`, on all nodes";
@@ -172,6 +172,12 @@ table! {
     }
     TwoClusters = "two_clusters" {
         define(TWO_CLUSTERS) => DOCTOR, "finds two different clusters among its listed peers. Its log has the addresses";
+        named(SEPARATE_CLUSTERS) => DOCTOR,
+            "these nodes form more than one cluster, as after a restore, a recovery or a start without a volume. Each can have \
+             writes that the others lack, and a higher log index does not mean newer data. The doctor cannot know which data you \
+             want: query each cluster that serves, and back it up. A restored cluster lacks all writes after its backup. Continue \
+             with exactly one cluster, and keep all data directories. If they are meant to be separate, correct their addresses \
+             instead";
     }
     DuplicateNode = "duplicate_node" {
         detailed(RUNS_TWICE) => DOCTOR,

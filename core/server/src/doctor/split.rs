@@ -3,7 +3,7 @@
 use super::census::{Server, is_majority};
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, View};
 use crate::Action;
-use crate::cluster::problem_table::{Kind, REMOVED};
+use crate::cluster::problem_table::{Kind, REMOVED, SEPARATE_CLUSTERS};
 
 /// Returns whether the servers belong to several clusters. Only the operator knows which of them has the wanted data.
 pub(super) fn two_clusters(
@@ -31,15 +31,11 @@ pub(super) fn two_clusters(
         cluster.sort_by_key(|it| it.address);
     }
     clusters.sort_by_key(|it| it[0].address);
-    let mut fact = format!(
-        "these nodes form {} separate clusters, as after a restore, a recovery or a start without a volume. Each can have \
-         writes that the others lack, and the doctor cannot know which data you want. Compare their log indexes, which the doctor \
-         shows for the cluster that it asks, and the backups of those that serve. Continue with exactly one cluster, and keep \
-         all data directories. If they are meant to be separate, correct their addresses instead",
-        clusters.len()
-    );
+    let mut fact = SEPARATE_CLUSTERS.fact.to_owned();
     for (cluster, nodes) in clusters.iter().enumerate() {
-        let names = Vec::from_iter(nodes.iter().map(describe));
+        // No log indexes: each cluster has counted its own entries since they parted, so they would mislead.
+        let name = |it: &Server<'_>| format!("node {} at {}", it.id, it.address);
+        let names = Vec::from_iter(nodes.iter().map(name));
         fact += &format!(".\nCluster {}: {}", cluster + 1, names.join(", "));
         let unwanted = Condition::Unwanted { cluster };
         diagnosis
@@ -74,16 +70,6 @@ pub(super) fn two_clusters(
     }
     diagnosis.cause(Kind::TwoClusters, None, fact);
     true
-}
-
-fn describe(server: &Server<'_>) -> String {
-    let name = format!("node {} at {}", server.id, server.address);
-    let (_term, index) = server.last_entry;
-    match server.serves {
-        Some(_) => format!("{name} (log index {index})"),
-        // A handshake does not tell the log.
-        None => name,
-    }
 }
 
 /// Returns whether `a` has evidence that `b` is in another cluster.

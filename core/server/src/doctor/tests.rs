@@ -355,10 +355,8 @@ fn clusters_have_the_same_numbers_at_every_node() {
     let mut case = cluster("sss").all(restored);
     let first = diagnose(&case.0).clusters;
     let fact = &diagnose(&case.0).causes[0].fact;
-    assert!(
-        fact.contains("Cluster 2: node 2 at 2 (log index 9)"),
-        "{fact}"
-    );
+    // Without a log index, by which an operator would prefer a restored backup to newer data.
+    assert!(fact.contains("Cluster 2: node 2 at 2.\n"), "{fact}");
     case.0.rotate_right(1);
     assert_eq!(diagnose(&case.0).clusters, first);
 }
