@@ -233,23 +233,30 @@ fn the_docs_name_the_minimum_rust_version() {
 /// So that it compiles, and is tested.
 #[test]
 fn the_readmes_show_examples_as_they_are() {
-    for (readme, path, start) in [
-        ("README.md", "core/server/examples/locks.rs", "use "),
+    for (readme, path, start, end) in [
+        (
+            "README.md",
+            "core/server/examples/locks.rs",
+            "use serde",
+            "#[tokio::main]",
+        ),
         (
             "tests/sim/README.md",
             "core/server/tests/simulated.rs",
             "#[test]",
+            "```",
         ),
         (
             "tests/sim/README.md",
             "docs/tutorials/runtime.md",
             "#[test]",
+            "```",
         ),
     ] {
         let readme = read(readme);
         let text = read(path);
         let program = &text[text.find(start).expect("the program")..];
-        let program = program.split("```").next().expect("there is a first part");
+        let program = program.split(end).next().expect("there is a first part");
         assert!(
             readme.contains(program),
             "{path} is not in the README:\n{program}"

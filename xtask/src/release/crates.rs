@@ -1,7 +1,7 @@
 //! `cargo xtask package`: packs the crates as for a registry, and builds and runs programs against the packed files.
 //!
-//! The programs are in `xtask/consumer` and in the README. They are placed beside the unpacked crates, outside every
-//! workspace, so that they cannot depend on anything else in this workspace.
+//! The programs are the example `locks` and those in `xtask/consumer`. They are placed beside the unpacked crates, outside
+//! every workspace, so that they cannot depend on anything else in this workspace.
 
 use crate::{
     firmware::cargo_like_boards,

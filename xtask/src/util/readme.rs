@@ -10,16 +10,15 @@ use std::{
     process::{Child, ChildStdout, Command, Stdio},
 };
 
-/// The base port of the main README's example. Node 1 listens on the next port.
+/// The base port of the example `locks`, which the READMEs of earlier releases show. Node 1 listens on the next port.
 const PORT: &str = "7100";
 /// The environment variable that replaces [`PORT`], so that the compiled example can use any free ports.
 const VARIABLE: &str = "RAFTBARE_PORT";
 
-/// Returns the program, ready for [`run`].
+/// Returns the example `locks`, ready for [`run`].
 pub(crate) fn program() -> Result<String> {
-    let readme = fs::read_to_string(root().join("README.md"))?;
-    let program = blocks(&readme, "rust").find(|block| block.contains(PORT));
-    with_any_ports(program.context("the README has no program")?)
+    let path = root().join("core/server/examples/locks.rs");
+    with_any_ports(&fs::read_to_string(path)?)
 }
 
 /// Changes the program so that [`run`] can choose its ports.
@@ -89,7 +88,7 @@ pub(crate) fn start_poll(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Runs three nodes, and takes locks as a reader of the README would.
+/// Runs three nodes, and takes locks as a user would.
 pub(crate) fn run(program: &Path, directory: &Path) -> Result<()> {
     if directory.exists() {
         fs::remove_dir_all(directory)?;

@@ -1,4 +1,4 @@
-//! [`Locks`]: the state machine of the README's program, for its clients.
+//! [`Locks`]: the state machine of the example `locks`, for its clients.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The key-value server and the README's program next to etcd and the floor. New clusters of three nodes do the same work in turns.
+//! The key-value server and the example `locks` next to etcd and the floor. New clusters of three nodes do the same work in turns.
 
 mod etcd;
 mod floor;
@@ -19,7 +19,7 @@ use servers::{Kind, Servers};
 #[derive(Debug, Parser)]
 #[command(
     name = "cargo xtask bench --servers --",
-    about = "Compare the key-value server and the README's program with etcd, and with the least that a request can cost"
+    about = "Compare the key-value server and the example `locks` with etcd, and with the least that a request can cost"
 )]
 struct Options {
     /// How often each server does each work. The table shows medians
@@ -43,7 +43,7 @@ struct Options {
     /// The program `raftbare-kv`. Repeat this to compare it with another build
     #[arg(long)]
     raftbare: Vec<PathBuf>,
-    /// The program of the README, which is the example `locks`. Repeat this to compare it with another build
+    /// The example `locks`. Repeat this to compare it with another build
     #[arg(long)]
     locks: Vec<PathBuf>,
     /// Write a drawing to this file

@@ -19,7 +19,7 @@ use crate::locks::{self, Locks};
 pub(crate) enum Kind {
     Etcd,
     Raftbare,
-    /// The program of the README.
+    /// The example `locks`.
     Locks,
 }
 
