@@ -80,6 +80,7 @@
 //! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
 //! | One position is in flight, and heartbeats only repeat it | a slow line or store would build a queue |
 //! | A leader goes on alone only while no other server keeps up | that server could not take over |
+//! | While a leader is being removed, it learns only positions that a remaining server has | it could elect none of them |
 //! | It gets every heartbeat | it would help a server that is cut off to replace the leader |
 
 mod leading;

@@ -218,6 +218,24 @@ fn section_5_1_its_higher_term_ends_the_leadership_but_its_calls_are_dropped() {
 }
 
 #[test]
+fn section_6_a_leader_that_removes_itself_sends_only_positions_that_a_remaining_server_has() {
+    let mut leader = Leader::alone();
+    let removal = leader.node.config().to_joint_consensus(&[], &[id(1)]);
+    assert_eq!(leader.node.propose_config(removal), at(2, 4));
+    assert_eq!(leader.calls(), [call(7, 0, NOTHING)]);
+    leader.reply(7, at(2, 3));
+    leader.node.handle_message(append_reply(2, 2, 6, at(2, 4)));
+    assert_eq!(leader.calls(), [call(8, 3, at(2, 4))]);
+    leader.reply(8, at(2, 4));
+    // The final configuration is 2/5. The leader steps down at its commit, so node 2 may never get the command 2/6.
+    assert_eq!(leader.propose(), [call(10, 0, NOTHING)]);
+    leader.reply(10, at(2, 4));
+    assert_eq!(leader.node.log().last_position(), at(2, 6));
+    leader.node.handle_message(append_reply(2, 2, 9, at(2, 5)));
+    assert_eq!(leader.calls(), [call(12, 4, at(2, 5))]);
+}
+
+#[test]
 fn thesis_3_8_a_witness_that_has_lost_its_position_no_longer_counts() {
     let mut leader = Leader::patient();
     assert_eq!(leader.propose(), [call(9, 3, at(2, 4))]);

@@ -59,7 +59,8 @@ impl<P: Payload> Replica<P> {
     /// To add or remove a member, use [`add_member`](Self::add_member) and [`remove_member`](Self::remove_member)
     /// instead: they take all steps in a safe order. If you use this method, do not add a voter that is not running or
     /// has not caught up, and do not switch off a removed one too early. While a majority of the new voters is missing,
-    /// nothing can be committed, and the change cannot be undone.
+    /// nothing can be committed, and the change cannot be undone. With a witness, a leader must also
+    /// [take care](crate::witness::Witnesses) when it removes itself.
     ///
     /// The ticket ends with `ConfigCommitted`, `Rejected` or `Unknown`, see [`Output`](super::Output). **If
     /// `new_voters` is not empty, this is not the end of the change:** the leader then proposes the final

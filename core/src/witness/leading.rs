@@ -19,6 +19,10 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// Nothing here needs storing. **Safety rests on the first row:** to a witness, a heartbeat of the node is a position, which
 /// can end a grant below a commit. It also rests on the list that you [`set`](Self::set). A mistake in the other rows costs
 /// only availability.
+///
+/// **Do not let a leader propose its own removal while a witness [`may_be_ahead`](Self::may_be_ahead):** after a crash, no
+/// server might get elected again. Transfer the leadership first, as
+/// [`Replica::remove_member`](crate::replica::Replica::remove_member) does.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witnesses {
     rows: Vec<Row>,
@@ -241,15 +245,33 @@ impl Witnesses {
 
     fn need(&self, node: &Node) -> Need {
         let helps = |id| node.config().is_voter(id) && self.keeps_up(node, id, LogIndex::ZERO);
-        let end = node.durable_index().min(self.limit);
+        let of_successors = self.limit_of_successors(node);
+        let limit = self.limit.min(of_successors.unwrap_or(Self::NO_LIMIT));
+        let end = node.durable_index().min(limit);
         Need {
             index: self.position(node, end).index,
             end,
             // A removed leader could never end its grant, and the witness would refuse its successor.
-            is_alone: !node.is_leaving()
+            is_alone: of_successors.is_none()
                 && !self.do_servers_keep_up(node, LogIndex::ZERO)
                 && !node.peers().any(helps),
         }
+    }
+
+    /// §6: if a change takes this leader's vote, returns how much of the log the best of the remaining servers has. A witness
+    /// with a higher position would elect none of them.
+    fn limit_of_successors(&self, node: &Node) -> Option<LogIndex> {
+        let config = node.config();
+        let voters = match config.is_joint_consensus() {
+            true => &config.new_voters,
+            false => &config.voters,
+        };
+        if voters.contains(&node.id()) {
+            return None;
+        }
+        let servers = voters.iter().filter(|&&id| !self.contains(id));
+        let best = servers.filter_map(|&id| node.match_index(id)).max();
+        Some(best.unwrap_or(LogIndex::ZERO))
     }
 
     /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk and has its term. It waits for
