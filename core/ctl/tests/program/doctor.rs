@@ -54,7 +54,7 @@ async fn the_doctor_finds_a_restore_on_every_node() {
     }
     for id in [1, 2] {
         let (_, output) = ctl(&cluster.path(id), "doctor");
-        assert!(output.contains("2 separate clusters"), "{output}");
+        assert!(output.contains("Cluster 2: node 2 at"), "{output}");
     }
 }
 
