@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The address at which the firmware reads its node ID, followed by a seed.
+/// The address at which the firmware reads its node ID, followed by a seed and its [`slowdown`].
 const STRAPS: u32 = 0x2010_0000;
 
 /// The node IDs in the file names of a witness.
@@ -124,6 +124,16 @@ fn remove(path: &Path) -> Result<()> {
     }
 }
 
+/// Returns the factor by which the firmware stretches its timers. Each board forwards frames on all its links, so five boards
+/// have eight times the traffic of three. At the usual pace, a busy host falls behind, and their elections do not end.
+fn slowdown(nodes: usize) -> u32 {
+    match nodes {
+        ..=3 => 1,
+        4 => 2,
+        _ => 5,
+    }
+}
+
 fn command(dir: &Path, firmware: &Path, node: usize, peers: &[usize], boot: u32) -> Command {
     let mut command = Command::new("qemu-system-arm");
     command.stdin(Stdio::null());
@@ -154,7 +164,8 @@ fn command(dir: &Path, firmware: &Path, node: usize, peers: &[usize], boot: u32)
         command.arg("-serial").arg(format!("chardev:l{peer}"));
     }
     let node = u32::try_from(node).unwrap_or(0);
-    for (address, data) in [(STRAPS, node), (STRAPS + 4, boot * 31 + node)] {
+    let straps = [node, boot * 31 + node, slowdown(peers.len() + 1)];
+    for (address, data) in (STRAPS..).step_by(4).zip(straps) {
         command
             .arg("-device")
             .arg(format!("loader,addr={address:#x},data={data},data-len=4"));

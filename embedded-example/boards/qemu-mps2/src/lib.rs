@@ -16,7 +16,7 @@ use static_cell::StaticCell;
 use executor::Executor;
 use register::Register;
 
-/// The address at which QEMU's loader writes the node ID, followed by a seed. It is above the used memory.
+/// The address at which QEMU's loader writes the node ID, a seed and the slowdown. It is above the used memory.
 const STRAPS: usize = 0x2010_0000;
 
 /// The watchdog, and the memory figures.
@@ -66,6 +66,13 @@ fn run(watchdog_ms: u32, spawn: impl FnOnce(Spawner, Machine)) -> ! {
 pub fn straps() -> [u32; 2] {
     // SAFETY: memory that the loader has written to, and nothing else uses.
     [0, 4].map(|offset| unsafe { Register::at(STRAPS + offset) }.read())
+}
+
+/// Returns the factor by which a node should stretch its Raft timers, so that the host keeps up with the whole cluster.
+pub fn slowdown() -> u64 {
+    // SAFETY: as for the other straps. It is zero unless the loader has written it.
+    let strap = unsafe { Register::at(STRAPS + 8) }.read();
+    u64::from(strap.max(1))
 }
 
 macro_rules! interrupts {

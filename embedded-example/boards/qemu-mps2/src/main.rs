@@ -1,5 +1,5 @@
 //! The firmware for QEMU's mps2-an385. UART 0 is the console, and UARTs 1 to 4 are serial links. There is no LED: the
-//! console reports the role. The node ID and a seed come from the loader.
+//! console reports the role. The node ID, a seed and the pace of the timers come from the loader.
 #![no_std]
 #![no_main]
 
@@ -21,13 +21,16 @@ fn main() -> ! {
 #[embassy_executor::task]
 async fn run(machine: Machine) {
     let [id, seed] = qemu_mps2::straps();
+    let (usual, slowdown) = (Timing::default(), qemu_mps2::slowdown());
+    let (shortest, longest) = usual.election_ms;
     let config = Config {
         id: NodeId::new(u64::from(id)),
         seed: u64::from(seed),
         // The host may be busy.
         timing: Timing {
+            heartbeat_ms: usual.heartbeat_ms * slowdown,
+            election_ms: (shortest * slowdown, longest * slowdown),
             answer_ms: 20_000,
-            ..Timing::default()
         },
     };
     let ports = [1, 2, 3, 4].map(uart::open);
