@@ -33,9 +33,17 @@ export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise
       return corners.every(([x, y]) => home.contains(document.elementFromPoint(x, y))) ? [] : ["is covered"];
     }
 
+    /** The box of a shape on the screen. Firefox's `getBoundingClientRect` adds room for a stroke, and others do not. */
+    function boxOf(part: SVGGraphicsElement): DOMRect {
+      const { x, y, width, height } = part.getBBox();
+      const matrix = part.getScreenCTM()!;
+      const corner = new DOMPoint(x, y).matrixTransform(matrix);
+      return new DOMRect(corner.x, corner.y, width * matrix.a, height * matrix.d);
+    }
+
     /** Whether any two parts overlap, or are less than `gap` pixels apart sideways. */
     function collide(selector: string, gap: number): boolean {
-      const boxes = all(selector).map((part) => part.getBoundingClientRect());
+      const boxes = (all(selector) as SVGGraphicsElement[]).map(boxOf);
       const touch = (a: DOMRect, b: DOMRect): boolean =>
         a.left < b.right + gap && b.left < a.right + gap && a.top < b.bottom - 1 && b.top < a.bottom - 1;
       return boxes.some((box, at) => boxes.slice(0, at).some((other) => touch(box, other)));
