@@ -58,8 +58,9 @@ test("the drawer Logs opens at the newest entries, and shows fourteen of each no
       await stepUntil(page, async () => (await page.locator(".logs .entry.committed").count()) === 5 * 24);
       const seen = await page.locator(".logs .entry").evaluateAll((cells) =>
         cells.flatMap((cell) => {
-          const { right, bottom } = cell.getBoundingClientRect();
-          return cell.contains(document.elementFromPoint(right - 5, bottom - 5)) ? [cell.textContent] : [];
+          // WebKitGTK's scroll bar lies over the right edge of the last column.
+          const { left, width, bottom } = cell.getBoundingClientRect();
+          return cell.contains(document.elementFromPoint(left + width / 2, bottom - 5)) ? [cell.textContent] : [];
         }),
       );
       expect(seen.length).toBeGreaterThanOrEqual(5 * 14);
