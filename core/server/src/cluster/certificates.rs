@@ -51,16 +51,7 @@ impl OwnFiles {
         let (tls, address) = (tls.clone(), address.to_owned());
         let inspection = spawn_blocking(job(move || tls.inspect(&address))).await;
         let inspection = inspection.unwrap_or_default();
-        let troubles = match &inspection.defect {
-            Some(defect) => vec![detailed_trouble::new(
-                CERTIFICATE_INVALID,
-                &[("defect", defect)],
-            )],
-            None => {
-                let expiries = inspection.certificate.iter().chain(&inspection.ca);
-                expiries.filter_map(warning).collect()
-            }
-        };
+        let troubles = troubles(&inspection);
         Self {
             inspection,
             troubles,
@@ -124,8 +115,8 @@ pub(crate) async fn watch_witness(
         let found = match dialed {
             Ok((stream, ..)) => {
                 let (tls, node) = (tls.clone(), NodeId::new(id));
-                let expiry = spawn_blocking(job(move || tls.peer_expiry(&stream))).await;
-                let trouble = expiry.ok().flatten().as_ref().and_then(warning);
+                let inspection = spawn_blocking(job(move || tls.inspect_peer(&stream))).await;
+                let trouble = troubles(&inspection.unwrap_or_default()).pop();
                 trouble.map(|trouble| Problem::Troubled { node, trouble })
             }
             Err(error) => TlsFailure::of(&error).map(|it| of_failure(id, it)),
@@ -150,6 +141,19 @@ pub(crate) fn of_failure(id: u64, failure: &TlsFailure) -> Problem {
     };
     let node = NodeId::new(id);
     Problem::Troubled { node, trouble }
+}
+
+fn troubles(inspection: &Inspection) -> Vec<Trouble> {
+    match &inspection.defect {
+        Some(defect) => vec![detailed_trouble::new(
+            CERTIFICATE_INVALID,
+            &[("defect", defect)],
+        )],
+        None => {
+            let expiries = inspection.certificate.iter().chain(&inspection.ca);
+            expiries.filter_map(warning).collect()
+        }
+    }
 }
 
 fn warning(expiry: &Expiry) -> Option<Trouble> {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use tokio::net::TcpStream;
 
 use super::stream::Stream;
-use super::tls_report::{Expiry, Inspection};
+use super::tls_report::Inspection;
 
 /// TLS settings, which cannot be constructed without the feature `tls`.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ impl Tls {
         match *self {}
     }
 
-    pub(crate) fn peer_expiry(&self, _: &Stream) -> Option<Expiry> {
+    pub(crate) fn inspect_peer(&self, _: &Stream) -> Inspection {
         match *self {}
     }
 

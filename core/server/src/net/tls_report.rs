@@ -13,10 +13,10 @@ use std::{fmt, io};
 /// The words by which the doctor recognizes that a node is running, although it cannot be asked.
 pub(crate) const HANDSHAKE_FAILS: &str = "the TLS handshake fails";
 
-/// The result of checking a node's own files.
+/// The result of checking a node's own files, or the chain that a peer has presented.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Inspection {
-    /// Why a peer with the same CA would refuse the files. The text names the file.
+    /// Why a peer with the same CA would refuse the files. The text names the file, if it is this node's.
     pub(crate) defect: Option<String>,
     /// The first expiry among the certificate and its intermediates.
     pub(crate) certificate: Option<Expiry>,

@@ -180,6 +180,13 @@ async fn servers_watch_the_certificate_of_their_witness_while_its_link_stays_ope
     logged("witness.pem has expired").await;
     authority.certify("witness", HOST, 2999);
     until("the problem ends", || finding(&server, INVALID).is_none()).await;
+    // The handshakes of servers succeed with this one, but the witness can neither join nor relay requests.
+    authority.certify_with("witness", HOST, |it| {
+        it.extended_key_usages = vec![ServerAuth];
+    });
+    let invalid = reported(&server, INVALID).await;
+    assert_eq!(invalid.remedy.node, Some(2));
+    assert!(invalid.to_string().contains("clientAuth"), "{invalid}");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Checks a node's own files with the verifiers that its peers use, and finds when certificates expire.
+//! Checks a node's own files, or a peer's chain, with the verifiers of a handshake, and finds when certificates expire.
 
 use std::any::Any;
 use std::time::Duration;
@@ -32,11 +32,29 @@ impl Tls {
         }
     }
 
-    /// Returns when the chain expires that the other end of an outgoing connection has presented. This blocks on the disk.
-    pub(crate) fn peer_expiry(&self, stream: &Stream) -> Option<Expiry> {
-        let stream = (&**stream as &dyn Any).downcast_ref::<TlsStream<TcpStream>>()?;
-        let chain = parse(stream.get_ref().1.peer_certificates()?);
-        Path::find(&chain, &self.authorities()).first_expiry("its certificate")
+    /// Checks the chain that the other end of an outgoing connection has presented. This blocks on the disk.
+    pub(crate) fn inspect_peer(&self, stream: &Stream) -> Inspection {
+        let stream = (&**stream as &dyn Any).downcast_ref::<TlsStream<TcpStream>>();
+        let presented = stream.and_then(|it| it.get_ref().1.peer_certificates());
+        let presented = presented.unwrap_or_default();
+        let (chain, authorities) = (parse(presented), self.authorities());
+        Inspection {
+            defect: self.defect_as_client(presented),
+            certificate: Path::find(&chain, &authorities).first_expiry("its certificate"),
+            ca: None,
+        }
+    }
+
+    /// Returns why this node would refuse a connection from a peer, whose chain it has only verified as that of a server.
+    fn defect_as_client(&self, chain: &[CertificateDer<'_>]) -> Option<String> {
+        let (leaf, intermediates) = chain.split_first()?;
+        let verifier = client_verifier(self.files().ok()?.roots).ok()?;
+        let verified = verifier.verify_client_cert(leaf, intermediates, UnixTime::now());
+        let Err(Error::InvalidCertificate(error)) = verified else {
+            return None;
+        };
+        let Defect { fact, remedy } = Defect::of(&error, &self.ca);
+        Some(format!("its certificate {fact}: {remedy}"))
     }
 
     fn authorities(&self) -> Vec<Certificate> {
