@@ -56,11 +56,14 @@ test("the drawer Logs opens at the newest entries, and shows fourteen of each no
     async (page) => {
       for (const name of ["×10", "×10", "×10"]) await page.getByRole("button", { name }).click();
       await stepUntil(page, async () => (await page.locator(".logs .entry.committed").count()) === 5 * 24);
+      // WebKitGTK's invisible scroll bars lie over the last column, where they would catch the probe.
+      await page.locator(".drawers, .logs .scroller").evaluateAll((boxes) => {
+        for (const { style } of boxes) style.overflow = "hidden";
+      });
       const seen = await page.locator(".logs .entry").evaluateAll((cells) =>
         cells.flatMap((cell) => {
-          // WebKitGTK's scroll bar lies over the right edge of the last column.
-          const { left, width, bottom } = cell.getBoundingClientRect();
-          return cell.contains(document.elementFromPoint(left + width / 2, bottom - 5)) ? [cell.textContent] : [];
+          const { right, bottom } = cell.getBoundingClientRect();
+          return cell.contains(document.elementFromPoint(right - 5, bottom - 5)) ? [cell.textContent] : [];
         }),
       );
       expect(seen.length).toBeGreaterThanOrEqual(5 * 14);
