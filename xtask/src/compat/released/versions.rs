@@ -11,7 +11,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 6] = [
+pub(super) const RELEASES: [Release; 7] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -35,6 +35,10 @@ pub(super) const RELEASES: [Release; 6] = [
     Release {
         version: "0.1.5",
         commit: "0d7276924862110a4d2a9d4da7546e56f8095755",
+    },
+    Release {
+        version: "0.1.6",
+        commit: "e9ae809396ea0707865e51a6e910f88e6565ea1e",
     },
 ];
 
