@@ -40,7 +40,7 @@ impl<M: StateMachine + Send> Service<M> {
     ///
     /// | Data directory | Peers | [`start`](Builder::start) |
     /// |---|---|---|
-    /// | has data | any | resumes. The only server of a cluster waits while a peer has another cluster |
+    /// | has data | any | resumes. The only server of a cluster serves no client until it has asked its peers, nor while one has another cluster |
     /// | is empty | have a leader | joins under a new node ID, and replaces the member that had this address |
     /// | is empty | all respond, are empty, and have the same list | bootstraps a cluster |
     /// | is empty | anything else | waits without a timeout, and logs why |
@@ -92,12 +92,16 @@ impl Settings {
             listen::warn_if_loopback_only(&address, &surveyor.peers).await;
         }
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
+        self.monitor.set_awaits_peers(surveyor.peers.len() > 1);
         let mut locked_since = None;
         loop {
             let result = self.attempt(&address, &surveyor).await;
             self.monitor.set_wait(None);
             match result {
-                Ok(Some(handle)) => return Ok(handle),
+                Ok(Some(handle)) => {
+                    self.monitor.set_awaits_peers(false);
+                    return Ok(handle);
+                }
                 Ok(None) => locked_since = None,
                 Err(stop)
                     if stop.kind() == StopKind::Locked
@@ -279,7 +283,7 @@ impl Settings {
             };
             self.monitor.set_wait(Some(wait.problem(self.id)));
             log.log(self.id, &wait);
-            // Discovery then reports the problem, which turns clients away.
+            // Discovery then reports the problem, which tells clients why they are turned away.
             node.peers.changed.notify_one();
             sleep(log.pause()).await;
         }

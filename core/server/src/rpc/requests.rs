@@ -1,7 +1,10 @@
 //! Dispatches client requests, and submits them to the node.
 
+use std::time::Duration;
+
 use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
+use tokio::time::timeout;
 
 use crate::Finding;
 use crate::cluster::problems::{exclusion, is_poison, write_refusal};
@@ -9,6 +12,9 @@ use crate::inbox::{Call, Completion, LastStep, visit};
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response, When};
 use crate::rpc::connection::Connections;
+
+/// How long a request waits for a starting node to ask its peers, before its client tries another node.
+const START_DELAY: Duration = Duration::from_secs(1);
 
 impl Connections {
     pub(crate) async fn handle_request(&self, request: Request, format: Format) -> Response {
@@ -24,6 +30,13 @@ impl Connections {
             && !(is_stale_read && is_poison(&problem))
         {
             return Response::Excluded(Finding::of(problem).to_string());
+        }
+        if self.monitor.may_be_second_cluster()
+            && timeout(START_DELAY, self.monitor.peers_asked())
+                .await
+                .is_err()
+        {
+            return Response::Failed;
         }
         match request {
             Request::Write {

@@ -54,6 +54,8 @@ struct Shared {
     inbox: Mutex<Option<Inbox>>,
     /// Why `start` still waits, although the node has a store.
     wait: Mutex<Option<Problem>>,
+    /// Whether `start` has yet to make sure that no listed peer has another cluster.
+    awaits_peers: watch::Sender<bool>,
     timing: Mutex<Timing>,
     probe_limit: Arc<Semaphore>,
     request_times: RequestTimes,
@@ -64,6 +66,7 @@ impl Monitor {
         let shared = Arc::new(Shared {
             inbox: Mutex::new(None),
             wait: Mutex::new(None),
+            awaits_peers: watch::Sender::new(false),
             timing: Mutex::new(Timing::DEFAULT),
             probe_limit: Arc::new(Semaphore::new(MAX_PROBES)),
             request_times: RequestTimes::new(),
@@ -177,6 +180,24 @@ impl Monitor {
         *lock(&self.shared.wait) = reason;
     }
 
+    pub(crate) fn set_awaits_peers(&self, awaits: bool) {
+        self.shared.awaits_peers.send_replace(awaits);
+    }
+
+    /// Returns whether this node can commit without its peers, and may be a restored copy of their cluster. It must then serve
+    /// no client. A node whose status has no members yet counts, too.
+    pub(crate) fn may_be_second_cluster(&self) -> bool {
+        let is_alone = |it: &Status| it.members.is_empty() || it.is_only_server();
+        let awaits_peers = *self.shared.awaits_peers.borrow();
+        awaits_peers && is_alone(&self.status.borrow())
+    }
+
+    /// Waits until `start` has asked the listed peers, and found no other cluster.
+    pub(crate) async fn peers_asked(&self) {
+        let mut awaits_peers = self.shared.awaits_peers.subscribe();
+        let _ = awaits_peers.wait_for(|it| !it).await;
+    }
+
     pub(crate) fn request_times(&self) -> &RequestTimes {
         &self.shared.request_times
     }
@@ -198,7 +219,7 @@ impl Monitor {
         let (status, wait) = (self.status(), *lock(&self.shared.wait));
         match status.blockage().or(wait).or_else(|| exclusion(&status)) {
             Some(problem) => Err(Unhealthy::new(Finding::of(problem), [])),
-            None if status.has_vote => Ok(()),
+            None if status.has_vote && !self.may_be_second_cluster() => Ok(()),
             None => {
                 let problems = status
                     .problems

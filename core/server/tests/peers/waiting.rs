@@ -118,6 +118,23 @@ async fn a_node_joins_neither_of_two_clusters() {
     hosts.await_voters(&[1, 2]).await;
 }
 
+#[tokio::test]
+async fn a_restored_node_serves_no_client_before_it_has_asked_its_peers() {
+    let mut hosts = Hosts::running(1).await;
+    hosts[0].backup(hosts.path("backup")).await.unwrap();
+    restore(hosts.path("backup"), 1, hosts.path(1)).unwrap();
+    hosts.listed = 3;
+    // A peer that never answers prolongs the first round.
+    let _silent = std::net::TcpListener::bind(&hosts.addresses[2]).unwrap();
+    hosts.begin(1);
+    let listens = || std::net::TcpStream::connect(&hosts.addresses[1]).is_ok();
+    until("the restored node listens", listens).await;
+    let both = [&hosts.addresses[1], &hosts.addresses[0]];
+    let client = Client::<Numbers>::open(both).await.unwrap();
+    client.with_timeout(TIMEOUT).write(8).await.unwrap();
+    hosts.assert_numbers(&[7, 8]).await;
+}
+
 #[derive(Default, Serialize, Deserialize)]
 struct Other;
 
