@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `launch`, `start` | start the thread; open the store and create the node on it |
 //! | this file | waits, and decides when a turn runs |
-//! | `inputs`, `calls`, `inquiries` | handle what arrives between two turns |
+//! | `inputs`, `calls`, `stale_reads`, `inquiries` | handle what arrives between two turns |
 //! | `turn`, `jobs`, `publish` | run a turn, start its I/O, and publish the status |
 //!
 //! May import `service` and the modules before it in `lib.rs`.
@@ -22,6 +22,7 @@ mod poison_log;
 mod publish;
 mod shared_runtime;
 mod shutdown;
+mod stale_reads;
 pub(crate) mod start;
 mod store_watch;
 mod tls_watch;
@@ -52,6 +53,7 @@ use crate::node::divergence::Divergence;
 use crate::node::network::Network;
 use crate::node::poison_log::PoisonLog;
 use crate::node::publish::LastRebuild;
+use crate::node::stale_reads::StaleReads;
 use crate::node::store_watch::StoreWatch;
 use crate::node::tls_watch::TlsWatch;
 use crate::storage::disk::{Disk, Payload};
@@ -83,8 +85,7 @@ struct Node<M> {
     // Requests.
     /// Calls that were submitted to the engine and have no result yet.
     pending_calls: HashMap<RequestId, PendingCall>,
-    /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
-    stale_reads: Vec<PendingCall>,
+    stale_reads: StaleReads<PendingCall>,
     /// The reads of readiness probes that have no result yet.
     read_probes: HashMap<RequestId, ReadProbe>,
     /// Responses of completed calls, which leave when the node next waits for an input.

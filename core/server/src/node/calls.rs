@@ -16,7 +16,7 @@ pub(super) struct PendingCall {
 }
 
 impl<M: StateMachine + Send> Node<M> {
-    /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
+    /// Submits a call to the engine. Stale reads bypass the engine.
     pub(super) fn submit_call(&mut self, call: Call, then: Callback, now_ms: u64) {
         debug_assert!(!self.control.is_shutting_down());
         let kind = Kind::of(&call);
@@ -33,7 +33,7 @@ impl<M: StateMachine + Send> Node<M> {
             Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
             Call::Change(change) => self.engine.change_members(change, now_ms),
             Call::StaleRead | Call::Query { is_fresh: false } => {
-                return self.stale_reads.push(pending);
+                return self.stale_reads.push(pending, now_ms);
             }
         };
         match begun {
@@ -51,7 +51,11 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     /// Completes the calls that the engine has answered, and the stale reads.
-    pub(super) fn complete_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
+    pub(super) fn complete_calls(
+        &mut self,
+        answers: Vec<(RequestId, Result<Vec<u8>, Error>)>,
+        now_ms: u64,
+    ) {
         for (id, answer) in answers {
             if let Some(pending) = self.pending_calls.remove(&id) {
                 self.requests.record(pending.kind, answer.is_ok());
@@ -60,12 +64,9 @@ impl<M: StateMachine + Send> Node<M> {
                 let _ = probe.sender.send(answer.is_ok());
             }
         }
-        // A state that is being rebuilt is older than what this node has already served.
-        let has_state = self.engine.check_version();
-        if has_state.is_err() || !self.engine.is_rebuilding() {
-            for pending in std::mem::take(&mut self.stale_reads) {
-                self.complete_call(pending, has_state.map(|()| Vec::new()));
-            }
+        let (reads, result) = self.stale_reads.take_due(&self.engine, now_ms);
+        for pending in reads {
+            self.complete_call(pending, result.map(|()| Vec::new()));
         }
     }
 

@@ -30,7 +30,7 @@ impl<M: StateMachine + Send> Node<M> {
     /// Advances a graceful shutdown. Returns the reason to stop, once the leadership is handed over and no call is pending.
     pub(super) fn poll_shutdown(&mut self, now_ms: u64) -> Option<Stop> {
         let departure = self.control.poll_shutdown(&mut self.engine, now_ms)?;
-        if !self.pending_calls.is_empty() || !self.stale_reads.is_empty() {
+        if !self.pending_calls.is_empty() || self.stale_reads.delays_shutdown() {
             return None;
         }
         if departure == Departure::Clean {

@@ -38,6 +38,7 @@ use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
 use crate::node::poison_log::PoisonLog;
 use crate::node::publish::LastRebuild;
+use crate::node::stale_reads::StaleReads;
 use crate::node::store_watch::StoreWatch;
 use crate::node::tls_watch::TlsWatch;
 use crate::node::witness_task;
@@ -125,6 +126,7 @@ fn create_node<M: StateMachine + Send>(
     let store_dir = config.store_dir;
     let id = network.id;
     let is_custom = config.dialect.is_some();
+    let timeout_ms = config.options.timeout_ms;
     let mut restarted = open_store(id, config.open, config.options, &store_dir)?;
     advertise_address(&mut network, is_custom, &mut restarted)?;
     let Restarted {
@@ -197,6 +199,7 @@ fn create_node<M: StateMachine + Send>(
         .consistency_check_mut()
         .set_quarantine(config.has_quarantine);
     let node = Node {
+        stale_reads: StaleReads::new(&engine, timeout_ms),
         engine,
         machine: config.machine,
         started: Instant::now(),
@@ -220,7 +223,6 @@ fn create_node<M: StateMachine + Send>(
         read_probes: HashMap::new(),
         last_steps: Vec::new(),
         requests: RequestCounts::default(),
-        stale_reads: Vec::new(),
         exports: Vec::new(),
         bootstrap,
         quorum: connections.quorum.clone(),

@@ -45,7 +45,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.backend.resume_reads(&self.engine);
         self.quorum
             .publish(self.control.quorum_contact(), self.started);
-        self.complete_calls(answers);
+        self.complete_calls(answers, now_ms);
         Ok(())
     }
 

@@ -20,6 +20,7 @@ mod queue;
 #[cfg(unix)]
 mod serial;
 mod slow_joins;
+mod stale_reads;
 mod strangers;
 mod tolerance;
 mod upgrades;
