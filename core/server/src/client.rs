@@ -9,12 +9,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{self, encode_command, read_answer, read_state};
+use raftbare_service::engine::{self, read_answer, read_state};
 use tokio::time::Instant;
 use tracing::warn;
 
 use crate::Error;
+use crate::error::JSON_TYPES;
 use crate::net::tls::Tls;
+use crate::protocol::command::encode_command;
 use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::util::checksum::checksum;
 use crate::util::lock::lock;
@@ -248,7 +250,7 @@ fn decode_state<M: StateMachine>(bytes: &[u8], version: Option<u32>) -> Result<M
                 "a client of version {own} cannot read the state of version {version}: {remedy}"
             )
         }
-        _ => error.to_string(),
+        _ => format!("{error} {JSON_TYPES}"),
     })
 }
 

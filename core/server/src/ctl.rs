@@ -40,8 +40,10 @@ use std::process::ExitCode;
 use raftbare_service::StateMachine;
 
 use crate::Stop;
+use crate::admin::verify;
+use crate::backend;
 #[cfg(feature = "sqlite")]
-use crate::backend::{self, sqlite::Schema};
+use crate::backend::sqlite::Schema;
 pub use backup::{Backup, Verify};
 pub use changes::{Remove, Resync, Skip, Transfer};
 #[cfg(feature = "sqlite")]
@@ -86,7 +88,7 @@ pub enum Command {
     Resync(Resync),
     /// Write a backup while the cluster keeps serving
     Backup(Backup),
-    /// Check that a backup is complete and undamaged
+    /// Check that a backup is complete and undamaged. The service's own binary also decodes it
     Verify(Verify),
     /// Make all nodes skip a poison command, or SQL that runs too long. This can lose an acknowledged write
     Skip(Skip),
@@ -108,6 +110,8 @@ struct Application {
     service: &'static str,
     /// The oldest and the newest version. `None` for the generic tool.
     versions: Option<(u32, u32)>,
+    /// `None` for the generic tool, and for a database.
+    decode: Option<verify::Decode>,
     /// `None` for a state in memory.
     #[cfg(feature = "sqlite")]
     schema: Option<Schema>,
@@ -120,6 +124,7 @@ impl Command {
         self.run_as(Application {
             service: "",
             versions: None,
+            decode: None,
             #[cfg(feature = "sqlite")]
             schema: Some(Schema::UNKNOWN),
         })
@@ -127,12 +132,14 @@ impl Command {
 
     /// Like [`run`](Self::run), but refuses nodes, data and backups with another
     /// [`SERVICE_NAME`](StateMachine::SERVICE_NAME) than that of `M`. `import` and `vacuum` use the steps and the SQL
-    /// functions of `M`, and `restore` refuses a backup of a version that `M` cannot read.
+    /// functions of `M`, and `verify` and `restore` refuse a backup that `M` cannot decode.
     #[must_use]
     pub fn run_for<M: StateMachine + Send>(self) -> ExitCode {
+        let is_in_memory = !backend::of::<M>().properties.has_database;
         self.run_as(Application {
             service: M::SERVICE_NAME,
             versions: Some((M::OLDEST_VERSION, M::VERSION)),
+            decode: is_in_memory.then_some(verify::decode::<M>),
             #[cfg(feature = "sqlite")]
             schema: backend::of::<M>().schema,
         })
@@ -167,9 +174,9 @@ impl Command {
             Self::Remove(it) => it.run(service).await,
             Self::Resync(it) => it.run(service).await,
             Self::Backup(it) => it.run(service).await,
-            Self::Verify(it) => it.run(service),
+            Self::Verify(it) => it.run(application),
             Self::Skip(it) => it.run(service).await,
-            Self::Restore(it) => it.run(service, application.versions).await,
+            Self::Restore(it) => it.run(application).await,
             Self::Recover(it) => it.run(service).await,
             #[cfg(feature = "sqlite")]
             Self::Import(it) => it.run(application.schema).await,

@@ -11,6 +11,10 @@ use raftbare_service::{FormatError, engine};
 
 use crate::remedy::{Action, Remedy};
 
+/// The second cause of a value that cannot be decoded, besides another version.
+pub(crate) const JSON_TYPES: &str = "If the versions are equal, remove serde's `skip_serializing_if`, `flatten`, `tag` and \
+                                     `untagged`, and any `serde_json::Value`, from its type";
+
 /// The reason why a request has failed.
 ///
 /// | Error | Was the command applied? | What you can do |
@@ -59,9 +63,9 @@ impl Error {
     }
 
     pub(crate) fn unreadable_answer(_: FormatError) -> Self {
-        Self::Applied(
-            "this binary cannot read its answer: upgrade it to the version of the nodes".into(),
-        )
+        Self::Applied(format!(
+            "this binary cannot read its answer: upgrade it to the version of the nodes. {JSON_TYPES}"
+        ))
     }
 }
 

@@ -4,6 +4,7 @@
 //!
 //! May import `erased` and the modules before it in `lib.rs`.
 
+pub(crate) mod command;
 pub(crate) mod encoding;
 pub(crate) mod format;
 #[cfg(feature = "web")]

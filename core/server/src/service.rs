@@ -8,9 +8,10 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{encode_command, read_answer};
+use raftbare_service::engine::read_answer;
 
 use crate::inbox::Call;
+use crate::protocol::command::encode_command;
 use crate::{Error, Monitor, Status, Stop};
 
 pub(crate) mod handle;
@@ -109,6 +110,9 @@ impl<M: StateMachine + Send> Service<M> {
 
     /// Performs a stale read: calls `read` with this node's local state, which may lack recent writes. This works without a
     /// quorum.
+    ///
+    /// After a restart, the state can go back to the node's last snapshot. If there is none with data, the read waits until the
+    /// node has replayed its log, which needs a quorum, or times out. It does not return the `Default` state instead.
     #[doc(alias("read_stale", "stale_read", "local_read"))]
     pub async fn peek<T: Send + 'static>(
         &self,

@@ -63,7 +63,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use raftbare::replica::{Payload, Replica, Stored, StoredError};
+use raftbare::replica::{NewSnapshot, Payload, Replica, Stored, StoredError};
 use raftbare::{NodeId, Term};
 
 use crate::codec::format::{self, FormatError};
@@ -99,6 +99,8 @@ mod versions;
 pub use crate::check::{ADVICE, test_calendar};
 #[doc(hidden)]
 pub use crate::codec::outline::{contrast, describe};
+#[doc(hidden)]
+pub use crate::codec::round_trip;
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 #[doc(hidden)]
 pub use crate::machine::{DatabaseFlags, Hooks};
@@ -392,6 +394,21 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// See [`Driver::save_soon`].
     pub fn save_soon(&mut self) -> bool {
         self.driver.save_soon()
+    }
+
+    /// See [`Driver::reject_snapshot`].
+    pub fn reject_snapshot(&mut self, new: NewSnapshot) {
+        self.driver.reject_snapshot(new);
+    }
+
+    /// See [`Driver::hold_snapshots`].
+    pub fn hold_snapshots(&mut self, holds: bool) {
+        self.driver.hold_snapshots(holds);
+    }
+
+    /// See [`Driver::unsaved_bytes`].
+    pub fn unsaved_bytes(&self) -> u64 {
+        self.driver.unsaved_bytes()
     }
 
     /// See [`Driver::is_current`].

@@ -42,6 +42,8 @@ pub struct Context {
 /// Commands, responses and the state are stored and sent in the `postcard` format. In commands and responses, you can
 /// add variants at the end of an `enum`. Do not remove, reorder or insert fields or variants there: nodes would misread
 /// their logs. Raise [`VERSION`](Self::VERSION) whenever you change these types or `apply`.
+///
+/// That format does not support serde's `skip_serializing_if`, `flatten`, `tag` and `untagged`, or a `serde_json::Value`.
 #[doc(alias("FSM"))]
 pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// A request to change the state.

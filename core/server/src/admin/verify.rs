@@ -4,7 +4,9 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::Path;
 
-use raftbare_service::engine::version_in_snapshot;
+use raftbare_service::StateMachine;
+use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::{Fault, Replicated, version_in_snapshot};
 
 use crate::storage::backup;
 #[cfg(feature = "sqlite")]
@@ -63,6 +65,27 @@ pub(crate) fn verify(file: &Path) -> Result<Summary, Stop> {
         len: metadata.len(),
         is_database,
     })
+}
+
+/// [`decode`], for the state machine of this binary.
+pub(crate) type Decode = fn(&Path) -> Result<bool, Stop>;
+
+/// Decodes the backup of a state in memory, as a restored node would. Returns `false` if `M` does not support its version.
+pub(crate) fn decode<M: StateMachine>(file: &Path) -> Result<bool, Stop> {
+    let bytes = fs::read(file).map_err(Stop::of_file)?;
+    let (_, state, _) = backup::read(&bytes)?;
+    let remedy = match Replicated::<M>::default().load(state) {
+        Ok(()) => return Ok(true),
+        Err(Fault::Newer(_) | Fault::Retired(_)) => return Ok(false),
+        Err(Fault::NoUpgrade { stored, .. }) => &format!("Let `upgrade` read version {stored}"),
+        Err(_) => {
+            "If the type of the state has changed, raise `VERSION` and implement `upgrade`. Otherwise that type has a serde \
+             attribute for JSON, such as `skip_serializing_if` or `tag`: keep the nodes running, because their memory can be the \
+             last readable copy"
+        }
+    };
+    let text = format!("its checksum is right, but this binary cannot decode its state. {remedy}");
+    Err(Stop::store(StopKind::UnreadableData, text))
 }
 
 /// Returns whether a path is inside the store of a node, or could be a file of the database beside that store.

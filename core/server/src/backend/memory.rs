@@ -1,5 +1,6 @@
 //! [`MemoryBackend`]: the backend for a state in memory.
 
+mod kept_log;
 mod read_copy;
 mod resync;
 
@@ -16,6 +17,7 @@ use raftbare_service::engine::{ConsistencyCheck, Done, Engine, Replicated};
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
+use crate::backend::memory::kept_log::KeptLog;
 use crate::backend::memory::read_copy::ReadCopy;
 use crate::backend::memory::resync::Resync;
 use crate::backend::retention::{self, Retention};
@@ -48,6 +50,7 @@ pub(super) struct MemoryBackend<M> {
     fetched: Option<(u64, Spool)>,
     resync: Option<Resync<M>>,
     retention: Retention,
+    kept_log: KeptLog,
     next_memory_poll_ms: u64,
 }
 
@@ -90,6 +93,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
             fetched: None,
             resync: None,
             retention: Retention::new(engine.replica(), false),
+            kept_log: KeptLog::default(),
             next_memory_poll_ms: 0,
         }))
     }
@@ -168,6 +172,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         check: &mut ConsistencyCheck,
         now_ms: u64,
     ) -> Result<(), Stop> {
+        self.kept_log.step(engine, self.copy.defect());
         self.retention.step(engine.replica());
         self.limit_log_during_transfer(engine.replica_mut(), now_ms);
         while let Ok(step) = self.events.try_recv() {
@@ -255,7 +260,8 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         self.copy.save(engine, is_for_new_cluster, then);
     }
 
-    fn add_problems(&self, _: &Engine<M, Payload>, problems: &mut Vec<Problem>) {
+    fn add_problems(&self, engine: &Engine<M, Payload>, problems: &mut Vec<Problem>) {
+        problems.extend(self.kept_log.problem(engine));
         self.retention.add_problems(problems);
     }
 }

@@ -7,6 +7,7 @@ use raftbare_service::{Queries, decode};
 
 use super::Client;
 use crate::Error;
+use crate::error::JSON_TYPES;
 use crate::protocol::format::Format;
 use crate::protocol::{Request, Response, When};
 use crate::util::resumable::Resumable;
@@ -66,7 +67,9 @@ impl<M: Queries> Client<M> {
 
 fn decode_found<M: Queries>(bytes: &[u8]) -> Result<M::Found, Error> {
     decode(bytes).ok_or_else(|| {
-        Error::Invalid("this binary cannot read the answer to the query: upgrade it".into())
+        Error::Invalid(format!(
+            "this binary cannot read the answer to the query: upgrade it. {JSON_TYPES}"
+        ))
     })
 }
 

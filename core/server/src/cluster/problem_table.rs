@@ -204,6 +204,18 @@ table! {
              data directory, or be taken out of `first_nodes`";
     }
 
+    // The types of the application.
+    StateUnreadable = "state_unreadable" {
+        detailed(STATE_UNREADABLE) => here(CorrectAllBinaries),
+            "could not read a snapshot of its state, because {reason}. Nothing is lost: it keeps its log, takes no snapshot or \
+             backup, and serves until that log is full";
+    }
+    LogFull = "log_full" {
+        detailed(LOG_FULL) => here(CorrectAllBinaries),
+            "refuses commands, since its log is full. It could not read a snapshot of its state, because {reason}. Nothing is \
+             lost, and reads still work";
+    }
+
     // Upgrades and rollbacks.
     NotUpgraded = "not_upgraded" {
         problem(NotUpgraded { .. }) => at_node(InstallVersion { version: 0 }),
@@ -216,7 +228,9 @@ table! {
     }
     CommandUnreadable = "command_unreadable" {
         problem(CommandUnreadable { .. }) => here(CorrectBinary),
-            "this node votes, but cannot read command {index}. It needs the binary that has written it, or a newer one";
+            "this node votes, but cannot read command {index}, or write its answer. If its binary has changed a command, as with \
+             a new field, undo that, and append a variant such as `AddV2`. An answer cannot have serde's `flatten`. Otherwise \
+             its binary is too old";
     }
     RollbackClosing = "rollback_closing" {
         trouble(RollbackWindow::CLOSING) => DOCTOR,

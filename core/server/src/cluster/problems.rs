@@ -92,10 +92,10 @@ fn invalid_tls_files(status: &Status) -> Option<Problem> {
 
 /// Returns the problem for which this node refuses commands, although it serves all other requests.
 ///
-/// The leader would only let the commands wait. This tells their senders why, and at once.
+/// Without durable stores, the leader would only let the commands wait. This tells their senders why, and at once.
 pub(crate) fn write_refusal(status: &Status) -> Option<Problem> {
     let mut problems = status.problems.iter().copied();
-    problems.find(|it| kind_of(*it) == Kind::NotDurable)
+    problems.find(|it| matches!(kind_of(*it), Kind::NotDurable | Kind::LogFull))
 }
 
 pub(crate) const DIVERGED_BACKUP: &str = "this backup has the state of a node that has diverged from the majority: take a backup at another member, too";

@@ -8,6 +8,7 @@ use std::time::Duration;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use tokio::time::timeout;
 
+use super::Application;
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
 use super::target::Target;
@@ -206,15 +207,42 @@ pub struct Verify {
 }
 
 impl Verify {
-    pub(super) fn run(self, service: &str) -> Outcome {
+    pub(super) fn run(self, application: Application) -> Outcome {
         let shown = self.file.display();
-        let summary = restorable(&self.file);
-        let summary = summary
-            .map_err(|it| it.map_text(|it| format!("cannot use the backup {shown}: {it}")))?;
-        self.service
-            .check(service, &format!("the backup {shown}"), &summary.service)?;
-        print(format_args!("{shown} is valid: {}.", describe(&summary)));
+        let cannot = |it: Stop| it.map_text(|it| format!("cannot use the backup {shown}: {it}"));
+        let summary = restorable(&self.file).map_err(cannot)?;
+        self.service.check(
+            application.service,
+            &format!("the backup {shown}"),
+            &summary.service,
+        )?;
+        let content = describe(&summary);
+        if is_readable(&self.file, &summary, application).map_err(cannot)? {
+            print(format_args!("{shown} is valid: {content}."));
+        } else {
+            print(format_args!(
+                "{shown} is undamaged: {content}.\n\
+                 Only its checksum was checked. To decode its state, run `verify` with the service's own binary of that version."
+            ));
+        }
         Ok(())
+    }
+}
+
+/// Returns whether the content of a verified backup is known to be readable. Fails if this binary should read it, and cannot.
+pub(super) fn is_readable(
+    file: &Path,
+    summary: &Summary,
+    application: Application,
+) -> Result<bool, Stop> {
+    let is_own = summary.service.is_empty() || summary.service == application.service;
+    match application.decode {
+        _ if summary.is_database => Ok(true),
+        Some(decode) if is_own => {
+            let _progress = spinner("decoding");
+            decode(file)
+        }
+        _ => Ok(false),
     }
 }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::backup::{describe, restorable};
+use super::Application;
+use super::backup::{describe, is_readable, restorable};
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
 use super::target;
@@ -54,7 +55,10 @@ impl Restore {
         Self { layout, ..self }
     }
 
-    pub(super) async fn run(self, service: &str, versions: Option<(u32, u32)>) -> Outcome {
+    pub(super) async fn run(self, application: Application) -> Outcome {
+        let Application {
+            service, versions, ..
+        } = application;
         check_stopped(&self.data_dir).await?;
         let (shown, id) = (self.file.display(), self.id);
         let cannot =
@@ -79,6 +83,7 @@ impl Restore {
             );
             return Err(cannot(Stop::store(StopKind::UnreadableData, text)).into());
         }
+        is_readable(&self.file, &summary, application).map_err(cannot)?;
         let content = describe(&summary);
         if !self.accept_data_loss {
             return Err(Failure::unconfirmed(&format!(

@@ -16,7 +16,13 @@ use crate::{FaultTolerance, Finding};
 const HOLD: Duration = Duration::from_secs(3);
 const POLL_PAUSE: Duration = Duration::from_millis(200);
 /// The problems after which an operator will not want to install the same binary on further nodes.
-const FAULTY_BINARY: [Kind; 3] = [Kind::ReplayFailed, Kind::DowngradeFailed, Kind::Diverged];
+const FAULTY_BINARY: [Kind; 5] = [
+    Kind::StateUnreadable,
+    Kind::LogFull,
+    Kind::ReplayFailed,
+    Kind::DowngradeFailed,
+    Kind::Diverged,
+];
 
 /// The arguments of `wait`.
 #[derive(Debug, clap::Args)]

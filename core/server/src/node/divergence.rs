@@ -85,11 +85,16 @@ impl<M: StateMachine + Send> Node<M> {
             self.backend.test_checksums();
         }
         let wait_ms = u64::try_from((own.checksum_time * IDLE_FACTOR).as_millis());
-        if check.poll_idle(
-            &self.engine,
-            wait_ms.unwrap_or(u64::MAX).max(IDLE_MS),
-            now_ms,
-        ) {
+        // A single server compares nothing, but the checksum of a state in memory also shows whether it can be decoded.
+        let is_useful =
+            !self.machine.backend.has_database || self.engine.replica().servers().next().is_some();
+        if is_useful
+            && check.poll_idle(
+                &self.engine,
+                wait_ms.unwrap_or(u64::MAX).max(IDLE_MS),
+                now_ms,
+            )
+        {
             self.backend.idle_checksum(&self.engine);
         }
     }

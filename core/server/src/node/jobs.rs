@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{self, Done, Job};
+use raftbare_service::engine::{Done, Job};
 
 use super::Node;
 use crate::Stop;
@@ -29,19 +29,23 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    /// Hands a snapshot that the backend has serialized to the disk thread, unless it would rule out a rollback early.
+    /// Hands a snapshot that the backend has serialized to the disk thread, unless it cannot be decoded, or would rule out a
+    /// rollback early.
     pub(super) fn save(&mut self, encoded: EncodedSnapshot) -> Result<(), Stop> {
         let EncodedSnapshot {
             new,
             spool,
             version,
         } = encoded;
-        let spool = spool.map_err(|error| match error.kind() {
-            ErrorKind::InvalidData => {
-                Stop::of_engine(engine::Stop::UnreadableSnapshot).with_source(error)
+        let spool = match spool {
+            Ok(spool) => spool,
+            // The backend reports the defect, and holds further snapshots.
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                self.engine.reject_snapshot(new);
+                return Ok(());
             }
-            _ => failure(error),
-        })?;
+            Err(error) => return Err(failure(error)),
+        };
         if self.engine.accept_snapshot(version) {
             self.disk.begin(Task::Save(new, spool));
         } else {

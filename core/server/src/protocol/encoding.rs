@@ -1,9 +1,11 @@
 //! Streaming encoding and decoding, so that a large state's bytes need not be in memory all at once.
 
+use std::cell::Cell;
 use std::io::{self, BufWriter, Write};
 
 use postcard::{de_flavors, ser_flavors};
 use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::round_trip::{self, Coverage, Defect};
 use raftbare_service::engine::{Fault, Replicated};
 use raftbare_service::{FormatError, StateMachine};
 use serde::Serialize;
@@ -92,13 +94,7 @@ pub(crate) fn write_snapshot<M: StateMachine>(
 pub(crate) fn read_snapshot<M: StateMachine>(
     spool: &Spool,
 ) -> io::Result<Result<Replicated<M>, Fault>> {
-    let input = Input {
-        spool,
-        offset: 0,
-        window: Vec::new(),
-        used: 0,
-    };
-    if let Some(state) = Replicated::read(input) {
+    if let Some(state) = Replicated::read(Input::new(spool, &Cell::new(0))) {
         return Ok(Ok(state));
     }
     let mut bytes = Vec::with_capacity(usize::try_from(spool.len()).unwrap_or(0));
@@ -107,11 +103,17 @@ pub(crate) fn read_snapshot<M: StateMachine>(
     Ok(state.load(&bytes).map(|()| state))
 }
 
+/// Checks in little memory that the rest of a spool, from `start` on, is a state.
+pub(crate) fn skim_state<M: StateMachine>(spool: &Spool, start: u64) -> Result<Coverage, Defect> {
+    let offset = Cell::new(start);
+    round_trip::skim::<M, _>(Input::new(spool, &offset), &offset)
+}
+
 /// A postcard input that reads a spool through a sliding window.
 struct Input<'a> {
     spool: &'a Spool,
     /// The offset in the spool at which the window ends.
-    offset: u64,
+    offset: &'a Cell<u64>,
     window: Vec<u8>,
     /// The number of bytes in the window that are consumed. At most `window.len()`.
     used: usize,
@@ -119,10 +121,23 @@ struct Input<'a> {
 
 const END: postcard::Error = postcard::Error::DeserializeUnexpectedEnd;
 
-impl Input<'_> {
+impl<'a> Input<'a> {
+    fn new(spool: &'a Spool, offset: &'a Cell<u64>) -> Self {
+        Self {
+            spool,
+            offset,
+            window: Vec::new(),
+            used: 0,
+        }
+    }
+
     #[inline]
     fn take(&mut self, len: usize) -> postcard::Result<&[u8]> {
         while self.window.len() - self.used < len {
+            // A misread length must not pull the whole rest into memory.
+            if len as u64 > self.spool.len() {
+                return Err(END);
+            }
             self.refill()?;
         }
         self.used += len;
@@ -132,11 +147,11 @@ impl Input<'_> {
     fn refill(&mut self) -> postcard::Result<()> {
         let part = self
             .spool
-            .part(self.offset)
+            .part(self.offset.get())
             .ok()
             .filter(|it| !it.is_empty())
             .ok_or(END)?;
-        self.offset += part.len() as u64;
+        self.offset.update(|it| it + part.len() as u64);
         self.window.drain(..std::mem::take(&mut self.used));
         self.window.extend_from_slice(&part);
         Ok(())
@@ -165,7 +180,7 @@ impl<'de> de_flavors::Flavor<'de> for Input<'de> {
     }
 
     fn finalize(self) -> postcard::Result<()> {
-        let is_at_end = self.used == self.window.len() && self.offset == self.spool.len();
+        let is_at_end = self.used == self.window.len() && self.offset.get() == self.spool.len();
         is_at_end.then_some(()).ok_or(END)
     }
 }

@@ -5,10 +5,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use raftbare_service::engine::read_query;
+use raftbare_service::engine::round_trip::check_encoding;
 use raftbare_service::{Queries, StateMachine};
 use serde::Serialize;
 
 use crate::erased::AnyState;
+use crate::error::JSON_TYPES;
 use crate::protocol::MAX_CONTENT;
 use crate::protocol::encoding::{self, Sink};
 use crate::util::deadline;
@@ -65,6 +67,7 @@ impl Format {
     fn write(self, value: &impl Serialize, to: &mut dyn Write) -> Result<(), String> {
         match self {
             Self::Postcard => {
+                check_encoding(value).map_err(|defect| format!("as bytes, because {defect}"))?;
                 encoding::write(value, to).map_err(|error| format!("as bytes: {error}"))
             }
             #[cfg(feature = "web")]
@@ -96,7 +99,7 @@ pub(crate) fn find<M: Queries>(
         Format::Json => serde_json::from_slice(query).map_err(|error| format!(" ({error})")),
     };
     let query = query.map_err(|details| {
-        format!("the node cannot read the query{details}: upgrade all nodes before clients send new queries")
+        format!("the node cannot read the query{details}: upgrade all nodes before clients send new queries. {JSON_TYPES}")
     })?;
     // After two seconds, a client would retry at another node.
     let (time, remedy) = (Duration::from_millis(1_500), "run it through `Service`");

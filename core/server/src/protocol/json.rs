@@ -1,9 +1,10 @@
 //! The JSON form of requests and responses, for clients in browsers.
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{encode_command, read_answer};
+use raftbare_service::engine::read_answer;
 use serde::Deserialize;
 
+use crate::protocol::command::encode_command;
 use crate::protocol::{Request, Response, When};
 
 /// Parses a request, and encodes its command as in the log. An error comes with the request ID.

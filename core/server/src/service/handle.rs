@@ -203,6 +203,13 @@ impl NodeHandle {
         let answer = timeout(self.timeout, answer).await;
         match answer {
             Ok(Ok(Err(engine::Error::TimedOut))) => Err(self.timed_out()),
+            Ok(Ok(Err(error @ engine::Error::Outdated))) => {
+                // The status tells an old binary from a changed command.
+                let problem = exclusion(&self.status.borrow());
+                Err(problem.map_or(error.into(), |it| {
+                    Error::Excluded(Finding::of(it).to_string())
+                }))
+            }
             Ok(Ok(result)) => result?.map_err(|panic| resume_unwind(panic)),
             Ok(Err(_)) => Err(Error::Stopped(self.stopped().await)),
             Err(_) if is_sent => Err(self.timed_out()),

@@ -10,6 +10,7 @@ mod clients;
 mod divergence;
 mod faults;
 mod joins;
+mod json_types;
 mod leader_tasks;
 mod numbers;
 mod panics;

@@ -31,14 +31,25 @@ macro_rules! wrap_visitor {
     )*};
 }
 
-/// Defines the methods for scalar values.
-macro_rules! pass_value {
+/// Defines a visitor's methods for scalar values, which pass them on to the visitor `self.0`.
+macro_rules! pass_scalars {
+    () => {
+        pass_scalars! {
+            visit_unit() visit_none() visit_bool(it: bool) visit_char(it: char) visit_f32(it: f32) visit_f64(it: f64)
+            visit_i8(it: i8) visit_i16(it: i16) visit_i32(it: i32) visit_i64(it: i64) visit_i128(it: i128)
+            visit_u8(it: u8) visit_u16(it: u16) visit_u32(it: u32) visit_u64(it: u64) visit_u128(it: u128)
+            visit_str(it: &str) visit_borrowed_str(it: &'de str) visit_string(it: String)
+            visit_bytes(it: &[u8]) visit_borrowed_bytes(it: &'de [u8]) visit_byte_buf(it: Vec<u8>)
+        }
+    };
     ($($method:ident($($name:ident: $type:ty)?))*) => {$(
         fn $method<E: Error>(self $(, $name: $type)?) -> Result<Self::Value, E> {
             self.0.$method($($name)?)
         }
     )*};
 }
+
+pub(super) use pass_scalars;
 
 /// Defines the methods for compound values.
 macro_rules! enter_value {
@@ -80,13 +91,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Nested<V> {
         self.0.expecting(f)
     }
 
-    pass_value! {
-        visit_unit() visit_none() visit_bool(it: bool) visit_char(it: char) visit_f32(it: f32) visit_f64(it: f64)
-        visit_i8(it: i8) visit_i16(it: i16) visit_i32(it: i32) visit_i64(it: i64) visit_i128(it: i128)
-        visit_u8(it: u8) visit_u16(it: u16) visit_u32(it: u32) visit_u64(it: u64) visit_u128(it: u128)
-        visit_str(it: &str) visit_borrowed_str(it: &'de str) visit_string(it: String)
-        visit_bytes(it: &[u8]) visit_borrowed_bytes(it: &'de [u8]) visit_byte_buf(it: Vec<u8>)
-    }
+    pass_scalars!();
 
     enter_value! {
         visit_some(Deserializer) visit_seq(SeqAccess) visit_map(MapAccess) visit_enum(EnumAccess)

@@ -3,9 +3,9 @@
 use alloc::vec::Vec;
 use core::mem::take;
 
-use raftbare::replica::{Batch, Payload, Snapshot};
+use raftbare::replica::{Batch, NewSnapshot, Payload, Snapshot};
 
-use super::{Driver, Job, Options, ReplicatedState, Stop};
+use super::{Done, Driver, Job, Options, ReplicatedState, Stop};
 use crate::random::Random;
 
 /// When a node takes snapshots while its version is not finalized. The old binary cannot read a snapshot of that version.
@@ -31,6 +31,8 @@ pub(super) struct Snapshots {
     /// The value of `unsaved_bytes` when the current job began, until its snapshot is accepted.
     begun_bytes: u64,
     is_forced: bool,
+    /// Whether no snapshot begins, however long the log gets.
+    is_held: bool,
     schedule: Schedule,
     /// The version of the stored snapshot. `u32::MAX` stands for the version of this binary.
     pub(super) version: u32,
@@ -64,6 +66,7 @@ impl Snapshots {
             unsaved_bytes: 0,
             begun_bytes: 0,
             is_forced: false,
+            is_held: false,
             schedule: Schedule::Rare,
             version: 0,
             delay,
@@ -87,6 +90,14 @@ impl Snapshots {
         let len = u64::try_from(command.len()).unwrap_or(u64::MAX);
         let len = len.saturating_add(Self::ENTRY_OVERHEAD);
         self.unsaved_bytes = self.unsaved_bytes.saturating_add(len);
+    }
+
+    /// Records that the snapshot of the current job is not stored.
+    fn keep_due(&mut self) {
+        self.unsaved_bytes = self
+            .unsaved_bytes
+            .saturating_add(take(&mut self.begun_bytes));
+        self.is_forced = true;
     }
 
     /// Returns whether the threshold is reached. `last` is the size of the last snapshot.
@@ -115,6 +126,25 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         is_new
     }
 
+    /// Ends a [`Job::SaveCopy`] whose snapshot could not be decoded again. The log stays, and a snapshot remains due.
+    pub fn reject_snapshot(&mut self, new: NewSnapshot) {
+        self.snapshots.keep_due();
+        self.finish(Done::NotSaved(new));
+    }
+
+    /// Sets whether due snapshots wait. The runtime must then limit the [log](Self::unsaved_bytes) by refusing writes.
+    pub fn hold_snapshots(&mut self, holds: bool) {
+        self.snapshots.is_held = holds;
+    }
+
+    /// Returns about how much memory the commands take that were committed since this node's last snapshot.
+    pub fn unsaved_bytes(&self) -> u64 {
+        let snapshots = &self.snapshots;
+        snapshots
+            .unsaved_bytes
+            .saturating_add(snapshots.begun_bytes)
+    }
+
     /// Requests a snapshot as soon as there is a new entry.
     pub(crate) fn force_snapshot(&mut self) {
         self.snapshots.is_forced = true;
@@ -131,14 +161,9 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Returns the length of the log, in percent of the limit at which no snapshot is postponed any longer.
     pub(crate) fn log_used_percent(&self) -> u64 {
         let (log, limits) = (self.replica.node().log(), &self.options.replica);
-        let (start, snapshots) = (log.snapshot_position().index.get(), &self.snapshots);
+        let start = log.snapshot_position().index.get();
         let shares = [
-            (
-                snapshots
-                    .unsaved_bytes
-                    .saturating_add(snapshots.begun_bytes),
-                Snapshots::UNSAVED_BYTES.1,
-            ),
+            (self.unsaved_bytes(), Snapshots::UNSAVED_BYTES.1),
             (
                 self.replica.applied().get().saturating_sub(start),
                 limits.snapshot_after,
@@ -162,8 +187,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         if is_accepted {
             (it.version, it.begun_bytes) = (version, 0);
         } else {
-            it.unsaved_bytes = it.unsaved_bytes.saturating_add(take(&mut it.begun_bytes));
-            (it.is_forced, it.schedule) = (true, Schedule::Postponed);
+            it.keep_due();
+            it.schedule = Schedule::Postponed;
         }
         is_accepted
     }
@@ -174,7 +199,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         let is_ahead = self.state().is_ahead();
         let is_due =
             self.snapshots.is_due(last, is_ahead, &self.options) || self.replica.wants_snapshot();
-        if self.snapshots.is_busy || !is_due || !self.applier.is_current() {
+        if self.snapshots.is_busy || self.snapshots.is_held || !is_due || !self.applier.is_current()
+        {
             return None;
         }
         let new = self.replica.begin_snapshot()?;

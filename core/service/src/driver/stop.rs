@@ -29,12 +29,14 @@ impl fmt::Display for Stop {
         match self {
             Self::UnreadableCommand(index) => write!(
                 f,
-                "this binary cannot read the committed command {index}: it needs the version that wrote it, or \
-                 a newer one. Or the data belongs to another service"
+                "this binary cannot read the committed command {index}, or write its answer. If a command has changed, undo \
+                 that, and append a variant such as `AddV2`. An answer cannot have serde's `flatten`. Or the data belongs to a \
+                 newer binary, or to another service"
             ),
             Self::UnreadableSnapshot => f.write_str(
                 "this binary cannot read or write a snapshot of its state. If the type of the state has changed, raise \
-                 `VERSION` and implement `upgrade`. Or the data belongs to a newer binary, or to another service",
+                 `VERSION` and implement `upgrade`. Or the data belongs to a newer binary, or to another service, or was \
+                 written with a serde attribute for JSON",
             ),
             Self::Retired(version) => write!(
                 f,

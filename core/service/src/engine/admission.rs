@@ -32,6 +32,13 @@ pub trait Admission<M, P> {
     /// Admits or rejects a command.
     fn judge(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Rejection>;
 
+    /// Tries a command that [`judge`](Self::judge) has admitted. Its sender gets the error, which can be [`Error::Full`],
+    /// [`Error::Panics`], or [`Error::Unreadable`] if the state after the command could not be decoded.
+    fn dry_run(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Error> {
+        let _ = proposal;
+        Ok(())
+    }
+
     /// Returns `false` while no command may enter the log. Writes then wait, and do not fail: an earlier attempt of a write
     /// can be in the log, so a rejection could be untrue.
     fn is_open(&self) -> bool {
@@ -81,7 +88,7 @@ impl<M, P: Payload> Proposal<'_, M, P> {
 pub(super) struct Rejected {
     pub(super) session: u64,
     pub(super) seq: u64,
-    pub(super) rejection: Rejection,
+    pub(super) error: Error,
 }
 
 impl From<Rejection> for Error {
@@ -116,17 +123,17 @@ pub(super) fn check<M, P>(
         time_ms,
         command,
     };
-    let rejection = admission
-        .judge(&Proposal {
-            state,
-            replica,
-            command,
-            entry,
-        })
-        .err()?;
+    let proposal = Proposal {
+        state,
+        replica,
+        command,
+        entry,
+    };
+    let judged = admission.judge(&proposal).map_err(Error::from);
+    let error = judged.and_then(|()| admission.dry_run(&proposal)).err()?;
     Some(Rejected {
         session,
         seq,
-        rejection,
+        error,
     })
 }

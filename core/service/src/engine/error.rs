@@ -25,13 +25,13 @@ pub enum Error {
     TimedOut,
     /// The leader has refused the membership change.
     Refused(Refused),
-    /// The state machine cannot decode the command, so the command has not entered the log.
+    /// The state machine cannot decode the command, or the state after its dry run. The command has not entered the log.
     Unreadable,
     /// The session of a remote client has expired, or is newer than the backup from which the cluster was restored.
     UnknownSession,
     /// The command needs this version, which the cluster has not finalized. The command has not entered the log.
     NeedsVersion(u32),
-    /// This node cannot apply the log, because its binary is too old. The request was not submitted.
+    /// This node cannot apply the log, because its binary is too old, or has changed a command. The request was not submitted.
     Outdated,
     /// The state machine could not apply the command, so the cluster has skipped it.
     Skipped,
@@ -55,14 +55,17 @@ impl fmt::Display for Error {
             ),
             Self::Refused(refused) => refused.fmt(f),
             Self::Unreadable => f.write_str(
-                "the cluster cannot read the command: check that it runs this service in this version, and that the \
-                 command is not nested deeper than MAX_COMMAND_DEPTH",
+                "the cluster cannot read the command: check that its type has no serde `tag`, `untagged` or `serde_json::Value`, \
+                 that the cluster runs this service in this version, and that the command is not nested deeper than \
+                 MAX_COMMAND_DEPTH",
             ),
             Self::NeedsVersion(version) => write!(
                 f,
                 "the command needs version {version}: send it when all nodes run that version"
             ),
-            Self::Outdated => f.write_str("this node's binary is older than the data of its cluster: upgrade it"),
+            Self::Outdated => f.write_str(
+                "this node's binary cannot read the data of its cluster: upgrade it if it is older, or else undo its change to a command",
+            ),
             Self::Skipped => f.write_str(
                 "`apply` has failed at this command, so it was skipped: the log of each node has the details",
             ),

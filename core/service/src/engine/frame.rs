@@ -75,7 +75,7 @@ pub(super) enum Frame<'a> {
         seq: u64,
         max: usize,
     },
-    /// The leader cannot decode the command. Releases before 0.1.4 drop this frame.
+    /// The leader cannot decode the command, or the state after it. Releases before 0.1.4 drop this frame.
     Unreadable {
         session: u64,
         seq: u64,

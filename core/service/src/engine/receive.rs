@@ -4,7 +4,7 @@ use raftbare::NodeId;
 use raftbare::replica::Payload;
 
 use super::Engine;
-use super::admission::{self, Admission, Rejected};
+use super::admission::{self, Admission, Rejection};
 use super::error::Error;
 use super::frame::Frame;
 use super::requests::LeaderRequest;
@@ -56,7 +56,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 command,
             } => {
                 if let Err(error) = self.check_command(command) {
-                    return self.send(from, &invalid_command(session, seq, error));
+                    return self.send(from, &refusal(session, seq, error));
                 }
                 LeaderRequest::Write {
                     session,
@@ -70,20 +70,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         let date = self.date(time_ms);
         let (replica, state) = self.driver.parts();
-        if let Some(Rejected {
-            session,
-            seq,
-            rejection,
-        }) = admission::check(admission, (replica, state), &request, time_ms)
-        {
-            return self.send(
-                from,
-                &Frame::Rejected {
-                    session,
-                    seq,
-                    rejection,
-                },
-            );
+        if let Some(write) = admission::check(admission, (replica, state), &request, time_ms) {
+            return self.send(from, &refusal(write.session, write.seq, write.error));
         }
         // If this node is not the leader, or its log is full, the sender retries.
         let _ = self
@@ -138,9 +126,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 }
 
-/// Returns the frame that tells the sender of a write why the leader's validation has failed.
-fn invalid_command(session: u64, seq: u64, error: Error) -> Frame<'static> {
+/// Returns the frame that tells the sender of a write why the leader refuses it.
+fn refusal(session: u64, seq: u64, error: Error) -> Frame<'static> {
+    let rejected = |rejection| Frame::Rejected {
+        session,
+        seq,
+        rejection,
+    };
     match error {
+        Error::Full => rejected(Rejection::Full),
+        Error::Panics => rejected(Rejection::Panics),
         Error::TooLong(max) => Frame::TooLong { session, seq, max },
         _ => Frame::Unreadable { session, seq },
     }

@@ -199,7 +199,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 true
             });
         for write in rejected {
-            self.fail_write(write.session, write.seq, write.rejection.into());
+            self.fail_write(write.session, write.seq, write.error);
         }
     }
 

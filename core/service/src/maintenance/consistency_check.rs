@@ -157,9 +157,7 @@ impl ConsistencyCheck {
                 has_checksum: false,
             };
         }
-        let is_due = !self.idle.has_checksum
-            && now_ms > self.idle.since_ms.saturating_add(wait_ms)
-            && engine.replica().servers().next().is_some();
+        let is_due = !self.idle.has_checksum && now_ms > self.idle.since_ms.saturating_add(wait_ms);
         self.idle.has_checksum |= is_due;
         is_due
     }

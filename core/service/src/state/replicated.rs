@@ -18,6 +18,7 @@ use super::membership::Membership;
 use super::metadata::{Decisions, Metadata, MetadataRows};
 use super::sessions::{Sessions, Written};
 use crate::codec::format::{self, FormatError};
+use crate::codec::round_trip::check_encoding;
 use crate::driver::Fault;
 use crate::driver::ReplicatedState;
 use crate::machine::StateMachine;
@@ -314,8 +315,9 @@ impl<M: StateMachine> Replicated<M> {
         postcard::serialize_with_flavor(&self.machine, Size::default()).unwrap_or(0)
     }
 
-    /// Returns a snapshot, without allocating more than it needs.
+    /// Returns a snapshot, without allocating more than it needs. Fails if serde leaves out a field.
     pub fn to_bytes(&self) -> Result<Vec<u8>, FormatError> {
+        check_encoding(&self.machine).map_err(|_| FormatError)?;
         let mut bytes = Vec::new();
         self.save_head(false, &mut bytes)?;
         bytes.reserve_exact(self.state_len());

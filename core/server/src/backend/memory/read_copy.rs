@@ -9,22 +9,26 @@ use std::sync::mpsc::{Sender, channel};
 use std::thread;
 
 use raftbare_service::StateMachine;
+use raftbare_service::engine::round_trip::Defect;
 use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
 use tracing::error;
 
 use crate::erased::AnyState;
 use crate::inbox::{Callback, Completion, InboxSender, Input};
-use crate::protocol::encoding::{read_snapshot, write_snapshot};
+use crate::protocol::encoding::read_snapshot;
 use crate::storage::log::Payload;
 use crate::storage::open::failure;
 use crate::storage::spool::Spool;
+use crate::util::lock::lock;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
 use crate::{Action, Stop, StopKind};
 
 mod checksums;
+mod read_back;
 
 use checksums::Checksums;
+use read_back::{ReadBack, Verdict};
 
 type Task<M> = Box<dyn FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send>;
 
@@ -32,6 +36,7 @@ type Task<M> = Box<dyn FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send>;
 pub(crate) struct ReadCopy<M> {
     tasks: Sender<Task<M>>,
     spool_dir: Arc<Path>,
+    verdict: Verdict,
     /// The index that the copy will have applied after the tasks queued so far.
     forwarded: u64,
     /// When [`follow`](Self::follow) last forwarded commands.
@@ -45,10 +50,12 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     /// Starts the thread. [`Spool`] files are created in `spool_dir`.
     pub(crate) fn start(id: u64, spool_dir: Arc<Path>, inbox: InboxSender) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
+        let verdict = Verdict::default();
         let mut worker = Worker {
             state: Some(Replicated::default()),
             index: 0,
             checksums: Checksums::new(),
+            read_back: ReadBack::new(verdict.clone(), spool_dir.clone()),
             inbox,
         };
         let work = job(move || {
@@ -64,6 +71,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         Ok(Self {
             tasks,
             spool_dir,
+            verdict,
             forwarded: 0,
             forwarded_ms: 0,
         })
@@ -76,6 +84,11 @@ impl<M: StateMachine + Send> ReadCopy<M> {
 
     pub(crate) fn new_spool(&self) -> Spool {
         Spool::new(self.spool_dir.clone())
+    }
+
+    /// Returns why the state could not be decoded at its last check. A failed [`save`](Self::save) sets this before it reports.
+    pub(crate) fn defect(&self) -> Option<Defect> {
+        *lock(&self.verdict)
     }
 
     /// Forwards the commands that the node has applied, if a batch is due. Call this after each turn.
@@ -99,7 +112,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         self.run(|worker| {
             let state = worker.state.as_ref();
             if let Some((checksum, time)) =
-                state.and_then(|it| checksums::compute(it, worker.index))
+                state.and_then(|it| checksums::compute(it, worker.index, &mut worker.read_back))
             {
                 worker.send_input(Input::IdleChecksum(checksum, time));
             }
@@ -145,8 +158,8 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         });
     }
 
-    /// Serializes the node's current state as a snapshot, in the finalized version if possible. `then` also gets the
-    /// version of the snapshot.
+    /// Serializes the node's current state as a snapshot that can be decoded, in the finalized version if possible.
+    /// `then` also gets the version of the snapshot.
     pub(crate) fn save(
         &mut self,
         engine: &Engine<M, Payload>,
@@ -159,13 +172,13 @@ impl<M: StateMachine + Send> ReadCopy<M> {
             let state = worker.state.as_ref().filter(|_| worker.index == index);
             let state = state.ok_or_else(|| failed("it lacks commands"))?;
             let (written, version) = match downgraded(state, is_for_new_cluster) {
-                Some(bytes) => (spool.write_all(&bytes), state.version()),
+                Some(bytes) => (spool.write_all(&bytes).map(|()| spool), state.version()),
                 None => (
-                    write_snapshot(state, is_for_new_cluster, &mut spool),
+                    worker.read_back.snapshot(state, is_for_new_cluster),
                     M::VERSION,
                 ),
             };
-            worker.send_input(then(written.map(|()| spool), version));
+            worker.send_input(then(written, version));
             Ok(())
         });
     }
@@ -203,6 +216,7 @@ struct Worker<M> {
     state: Option<Replicated<M>>,
     index: u64,
     checksums: Checksums,
+    read_back: ReadBack,
     inbox: InboxSender,
 }
 
@@ -218,7 +232,10 @@ impl<M: StateMachine> Worker<M> {
             .ok_or_else(|| failed("it lacks a snapshot"))?;
         self.index = replay.end();
         let applied = replay.run(state, |state, index| {
-            if let Some((checksum, time)) = self.checksums.after_entry(state, index) {
+            if let Some((checksum, time)) =
+                self.checksums
+                    .after_entry(state, index, &mut self.read_back)
+            {
                 let _ = self.inbox.send(Input::Checksum(checksum, time));
             }
         });

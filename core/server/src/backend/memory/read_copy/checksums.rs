@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Checksum, Replicated};
 
+use super::read_back::ReadBack;
 use crate::protocol::encoding::{Sink, write_snapshot};
 use crate::util::checksum::Hasher;
 
@@ -35,6 +36,7 @@ impl Checksums {
         &mut self,
         state: &Replicated<M>,
         index: u64,
+        read_back: &mut ReadBack,
     ) -> Option<(Checksum, Duration)> {
         let before_ms = std::mem::replace(&mut self.time_ms, state.time_ms());
         if before_ms / self.period_ms == self.time_ms / self.period_ms
@@ -43,26 +45,38 @@ impl Checksums {
             return None;
         }
         let begun = Instant::now();
-        let (checksum, time) = compute(state, index)?;
-        self.period_ms = period_ms(time);
+        let checksum = compute(state, index, read_back);
+        self.period_ms = period_ms(begun.elapsed());
         self.not_before = begun + Duration::from_millis(self.period_ms / 4);
-        Some((checksum, time))
+        checksum
     }
 }
 
 /// Returns the checksum of a state, and how long it took.
+///
+/// A state that cannot be decoded has no checksum. Correcting its type changes its bytes, which must not count as a divergence.
 pub(super) fn compute<M: StateMachine>(
     state: &Replicated<M>,
     index: u64,
+    read_back: &mut ReadBack,
 ) -> Option<(Checksum, Duration)> {
-    let (begun, mut hasher) = (Instant::now(), Hasher::new());
+    let begun = Instant::now();
+    let (value, len) = hash(state).unzip();
+    let is_sound = read_back.is_sound(state, len);
+    let value = value.filter(|_| is_sound)?;
+    Some((Checksum { index, value }, begun.elapsed()))
+}
+
+/// Returns the checksum and the length of a snapshot.
+fn hash<M: StateMachine>(state: &Replicated<M>) -> Option<(u32, u64)> {
+    let (mut hasher, mut len) = (Hasher::new(), 0);
     let add = |bytes: &[u8]| {
         hasher.update(bytes);
+        len += bytes.len() as u64;
         Ok(())
     };
     write_snapshot(state, false, &mut Sink(add)).ok()?;
-    let value = hasher.finalize();
-    Some((Checksum { index, value }, begun.elapsed()))
+    Some((hasher.finalize(), len))
 }
 
 /// Returns whether clones of a state have different checksums, as with a `HashMap`. A large state gets fewer clones, or none.
@@ -70,7 +84,7 @@ pub(super) fn is_unstable<M: StateMachine>(state: &Replicated<M>) -> bool {
     const MAX_CLONES: usize = 32;
     const MAX_TOTAL_BYTES: usize = 64 << 20;
     let clones = MAX_CLONES.min(MAX_TOTAL_BYTES / state.state_len().max(1));
-    let mut values = (0..clones).filter_map(|_| Some(compute(&state.duplicate()?, 0)?.0));
+    let mut values = (0..clones).filter_map(|_| hash(&state.duplicate()?));
     values
         .next()
         .is_some_and(|first| values.any(|it| it != first))
