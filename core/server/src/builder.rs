@@ -91,6 +91,16 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
+    /// Lets the node start although a variant of its [command](StateMachine::Command) has moved, if the variants have exactly
+    /// this order, such as `"AddV1,Delete,Add"`. The refusal shows the text.
+    ///
+    /// The log identifies a variant by its position, and **nothing converts it.** So use this only if each old position has kept
+    /// its meaning. One start is enough, and any other order is still checked.
+    pub fn accept_command_order(mut self, order: impl Into<String>) -> Self {
+        self.settings.accepted_command_order = Some(order.into());
+        self
+    }
+
     /// Sets whether this node stops serving while its state differs from the state of a majority. Default: `false`.
     ///
     /// In quarantine, writes, linearizable reads and backups fail with [`Error::Excluded`](crate::Error::Excluded), the node

@@ -9,6 +9,8 @@ use crate::backend::{self, BackendProperties};
 use crate::protocol::format::{self, EncodeState, Find};
 #[cfg(feature = "web")]
 use crate::protocol::json;
+use crate::storage::command_order::CommandOrder;
+use crate::util::variants::variants_of;
 
 /// The constants and codecs of one state machine. Its functions accept only an [erased](crate::erased) state of that type.
 #[derive(Debug, Clone, Copy)]
@@ -16,6 +18,7 @@ pub(crate) struct MachineType {
     pub(crate) service_name: &'static str,
     pub(crate) version: u32,
     pub(crate) backend: &'static BackendProperties,
+    pub(crate) command_order: fn() -> CommandOrder,
     /// Describes an encoded command to an operator.
     pub(crate) describe_command: fn(&[u8]) -> String,
     pub(crate) encode_state: EncodeState,
@@ -33,6 +36,7 @@ impl MachineType {
             service_name: M::SERVICE_NAME,
             version: M::VERSION,
             backend: &backend::of::<M>().properties,
+            command_order: || CommandOrder(variants_of::<M::Command>()),
             describe_command: describe_command::<M>,
             encode_state: format::encode_state::<M>,
             find: format::find_nothing,

@@ -5,6 +5,7 @@
 pub(crate) mod atomic_file;
 pub(crate) mod backup;
 pub(crate) mod blank;
+pub(crate) mod command_order;
 pub(crate) mod data_dir;
 #[cfg(feature = "sqlite")]
 pub(crate) mod database;

@@ -14,4 +14,5 @@ pub(crate) mod resumable;
 pub(crate) mod running_command;
 pub(crate) mod signals;
 pub(crate) mod tasks;
+pub(crate) mod variants;
 pub(crate) mod watch_pace;

@@ -45,6 +45,7 @@ pub(super) struct Settings {
     pub(super) witnesses: Vec<(u64, String)>,
     pub(super) throttles_writes: bool,
     pub(super) holds_upgrades: bool,
+    pub(super) accepted_command_order: Option<String>,
     pub(super) connectivity_check: Option<ConnectivityCheck>,
     pub(super) address: Option<String>,
     pub(super) join: Option<String>,
@@ -86,6 +87,7 @@ impl Settings {
             witnesses: Vec::new(),
             throttles_writes: true,
             holds_upgrades: false,
+            accepted_command_order: None,
             connectivity_check: None,
             address: None,
             join: None,
@@ -133,19 +135,32 @@ impl Settings {
         })
     }
 
-    /// Returns the function that opens the store, and checks that it belongs to this service.
+    /// Returns the function that opens the store, and checks that it belongs to this service and its commands.
     pub(super) fn opener(&self) -> Open {
         let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
         let needs_data = !self.allows_bootstrap && self.join.is_none();
+        let accepted_order = self.accepted_command_order.clone();
         let open = move || {
             // Check before `open`, which would create a store in the empty mount point.
             if needs_data && matches!(LogStore::exists(&data_dir.join(STORE)), Ok(false)) {
                 return Err(bootstrap::forbidden(id, &data_dir));
             }
-            let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
+            let store = data_dir.join(STORE);
+            // The errors below say more about a store that is inaccessible, or that belongs to another service.
+            let is_own = markers::service(&store)
+                .is_ok_and(|it| it.is_empty() || it == machine.service_name);
+            let new_order = match is_own {
+                true => (machine.command_order)().check(&store, accepted_order.as_deref())?,
+                false => None,
+            };
+            let opened = open(id, &data_dir)?;
             let is_empty = is_blank(&opened.1);
             markers::check_kind(&store, machine.backend.has_database, is_empty)?;
-            markers::claim(&store, machine.service_name).map(|()| opened)
+            markers::claim(&store, machine.service_name)?;
+            if let Some(order) = new_order {
+                order.write(&store)?;
+            }
+            Ok(opened)
         };
         deferred(open)
     }

@@ -133,6 +133,14 @@ pub struct Serve {
     /// Keep a rollback possible after all nodes are upgraded, until `finalize-upgrade`
     #[arg(long, env = "RAFTBARE_HOLD_UPGRADES", value_parser = Trimmed(BoolishValueParser::new()), display_order = 904)]
     hold_upgrades: bool,
+    /// Start although a variant of the command has moved, if this is the new order. Old commands are not converted
+    #[arg(
+        long,
+        env = "RAFTBARE_ACCEPT_COMMAND_ORDER",
+        value_name = "VARIANT,...",
+        display_order = 904
+    )]
+    accept_command_order: Option<String>,
 }
 
 impl Serve {
@@ -183,6 +191,9 @@ impl Serve {
         }
         if let Some(address) = given(self.http) {
             builder = builder.http(address);
+        }
+        if let Some(order) = given(self.accept_command_order) {
+            builder = builder.accept_command_order(order);
         }
         builder = builder.hold_upgrades(self.hold_upgrades);
         builder = builder.election_timeout(Duration::from_millis(self.election_timeout));
@@ -237,6 +248,7 @@ fn exit_code(stop: &Stop) -> u8 {
 /// Returns the message with flags in place of the builder's methods.
 fn with_flags(stop: &Stop) -> String {
     let flags = [
+        ("`accept_command_order`", "--accept-command-order"),
         ("`address`", "--address"),
         ("`election_timeout`", "--election-timeout"),
         ("`listen`", "--listen"),

@@ -116,7 +116,6 @@ pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
 }
 
 /// Returns the name of the service that owns a store. It is empty if the service has none.
-#[cfg(feature = "ctl")]
 pub(crate) fn service(store: &Path) -> io::Result<String> {
     match fs::read_to_string(store.join(SERVICE)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),

@@ -8,6 +8,7 @@ mod bootstrap;
 mod bootstrap_cases;
 mod clients;
 mod divergence;
+mod edited_commands;
 mod faults;
 mod joins;
 mod json_types;

@@ -1,0 +1,158 @@
+//! [`CommandOrder`]: the variants of the command type with which a log was written.
+//!
+//! The log identifies a variant only by its index. So the store's file `commands` has the names of each variant, as a JSON array of
+//! arrays. A name that is gone counts as renamed, and a name at another index as moved.
+
+use std::io::ErrorKind;
+use std::path::Path;
+use std::{fmt, fs};
+
+use serde::{Deserialize, Serialize};
+use tracing::warn;
+
+use crate::storage::atomic_file::replace;
+use crate::{Stop, StopKind};
+
+const FILE: &str = "commands";
+
+/// The name and the aliases of each top-level variant, by index. It is empty if the command is no enum.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CommandOrder(pub(crate) Vec<Vec<String>>);
+
+impl CommandOrder {
+    /// Fails if this order would misread the log of a store, unless it is the `accepted` one. Returns the record to
+    /// [`write`](Self::write), if it has changed. This changes nothing itself.
+    pub(crate) fn check(
+        mut self,
+        store: &Path,
+        accepted: Option<&str>,
+    ) -> Result<Option<Self>, Stop> {
+        let stored = Self::read(store)?;
+        match stored.moved_in(&self) {
+            // After a rollback, the log can still have the newer variants.
+            None => self
+                .0
+                .extend_from_slice(stored.0.get(self.0.len()..).unwrap_or_default()),
+            Some(_) if accepted.is_some_and(|it| self.is_named_by(it)) => {
+                warn!(old = %stored, new = %self, "accepting another order of the command's variants");
+            }
+            Some(name) => {
+                let text = format!(
+                    "this binary would misread the log in {}, because the variant `{name}` of its command has moved. The log has \
+                     the order {stored}, and this binary has {self}. Nothing was changed. Restore the old order, and append new \
+                     variants at the end. Do not start this binary with an empty data directory: it would misread the log of its \
+                     peers. Only if each old position has kept its meaning, as after renaming `Add` to `AddV1` and appending a \
+                     new `Add`, set `accept_command_order` to {self}",
+                    store.display()
+                );
+                return Err(Stop::store(StopKind::UnreadableData, text));
+            }
+        }
+        Ok((self != stored).then_some(self))
+    }
+
+    /// The caller must hold the store's lock.
+    pub(crate) fn write(&self, store: &Path) -> Result<(), Stop> {
+        let (path, text) = (store.join(FILE), serde_json::json!(self).to_string());
+        replace(&path, &[text.as_bytes()]).map_err(|error| cannot_use(&path, Stop::of_file(error)))
+    }
+
+    fn read(store: &Path) -> Result<Self, Stop> {
+        let path = store.join(FILE);
+        let read = match fs::read(&path) {
+            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
+                let text = format!("it is damaged ({error}). Delete only this file, and start the binary that ran here last");
+                Stop::store(StopKind::Damaged, text)
+            }),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
+            Err(error) => Err(Stop::of_file(error)),
+        };
+        read.map_err(|stop| cannot_use(&path, stop))
+    }
+
+    /// Returns the name of the first variant that `new` has only at another index.
+    fn moved_in(&self, new: &Self) -> Option<&String> {
+        self.0.iter().enumerate().find_map(|(index, names)| {
+            let shared = |others: &Vec<String>| {
+                names
+                    .iter()
+                    .find(|name| others.iter().any(|it| fold(it) == fold(name)))
+            };
+            let has_stayed = new.0.get(index).and_then(shared).is_some();
+            new.0.iter().find_map(shared).filter(|_| !has_stayed)
+        })
+    }
+
+    fn is_named_by(&self, text: &str) -> bool {
+        fold(text) == fold(&self.to_string())
+    }
+}
+
+/// Keeps only letters and digits, in lower case. So neither serde's `rename_all` nor the quotes around a setting matter.
+fn fold(text: &str) -> String {
+    let kept = text.chars().filter(|it| it.is_alphanumeric());
+    kept.flat_map(char::to_lowercase).collect()
+}
+
+fn cannot_use(path: &Path, stop: Stop) -> Stop {
+    stop.map_text(|it| format!("cannot use the file {}: {it}", path.display()))
+}
+
+impl fmt::Display for CommandOrder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let variants = Vec::from_iter(self.0.iter().map(|names| names.join("/")));
+        f.write_str(&variants.join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Starts a binary with each order in turn. Returns whether all are admitted.
+    fn admits(orders: &str) -> bool {
+        let store = tempfile::tempdir().unwrap();
+        orders.split(' ').all(|order| {
+            let names = |it: &str| it.split('/').map(String::from).collect();
+            let order = CommandOrder(order.split_terminator(',').map(names).collect());
+            let record = order.check(store.path(), None);
+            record
+                .map(|it| it.map(|it| it.write(store.path()).unwrap()))
+                .is_ok()
+        })
+    }
+
+    #[test]
+    fn only_a_name_at_another_index_is_refused() {
+        for orders in [
+            "A,B A,B,C A,B",
+            "A,B A,X A,B",
+            "A/X,B A,B,X",
+            "A,B,C A,B A,B,D",
+            "A,B  A,B",
+        ] {
+            assert!(admits(orders), "{orders}");
+        }
+        for orders in [
+            "A,B B,A",
+            "A,B,C A,C",
+            "A,B A,X,B",
+            "A,B A,X,B/C",
+            "A,SetB a,x,set_b",
+            "A,B,C A,B A,B,X,C",
+            "A,B  B,A",
+        ] {
+            assert!(!admits(orders), "{orders}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_record_does_not_switch_the_check_off() {
+        let store = tempfile::tempdir().unwrap();
+        fs::write(store.path().join(FILE), "[[\"A").unwrap();
+        let stop = CommandOrder::default()
+            .check(store.path(), None)
+            .unwrap_err();
+        assert_eq!(stop.kind(), StopKind::Damaged);
+    }
+}
