@@ -1,4 +1,5 @@
-//! [`AdmissionControl`]: keeps commands out of the log that would fill the flash or the heap, or that panic.
+//! [`AdmissionControl`]: keeps commands out of the log that would fill the flash or the heap, that panic, or after
+//! which the state could not be decoded.
 //!
 //! The leader finds that out in a dry run, on a copy of the state.
 //! The dry run comes after the entries in flight, and costs one copy for each write. A rejection needs no log entry, so it
@@ -7,9 +8,9 @@
 use alloc::vec::Vec;
 
 use raftbare::replica::Replica;
-use raftbare_service::StateMachine;
 use raftbare_service::driver::ReplicatedState;
-use raftbare_service::engine::{Admission, Proposal, Rejection, Replicated};
+use raftbare_service::engine::{Admission, Error, Proposal, Rejection, Replicated};
+use raftbare_service::{FormatError, StateMachine};
 
 use super::panics::with_note;
 use super::status::Usage;
@@ -84,29 +85,39 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         self.banned.as_deref() == Some(command) && now_ms() < self.ban_end_ms
     }
 
-    fn copy<M: StateMachine>(&self, state: &Replicated<M>) -> Option<Replicated<M>> {
+    /// Copies a state through a snapshot. Returns `None` if no copy may be tried.
+    fn copy<M: StateMachine>(
+        &self,
+        state: &Replicated<M>,
+    ) -> Option<Result<Replicated<M>, FormatError>> {
         let len = self.avoided.is_none().then(|| state.state_len());
         let len = len.filter(|&len| len <= self.max_copy)?;
-        with_note::<B, _>(&Note::copy(len), || state.duplicate())
+        Some(with_note::<B, _>(&Note::copy(len), || state.duplicate()).ok_or(FormatError))
     }
 
-    /// Measures a state. Only a copy can show how much of the heap it takes.
+    /// Returns whether a snapshot of this state could not be decoded. No dry run prevents that for the initial state, or
+    /// after a timer.
+    pub(super) fn is_unreadable<M: StateMachine>(&self, state: &Replicated<M>) -> bool {
+        matches!(self.copy(state), Some(Err(_)))
+    }
+
+    /// Measures a state. Only a copy can show how much of the heap it takes, so this fails if the copy fails.
     pub(super) fn measure<M: StateMachine>(
         &self,
         state: &Replicated<M>,
         replica: &Replica<Payload>,
-    ) -> Usage {
+    ) -> Result<Usage, FormatError> {
         let free = self.board.heap_free();
-        let Some(_copy) = self.copy(state) else {
+        let Some(_copy) = self.copy(state).transpose()? else {
             let mut usage = self.usage(state, replica, free, [0; 2]);
             if usage.bytes > self.max_copy {
                 usage.max_heap_bytes = usage.heap_bytes;
             }
-            return usage;
+            return Ok(usage);
         };
         let heap = free.saturating_sub(self.board.heap_free());
         // In the worst case, the state is one `Vec`, which doubles.
-        self.usage(state, replica, free, [heap; 2])
+        Ok(self.usage(state, replica, free, [heap; 2]))
     }
 
     /// Estimates the usage of a state that takes `present` bytes of the heap, while `free` bytes are free. A command
@@ -143,12 +154,12 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         }
     }
 
-    /// Returns whether a command makes the state grow beyond a limit, or `None` if the dry run is not possible.
-    fn overflows<M: StateMachine>(&self, proposal: &Proposal<'_, M, Payload>) -> Option<bool> {
+    /// Returns why a command must be rejected, or `None` if it is harmless or the dry run is not possible.
+    fn objection<M: StateMachine>(&self, proposal: &Proposal<'_, M, Payload>) -> Option<Error> {
         let free = self.board.heap_free();
         let taken = || free.saturating_sub(self.board.heap_free());
         let own = Note::dry_run(proposal.command);
-        let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?;
+        let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?.ok()?;
         let present = taken();
         for (index, entry) in proposal.pending() {
             with_note::<B, _>(&Note::state(index), || copy.apply(index, entry)).ok()?;
@@ -166,9 +177,19 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                 }
                 false => usage.percent() > 100,
             };
-            Some(usage.bytes > before && is_over)
+            if usage.bytes > before && is_over {
+                return Some(Error::Full);
+            }
+            (usage.bytes <= self.max_copy && !is_decodable(copy)).then_some(Error::Unreadable)
         })
     }
+}
+
+/// Returns whether a snapshot of this copy can be decoded. The copy goes first, so that the heap never holds two.
+fn is_decodable<M: StateMachine>(copy: Replicated<M>) -> bool {
+    let snapshot = copy.to_bytes();
+    drop(copy);
+    snapshot.is_ok_and(|it| Replicated::<M>::default().load(&it).is_ok())
 }
 
 /// Returns the bytes that a snapshot has besides the state, such as the sessions.
@@ -179,14 +200,15 @@ fn head_len<M: StateMachine>(state: &Replicated<M>) -> usize {
 }
 
 impl<M: StateMachine, B: Board> Admission<M, Payload> for AdmissionControl<'_, B> {
-    #[inline(never)]
     fn judge(&mut self, proposal: &Proposal<'_, M, Payload>) -> Result<(), Rejection> {
         if self.is_banned(proposal.command) {
             return Err(Rejection::Panics);
         }
-        match self.overflows(proposal) {
-            Some(true) => Err(Rejection::Full),
-            _ => Ok(()),
-        }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn dry_run(&mut self, proposal: &Proposal<'_, M, Payload>) -> Result<(), Error> {
+        self.objection(proposal).map_or(Ok(()), Err)
     }
 }

@@ -3,6 +3,7 @@
 use core::fmt;
 use core::mem::discriminant;
 
+use super::error::JSON_ATTRIBUTES;
 use super::{Error, Service};
 use crate::log::log;
 use crate::store::StoreError;
@@ -17,6 +18,9 @@ pub enum BackgroundError {
     SnapshotTooLong,
     /// The leader cannot read its snapshot, so another node cannot catch up. This lasts until the next snapshot.
     SendSnapshot(StoreError),
+    /// A snapshot of the state could not be decoded, so the log is not compacted. Writes time out once the log is full. A
+    /// firmware with a corrected type replays the log, and loses nothing.
+    StateUnreadable,
 }
 
 impl<M> Service<M> {
@@ -45,6 +49,10 @@ impl fmt::Display for BackgroundError {
             Self::SnapshotTooLong => f.write_str(
                 "cannot compact the log: the snapshot is too long. Remove data from the state, or extend the store",
             ),
+            Self::StateUnreadable => {
+                f.write_str("cannot compact the log: the state cannot be decoded")?;
+                f.write_str(JSON_ATTRIBUTES)
+            }
             Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),
         }
     }

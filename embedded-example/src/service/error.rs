@@ -9,6 +9,10 @@ use crate::store::{ERASE, OpenError, StoreError};
 /// Follows `format yes` in a message, because an application need not have a console.
 const OR_TOOL: &str = " or `cargo xtask firmware erase`";
 
+/// Ends a message about a value that does not survive its encoding.
+pub(super) const JSON_ATTRIBUTES: &str =
+    ". Avoid serde's skip_serializing_if, flatten, tag and untagged";
+
 /// Ends a message about data that this firmware cannot read.
 pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
     write!(
@@ -48,7 +52,8 @@ pub enum Error {
     TimedOut,
     /// This node has stopped.
     Stopped(Stop),
-    /// The leader cannot deserialize the command: its firmware is older, or the command is nested too deeply.
+    /// The leader cannot deserialize the command: its firmware is older, or the command is nested too deeply. Or the command,
+    /// or the state after it, has a serde attribute that works only with JSON.
     Unreadable,
     /// The leader has excluded this node, because its flash was rolled back to older content.
     Excluded,
@@ -65,8 +70,14 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooLong(max) => engine::Error::TooLong(*max).fmt(f),
-            Self::Unwritable => engine::Error::Unwritable.fmt(f),
-            Self::Unreadable => engine::Error::Unreadable.fmt(f),
+            Self::Unwritable => {
+                engine::Error::Unwritable.fmt(f)?;
+                f.write_str(JSON_ATTRIBUTES)
+            }
+            Self::Unreadable => {
+                f.write_str("cannot decode the command or the state after it: check the leader's version and MAX_COMMAND_DEPTH")?;
+                f.write_str(JSON_ATTRIBUTES)
+            }
             Self::NeedsVersion(version) => engine::Error::NeedsVersion(*version).fmt(f),
             Self::Outdated => engine::Error::Outdated.fmt(f),
             Self::Excluded => f.write_str(crate::exclusion::TEXT),

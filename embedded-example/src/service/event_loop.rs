@@ -280,18 +280,29 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         if !self.is_busy
             && let Some(job) = self.engine.next_job()
         {
-            let job = match job {
-                engine::Job::SaveCopy(new) => {
-                    let note = Note::state(self.engine.applied());
-                    let bytes = with_note::<B, _>(&note, || self.engine.replicated().to_bytes());
-                    engine::Job::Save(new, bytes.map_err(|_| Stop::Snapshot)?)
-                }
-                job => job,
-            };
-            self.is_busy = true;
-            self.io.flash.start(Job::Replica(job));
+            self.start_job(job)?;
         }
         self.publish(now_ms);
+        Ok(())
+    }
+
+    fn start_job(&mut self, job: engine::Job<Payload>) -> Result<(), Stop> {
+        let job = match job {
+            engine::Job::SaveCopy(new) => {
+                let (state, note) = (self.engine.replicated(), Note::state(self.engine.applied()));
+                if with_note::<B, _>(&note, || self.admission.is_unreadable(state)) {
+                    // The next successful measurement lifts the hold.
+                    self.engine.hold_snapshots(true);
+                    self.engine.reject_snapshot(new);
+                    return Ok(());
+                }
+                let bytes = with_note::<B, _>(&note, || state.to_bytes());
+                engine::Job::Save(new, bytes.map_err(|_| Stop::Snapshot)?)
+            }
+            job => job,
+        };
+        self.is_busy = true;
+        self.io.flash.start(Job::Replica(job));
         Ok(())
     }
 

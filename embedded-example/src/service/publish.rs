@@ -7,6 +7,7 @@ use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Fault;
 
+use super::BackgroundError;
 use super::bootstrap::BootstrapState;
 use super::config::bit;
 use super::event_loop::EventLoop;
@@ -45,6 +46,11 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         if is_due {
             self.measured = (applied, now_ms + MEASURE_MS);
         }
+        match usage {
+            Some(Ok(_)) => service.clear_error(|it| matches!(it, BackgroundError::StateUnreadable)),
+            Some(Err(_)) => service.raise_error(BackgroundError::StateUnreadable),
+            None => {}
+        }
         self.admission.is_watched = service.publisher.is_watched();
         self.admission.tracks_presence = service.tracks_presence.load(Relaxed);
         let (versions, light, panic) = (Versions::of(engine), self.light(), self.panic());
@@ -58,13 +64,16 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             let mut status = status.borrow_mut();
             (status.light, status.applied, status.panic) = (light, applied, panic);
             status.leader = engine.replica().node().leader_id().map(address);
-            status.usage = usage.unwrap_or(status.usage);
+            status.usage = usage.and_then(Result::ok).unwrap_or(status.usage);
             status.erases = self.io.flash.laps();
         });
         // Without a console, nothing else shows that a node votes but has no state.
         self.io
             .led
             .set(engine.stall().map_or(light, |_| Light::Stopped));
+        if let Some(usage) = usage {
+            self.engine.hold_snapshots(usage.is_err());
+        }
     }
 
     fn light(&self) -> Light {

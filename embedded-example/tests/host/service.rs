@@ -3,6 +3,7 @@
 mod bootstrap_cases;
 mod crossing;
 mod erase;
+mod json_types;
 #[path = "../../examples/junction/junction.rs"]
 mod junction;
 mod limits;

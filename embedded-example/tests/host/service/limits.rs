@@ -293,9 +293,12 @@ fn boards_that_panic_at_stored_data_rest_until_a_new_firmware_heals_them() {
 
 #[test]
 fn a_state_that_cannot_be_copied_is_full_and_can_be_shortened() {
-    let mut shelves = Shelves::new(Bug::Load);
+    let mut shelves = Shelves::new(Bug::None);
     assert_eq!(shelves.add(1, 100), Ok(100));
-    shelves.run(10_000);
+    for id in 1..=3 {
+        shelves.start(id, Bug::Load, None);
+        shelves.run(10_000);
+    }
     assert_eq!(shelves.board(2).status().usage.percent(), 100);
     assert_eq!(shelves.add(2, -100), Ok(0));
     assert_eq!(
