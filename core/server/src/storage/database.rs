@@ -15,6 +15,7 @@ mod offline;
 pub(crate) mod receive_snapshot;
 pub(crate) mod schema;
 mod send_snapshot;
+mod suspension;
 pub(crate) mod transfer;
 pub(crate) mod vacuum;
 pub(crate) mod wal;

@@ -1,5 +1,6 @@
 //! Services whose state is a SQLite file.
 
+mod checkpoints;
 mod cluster;
 mod commands;
 mod copies;

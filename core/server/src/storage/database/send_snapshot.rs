@@ -1,8 +1,8 @@
 //! [`SnapshotSender`]: reads a copy of a live database, for a peer or a backup.
 //!
-//! While checkpoints are suspended, the database file does not change and the WAL only grows. So the copy consists of raw
-//! bytes, read at the speed of the disk. It has the state at its beginning: the file, and the WAL as far as it reached then.
-//! Usually a checkpoint makes that WAL unnecessary.
+//! While checkpoints are suspended, no later commit reaches the database file, and the WAL only grows. So the copy consists of
+//! raw bytes, read at the speed of the disk. It has the state at its beginning: the file, and the WAL as far as it reached then.
+//! That WAL replaces each page that another process can checkpoint meanwhile. Usually a last checkpoint makes it unnecessary.
 
 use std::error::Error as _;
 use std::fs;
@@ -16,7 +16,8 @@ use tracing::info;
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
 use super::receive_snapshot::StagedCopy;
-use super::wal::{DATABASE, HEADER, Suspension, WAL, Wal};
+use super::suspension::Suspension;
+use super::wal::{DATABASE, HEADER, WAL, Wal};
 use crate::StopKind;
 use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
@@ -28,8 +29,9 @@ pub(super) const MAX_CHUNK: usize = 1 << 20;
 /// A copy in progress. Checkpoints are suspended from [`begin`](Self::begin) until it is dropped.
 #[derive(Debug)]
 pub(crate) struct SnapshotSender {
-    wal: Arc<Wal>,
+    /// Shares a connection, so it is dropped before the WAL.
     suspension: Option<Suspension>,
+    wal: Arc<Wal>,
     database_len: u64,
     /// The number of bytes that the copy needs of the WAL. Can be 0.
     wal_len: u64,
@@ -43,8 +45,8 @@ impl SnapshotSender {
     /// Prepares a copy, which will contain at least the transactions that are committed now.
     pub(crate) fn new(wal: Arc<Wal>) -> Self {
         Self {
-            wal,
             suspension: None,
+            wal,
             database_len: 0,
             wal_len: 0,
             wal_header: Vec::new(),
@@ -122,7 +124,9 @@ impl SnapshotSender {
         }
         // A WAL that was completely checkpointed just before the copy can restart once. Its header changes then.
         let has_restarted = self.wal_len > 0 && self.wal_header != self.read(WAL, 0, HEADER)?;
-        if has_restarted || self.wal.is_closed.load(SeqCst) {
+        // If the pending frames shrink the database, their checkpoint by another process truncates the file.
+        let has_shrunk = self.wal.database_len() < self.database_len;
+        if has_restarted || has_shrunk || self.wal.is_closed.load(SeqCst) {
             return Err(DatabaseError::new(
                 StopKind::Other,
                 "the database has changed during the copy: try again",
@@ -136,6 +140,7 @@ impl SnapshotSender {
     /// Returns whether the checkpoints have resumed, which makes this copy fail, because the disk lacks room for the WAL.
     pub(super) fn lacks_room(&self) -> bool {
         self.suspension.as_ref().is_some_and(Suspension::is_lifted)
+            && !self.wal.is_closed.load(SeqCst)
     }
 
     /// Reads up to a chunk of a file, from `start` towards `end`.
@@ -149,6 +154,8 @@ impl SnapshotSender {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use rusqlite::Connection;
 
     use super::*;
@@ -185,13 +192,30 @@ mod tests {
 
         /// Makes a copy, and tries a transaction and a checkpoint after each chunk. Returns the index and the bytes copied.
         fn copy(&self) -> Result<(u64, u64)> {
+            self.copy_during(|| self.wal.checkpoint().map(drop))
+        }
+
+        /// Runs a checkpoint of which [`Wal`] knows nothing, as another process does.
+        fn outside_checkpoint(&self, mode: &str) -> Result<()> {
+            let other = files::connect(&self.files.database())?;
+            other.busy_timeout(Duration::ZERO)?;
+            Ok(other.query_one(&format!("PRAGMA wal_checkpoint({mode})"), [], |_| Ok(()))?)
+        }
+
+        fn reader(&self) -> Result<Connection> {
+            let reader = files::connect_to_read(&self.files.database())?;
+            reader.execute_batch("BEGIN; SELECT 1 FROM raftbare")?;
+            Ok(reader)
+        }
+
+        fn copy_during(&self, mut checkpoint: impl FnMut() -> Result<()>) -> Result<(u64, u64)> {
             let mut copy = SnapshotSender::new(self.wal.clone());
             files::remove(&self.files.staged())?;
             let mut staged = StagedCopy::create(&self.files.staged())?;
             staged.set_database_len(copy.begin()?);
             while staged.write(&copy.next()?)? {
                 self.write(100 + (copy.offset >> 20) as u8)?;
-                self.wal.checkpoint()?;
+                checkpoint()?;
             }
             let index = staged.finish()?;
             let copied = files::connect(&self.files.staged())?;
@@ -214,11 +238,62 @@ mod tests {
     fn a_copy_has_the_wal_if_a_reader_prevents_the_checkpoint() -> Result<()> {
         let source = Source::new()?;
         source.write(1)?;
-        let reader = files::connect_to_read(&source.files.database())?;
-        reader.execute_batch("BEGIN; SELECT 1 FROM raftbare")?;
+        let _reader = source.reader()?;
         source.write(2)?;
         let wal_len = HEADER + source.wal.size()?.len;
         assert_eq!(source.copy()?, (2, source.wal.database_len() + wal_len));
+        Ok(())
+    }
+
+    #[test]
+    fn no_outside_checkpoint_tears_a_copy() -> Result<()> {
+        for mode in ["PASSIVE", "FULL", "RESTART", "TRUNCATE"] {
+            let source = Source::new()?;
+            let checkpoint = || source.outside_checkpoint(mode);
+            source.write(1)?;
+            assert_eq!(source.copy_during(checkpoint)?.0, 1, "{mode}");
+
+            // A WAL without pending frames can restart during the copy.
+            source.write(2)?;
+            assert!(source.wal.checkpoint()?.is_some_and(|it| it.pending == 0));
+            assert_eq!(source.copy_during(checkpoint)?.0, 2, "{mode}");
+
+            // The end of an older read lets the checkpoint write to the file.
+            let mut reader = Some(source.reader()?);
+            source.write(3)?;
+            let after_read = || {
+                drop(reader.take());
+                checkpoint()
+            };
+            assert_eq!(source.copy_during(after_read)?.0, 3, "{mode}");
+
+            // A copy outlives the copy that has suspended the checkpoints.
+            let mut first = Some(SnapshotSender::new(source.wal.clone()));
+            first.as_mut().unwrap().begin()?;
+            source.write(4)?;
+            let after_first = || {
+                drop(first.take());
+                checkpoint()
+            };
+            assert_eq!(source.copy_during(after_first)?.0, 4, "{mode}");
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn a_file_that_an_outside_checkpoint_shortens_is_not_called_damaged() -> Result<()> {
+        let source = Source::new()?;
+        source.write(1)?;
+        let reader = source.reader()?;
+        source.wal.checkpoint()?;
+        let shrink = "UPDATE raftbare SET bytes = NULL; VACUUM";
+        source.tables.execute_batch(shrink)?;
+        let mut copy = SnapshotSender::new(source.wal.clone());
+        copy.begin()?;
+        drop(reader);
+        source.outside_checkpoint("PASSIVE")?;
+        let error = copy.next().unwrap_err().to_string();
+        assert!(error.ends_with("try again"), "{error}");
         Ok(())
     }
 

@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use rusqlite::{Connection, Error, ffi};
 
 use super::error::{DatabaseError, Result};
 use super::files::{connect, wal_of};
+use super::suspension::{Suspension, Suspensions};
 use crate::StopKind;
 use crate::util::free_space;
 use crate::util::lock::lock;
@@ -57,28 +58,16 @@ pub(crate) struct Wal {
     pub(super) path: PathBuf,
     /// The connection for checkpoints. Its mutex is held during each checkpoint.
     connection: Mutex<Connection>,
+    /// One for each copy in progress.
+    suspensions: Suspensions,
     /// Handles of the database and of its WAL, in this order, for fsyncs.
     files: [File; 2],
     /// Separate handles of the same two files, for reading copies.
     pub(super) readable: [Mutex<File>; 2],
     /// The length of a page in the WAL, including its header.
     frame_len: u64,
-    /// The flag that all copies in progress share. No checkpoint changes the database file while that flag exists.
-    suspension: Mutex<Weak<AtomicBool>>,
     /// Whether the database was closed, which aborts all copies.
     pub(super) is_closed: AtomicBool,
-}
-
-/// Suspends the checkpoints of a WAL, until all suspensions are dropped or [`Wal::abort_copies`] lifts the suspension.
-#[derive(Debug)]
-pub(super) struct Suspension {
-    is_lifted: Arc<AtomicBool>,
-}
-
-impl Suspension {
-    pub(super) fn is_lifted(&self) -> bool {
-        self.is_lifted.load(SeqCst)
-    }
 }
 
 /// The size of a WAL.
@@ -112,10 +101,10 @@ impl Wal {
         let wal = Self {
             path: path.to_owned(),
             connection: Mutex::new(connection),
+            suspensions: Suspensions::open(path)?,
             files: both()?,
             readable: both()?.map(Mutex::new),
             frame_len: FRAME_HEADER + page_len,
-            suspension: Mutex::default(),
             is_closed: AtomicBool::new(false),
         };
         wal.files.iter().try_for_each(File::sync_data)?;
@@ -157,28 +146,30 @@ impl Wal {
     }
 
     pub(crate) fn has_copy(&self) -> bool {
-        lock(&self.suspension).strong_count() > 0
+        !self.suspensions.is_empty()
     }
 
-    /// Runs a last checkpoint, unless a copy is in progress, and suspends further checkpoints. If no frames are pending in the
-    /// result, the database file alone has a state with all earlier commits.
+    /// Suspends the checkpoints of later commits, and runs a last checkpoint unless a copy is in progress.
+    ///
+    /// If no frames are pending in the result, the database file alone has a state with all earlier commits, and does not change.
+    /// Otherwise, another process can still checkpoint some of those pending frames, but no others.
     pub(super) fn suspend_checkpoints(&self) -> Result<(Suspension, WalSize)> {
         let connection = lock(&self.connection);
-        let running = lock(&self.suspension).upgrade();
         // The files of a closed database can have a new owner.
-        let may_write = running.is_none() && !self.is_closed.load(SeqCst);
-        let size = self.run_checkpoint(&connection, if may_write { "PASSIVE" } else { "NOOP" })?;
-        let is_lifted = running.unwrap_or_default();
-        *lock(&self.suspension) = Arc::downgrade(&is_lifted);
-        Ok((Suspension { is_lifted }, size))
+        if self.is_closed.load(SeqCst) {
+            let text = "the database was closed before the copy: try again";
+            return Err(DatabaseError::new(StopKind::Other, text));
+        }
+        let mode = if self.has_copy() { "NOOP" } else { "PASSIVE" };
+        // This comes first, so that the size covers each frame that the suspension lets into the file.
+        let suspension = self.suspensions.add()?;
+        Ok((suspension, self.run_checkpoint(&connection, mode)?))
     }
 
     /// Makes the copies in progress fail, and resumes the checkpoints at once.
     pub(crate) fn abort_copies(&self) {
         let _connection = lock(&self.connection);
-        if let Some(is_lifted) = std::mem::take(&mut *lock(&self.suspension)).upgrade() {
-            is_lifted.store(true, SeqCst);
-        }
+        self.suspensions.lift();
     }
 
     /// Returns the number of bytes of the WAL's file, which keeps its length for a while after the WAL has restarted.
@@ -238,6 +229,7 @@ impl Wal {
     pub(crate) fn close(&self) {
         let _connection = lock(&self.connection);
         self.is_closed.store(true, SeqCst);
+        self.suspensions.lift();
     }
 
     fn checkpoint_unless_copying(&self, mode: &str) -> Result<Option<WalSize>> {
