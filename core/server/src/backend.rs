@@ -60,6 +60,11 @@ pub(crate) trait Backend<M>: DatabaseFrames<M, Payload> {
     /// Starts a test that sends [`Input::UnstableChecksums`] if equal states can have different checksums.
     fn test_checksums(&mut self) {}
 
+    /// Fails if the disk lacks room for a backup of this state and a copy of a donor's state.
+    fn check_room_for_resync(&self, _engine: &Engine<M, Payload>) -> std::io::Result<()> {
+        Ok(())
+    }
+
     /// Replaces the state with the state of `donor`. Call this before each turn, until it is ready.
     fn resync(
         &mut self,

@@ -153,7 +153,7 @@ async fn receive_database(from: &mut Stream, path: &Path) -> io::Result<()> {
     fs::remove_file(path)?;
     let mut copy = StagedCopy::create(path)?;
     copy.set_database_len(len);
-    receive(from, len, |part| copy.write(part).map(drop)).await?;
+    receive(from, len, |part| copy.write_if_room(part).map(drop)).await?;
     copy.finish().map(drop).map_err(io::Error::other)
 }
 

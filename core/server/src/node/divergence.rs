@@ -170,6 +170,10 @@ impl<M: StateMachine + Send> Node<M> {
         donor: NodeId,
         now_ms: u64,
     ) -> Poll<Result<(), String>> {
+        if resync.backup.is_none() {
+            let room = self.backend.check_room_for_resync(&self.engine);
+            room.map_err(|it| format!("needs room for two copies of its state, but {it}"))?;
+        }
         if resync.file.is_none() {
             let backup = resync.backup.get_or_insert_with(|| self.set_state_aside());
             let Ok(file) = backup.try_recv() else {

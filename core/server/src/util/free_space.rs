@@ -6,7 +6,26 @@ use std::path::Path;
 /// Returns the bytes that this process can still write to the file system of `path`.
 #[cfg(feature = "sqlite")]
 pub(crate) fn disk(path: &Path) -> u64 {
-    fs4::available_space(path).unwrap_or(u64::MAX)
+    // A file system without a limit reports no size, and no free space.
+    let space = fs4::statvfs(path).ok().filter(|it| it.total_space() > 0);
+    space.map_or(u64::MAX, |it| it.available_space())
+}
+
+/// Fails unless `bytes` more fit on the file system of `path`. The error has the missing space.
+#[cfg(feature = "sqlite")]
+pub(crate) fn check_disk(path: &Path, bytes: u64) -> std::io::Result<()> {
+    /// A node can use the same disk, and stops if a write of its log fails.
+    const RESERVE: u64 = 4 << 20;
+    let (needed, free) = (bytes.saturating_add(RESERVE), disk(path));
+    if needed <= free {
+        return Ok(());
+    }
+    let text = format!(
+        "the disk has only {} MB free: free at least {} MB more",
+        free / 1_000_000,
+        (needed - free).div_ceil(1_000_000)
+    );
+    Err(std::io::Error::new(std::io::ErrorKind::StorageFull, text))
 }
 
 /// Returns the bytes that this process can still allocate, on its machine and in its cgroups. Only Linux is asked.

@@ -4,6 +4,8 @@ mod checkpoints;
 mod cluster;
 mod commands;
 mod copies;
+#[cfg(unix)]
+mod ctl;
 mod damage;
 mod differential;
 mod divergence;

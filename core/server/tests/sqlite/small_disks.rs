@@ -2,7 +2,7 @@
 #![cfg(target_os = "linux")]
 
 use std::fs;
-use std::io::{Write as _, stderr};
+use std::io::{ErrorKind, Write as _, stderr};
 use std::process::Command;
 
 use raftbare_kit::Link;
@@ -10,9 +10,10 @@ use raftbare_kit::log::{self, Pause, logged};
 use raftbare_kit::process::{child_settings, this_test};
 use raftbare_kit::wait::until;
 
-use crate::cluster::{Cluster, blames, has_problem, names};
+use crate::cluster::{Cluster, Node, assert_invalid, blames, deploy, has_problem, names, start};
+use crate::ctl;
 use crate::joins::{Newcomer, donor, fill};
-use crate::scripts::{add, ballast};
+use crate::scripts::{add, ballast, script};
 
 /// Returns `true` in the namespace. Outside, runs the test with this name there.
 fn is_in_namespace(name: &str) -> bool {
@@ -57,6 +58,13 @@ impl SmallDisk {
 
     fn resize(&self, megabytes: u64) {
         self.mount(&format!("remount,size={megabytes}m"));
+    }
+
+    /// Resizes the disk so that this many bytes are free.
+    fn leave_free(&self, bytes: u64) {
+        let space = fs4::statvfs(&self.0).unwrap();
+        let used = space.total_space() - space.available_space();
+        self.mount(&format!("remount,size={}", used + bytes));
     }
 
     fn mount(&self, options: &str) {
@@ -133,4 +141,58 @@ async fn a_newcomer_waits_for_room_for_the_copy_and_for_the_commands() {
     disk.resize(200);
     drop(pause);
     assert_eq!(names(&two.joined().await).await, "milk");
+}
+
+/// Returns a stopped node's disk, with a database of 20 MB, and 15 MB of free space.
+async fn crowded_disk(cluster: &Cluster) -> SmallDisk {
+    let disk = SmallDisk::new(cluster, 1, 100);
+    let node: Node = start(cluster, 1).await;
+    node.write(fill(1, 20_000_000)).await.unwrap();
+    node.shutdown().await.unwrap();
+    disk.leave_free(15_000_000);
+    disk
+}
+
+#[tokio::test]
+async fn a_backup_does_not_fill_the_disk() {
+    if !is_in_namespace("a_backup_does_not_fill_the_disk") {
+        return;
+    }
+    let cluster = Cluster::new(1);
+    let disk = crowded_disk(&cluster).await;
+    let node: Node = start(&cluster, 1).await;
+    let (file, missing) = (disk.0.join("today.backup"), "free at least 10 MB more");
+    let error = node.backup(&file).await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::StorageFull);
+    assert!(error.to_string().ends_with(missing), "{error}");
+    let mut call = ctl::start(&cluster, 1, &["backup", file.to_str().unwrap()]);
+    assert!(!ctl::succeeds(&mut call).await && call.log().contains(missing));
+    disk.leave_free(15_000_000 + 10_000_000);
+    node.backup(&file).await.unwrap();
+
+    // This file system has no limit, and reports no size.
+    let unlimited = SmallDisk::new(&cluster, 2, 0);
+    node.backup(unlimited.0.join("today.backup")).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_resync_asks_for_room_for_both_copies() {
+    if !is_in_namespace("a_resync_asks_for_room_for_both_copies") {
+        return;
+    }
+    let cluster = Cluster::new(2);
+    let disk = SmallDisk::new(&cluster, 2, 100);
+    let nodes: Vec<Node> = deploy(&cluster).await;
+    let diverge = [add("milk"), script(&["differ at 2"])].concat();
+    nodes[0].write(diverge).await.unwrap();
+    until("the nodes differ", || {
+        has_problem(&nodes[1], "divergence_undecided")
+    })
+    .await;
+    nodes[0].write(fill(1, 10_000_000)).await.unwrap();
+    names(&nodes[1]).await;
+    disk.leave_free(15_000_000);
+    assert_invalid(nodes[1].resync_from(2, 1).await, "free at least 20 MB more");
+    disk.leave_free(15_000_000 + 20_000_000);
+    nodes[1].resync_from(2, 1).await.unwrap();
 }

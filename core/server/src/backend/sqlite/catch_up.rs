@@ -22,7 +22,7 @@
 //! |---|---|---|
 //! | the sender's disk | the WAL grows until the file is sent, by a page for each page that a transaction changes | half of the free space |
 //! | the sender's memory | the commands that wait for the link, usually a few | as for a member that lags, and less if memory is short |
-//! | the member's disk | the copy beside its own file, and the commands until it has caught up | the free space; half of the rest |
+//! | the member's disk | the copy beside its own file, and the commands until it has caught up. A `resync` also keeps a backup of that file | the free space; half of the rest |
 //! | the member's memory | a few MiB. But a member that still has its log, as in a `resync`, keeps the commands in memory | none |
 //!
 //! At a limit, the copy fails with `no_room_for_copy` or `cannot_catch_up` in the member's status, and is retried. Both nodes

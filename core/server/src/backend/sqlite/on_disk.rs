@@ -18,7 +18,7 @@
 
 mod copies;
 
-use std::io::Write as _;
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::sync::Arc;
 use std::task::Poll;
@@ -41,7 +41,7 @@ use super::open::{self, OpenDatabase, SqliteEngine};
 use super::schema::Schema;
 use super::scrub::Divergence;
 use super::setbacks::Setbacks;
-use super::shrink::Shrinker;
+use super::shrink::{self, Shrinker};
 use super::state::Sqlite;
 use super::validation::DryRun;
 use crate::backend::retention::Retention;
@@ -56,6 +56,7 @@ use crate::storage::database::wal::check_library;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::markers;
 use crate::storage::spool::Spool;
+use crate::util::free_space;
 use crate::{Problem, Stop, StopKind};
 
 /// A transaction batches commands for this long, unless a read needs them earlier.
@@ -299,6 +300,15 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
                 begun.elapsed(),
             ));
         }
+    }
+
+    fn check_room_for_resync(&self, engine: &SqliteEngine<D>) -> io::Result<()> {
+        let (used, unused) = shrink::space(engine.machine()).map_err(io::Error::other)?;
+        // This stands for the donor's length, too, which the transfer checks once it is known.
+        let len = used + unused;
+        // The backup begins with a checkpoint, which extends the file to that length.
+        let file_len = self.open.as_ref().map_or(len, |it| it.wal.database_len());
+        free_space::check_disk(&self.store, 2 * len + len.saturating_sub(file_len))
     }
 
     fn resync(

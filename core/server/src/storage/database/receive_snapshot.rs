@@ -14,6 +14,7 @@ use super::error::{DatabaseError::Interrupted, Result};
 use super::files;
 use super::metadata;
 use crate::storage::data_dir;
+use crate::util::free_space;
 
 /// An fsync starts after this many bytes. The limit is low, because the Raft log's fsync can queue behind this fsync.
 const MAX_UNSYNCED: u64 = 16 << 20;
@@ -76,6 +77,18 @@ impl StagedCopy {
 
     pub(crate) fn set_database_len(&mut self, len: u64) {
         self.len = len;
+    }
+
+    /// As [`write`](Self::write), but fails unless the rest of the copy fits on the disk. Each chunk is checked, because a node's
+    /// files can grow on the same disk.
+    pub(crate) fn write_if_room(&mut self, bytes: &[u8]) -> io::Result<bool> {
+        let needed = match self.written.checked_sub(self.len) {
+            None => self.len - self.written,
+            // The merge can append each page of the WAL to the database file.
+            Some(wal_len) => wal_len + bytes.len() as u64,
+        };
+        free_space::check_disk(&self.path, needed)?;
+        self.write(bytes)
     }
 
     /// Writes the next chunk, which must not span both files. Returns whether more chunks follow.

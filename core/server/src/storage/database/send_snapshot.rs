@@ -79,7 +79,9 @@ impl SnapshotSender {
             )),
             other => {
                 let source = other.source().and_then(|it| it.downcast_ref());
-                io::Error::new(source.map_or(io::ErrorKind::Other, io::Error::kind), other)
+                let kind = source.map_or(io::ErrorKind::Other, io::Error::kind);
+                let failed = |it: &str| format!("cannot write the backup {}: {it}", path.display());
+                io::Error::new(kind, other.cause().map_text(failed))
             }
         });
         if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
@@ -92,7 +94,7 @@ impl SnapshotSender {
 
     fn write(mut self, mut staged: StagedCopy) -> Result<()> {
         staged.set_database_len(self.begin()?);
-        while staged.write(&self.next()?)? {}
+        while staged.write_if_room(&self.next()?)? {}
         drop(self);
         staged.finish().map(drop)
     }
