@@ -405,6 +405,9 @@ table! {
             "holds back step {step} of SCHEMA, which fails on its rows: {error}. No new step runs until that step is \
              corrected, or commands repair the rows. The cluster stays at step {version}, and works with any binary that has \
              that step and raftbare 0.1.5 or newer";
+        detailed(NO_SPACE_FOR_COPY) => here(FreeDiskSpace),
+            "holds back the new steps of SCHEMA, which are too slow to rehearse without a copy of its database. Its disk needs \
+             {megabytes} MB more for that copy, and also space for what the steps write";
         define(NO_SPACE_TO_REHEARSE) => here(FreeDiskSpace),
             "holds back the new steps of SCHEMA, because it lacks the disk space to rehearse them. It needs space for a copy \
              of its database and for what the steps write, also in SQLite's temporary directory, which SQLITE_TMPDIR sets";

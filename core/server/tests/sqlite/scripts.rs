@@ -1,8 +1,9 @@
 //! [`Scripts`]: a database whose commands and queries are SQL, so that a test can try any.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::Context;
 use raftbare_server::sqlite::rusqlite::functions::FunctionFlags;
 use raftbare_server::sqlite::rusqlite::{Connection, OptionalExtension as _, Result};
@@ -111,11 +112,20 @@ pub(crate) const DECEIVES: &str =
 /// While a test holds this lock, `gate()` blocks.
 pub(crate) static GATE: tokio::sync::RwLock<()> = tokio::sync::RwLock::const_new(());
 
-/// Adds `gate()`, and `is_live(x)`, which is true once it was called with 1 on its connection.
+/// Adds `gate()`, and `is_live(x)`, which is true once it was called with 1 on its connection. `dawdle(file)` is too slow
+/// for a trial in place, and waits while that file exists.
 pub(crate) fn add_functions(connection: &Connection) -> Result<()> {
     let (flags, is_live) = (FunctionFlags::SQLITE_UTF8, AtomicBool::new(false));
     connection.create_scalar_function("is_live", 1, flags, move |call| {
         Ok(is_live.fetch_or(call.get(0)?, Relaxed))
+    })?;
+    connection.create_scalar_function("dawdle", 1, flags, |call| {
+        let (file, begun) = (call.get::<String>(0)?, Instant::now());
+        std::thread::sleep(Duration::from_millis(250));
+        while std::path::Path::new(&file).exists() && begun.elapsed() < TIMEOUT {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        Ok(true)
     })?;
     connection.create_scalar_function("gate", 0, flags, |_| {
         while GATE.try_read().is_err() {

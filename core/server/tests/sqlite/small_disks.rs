@@ -10,10 +10,13 @@ use raftbare_kit::log::{self, Pause, logged};
 use raftbare_kit::process::{child_settings, this_test};
 use raftbare_kit::wait::until;
 
-use crate::cluster::{Cluster, Node, assert_invalid, blames, deploy, has_problem, names, start};
+use crate::cluster::{
+    Cluster, Node, assert_invalid, blames, deploy, has_problem, names, redeploy, reports, start,
+    until_version,
+};
 use crate::ctl;
 use crate::joins::{Newcomer, donor, fill};
-use crate::scripts::{add, ballast, script};
+use crate::scripts::{add, ballast, script, with_steps};
 
 /// Returns `true` in the namespace. Outside, runs the test with this name there.
 fn is_in_namespace(name: &str) -> bool {
@@ -151,6 +154,29 @@ async fn crowded_disk(cluster: &Cluster) -> SmallDisk {
     node.shutdown().await.unwrap();
     disk.leave_free(15_000_000);
     disk
+}
+
+#[tokio::test]
+async fn only_a_slow_step_needs_room_for_a_copy() {
+    const QUICK: &str = "ALTER TABLE stamps ADD COLUMN size";
+    const SLOW: &str = "SELECT dawdle('') FROM stamps;
+        WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i FROM n LIMIT 1000) SELECT count(*) FROM n";
+    with_steps!(Quick, Scripts::<1>::SCHEMA[0], QUICK);
+    with_steps!(Slow, Scripts::<1>::SCHEMA[0], QUICK, SLOW);
+    if !is_in_namespace("only_a_slow_step_needs_room_for_a_copy") {
+        return;
+    }
+    let cluster = Cluster::new(1);
+    let disk = crowded_disk(&cluster).await;
+    let nodes = deploy::<Quick>(&cluster).await;
+    until_version(&nodes[0], 2).await;
+
+    let nodes = redeploy::<Slow>(&cluster, nodes).await;
+    let missing = "26 MB more";
+    until("the status has the bytes", || reports(&nodes[0], missing)).await;
+    assert_invalid(nodes[0].finalize_upgrade().await, missing);
+    disk.leave_free(15_000_000 + 26_000_000);
+    until_version(&nodes[0], 3).await;
 }
 
 #[tokio::test]

@@ -16,8 +16,8 @@ use super::rehearsal::{Objection, Position, Stage};
 use super::schema::{self, Schema};
 use super::validation::DryRun;
 use crate::cluster::problem_table::{
-    Details, NO_HASHES, NO_SPACE_TO_REHEARSE, NOT_REHEARSED, REHEARSING, STEP_DIFFERS, STEP_FAILED,
-    STEP_HELD_BACK,
+    Details, NO_HASHES, NO_SPACE_FOR_COPY, NO_SPACE_TO_REHEARSE, NOT_REHEARSED, REHEARSING,
+    STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK,
 };
 use crate::cluster::status::detailed_trouble;
 use crate::storage::database::files::{self, Files};
@@ -175,6 +175,10 @@ fn trouble<D: Database>(engine: &SqliteEngine<D>, open: &OpenDatabase<D>) -> Opt
             ];
             Some(detailed_trouble::new(STEP_HELD_BACK, details))
         }
+        Some(Objection::NoSpaceForCopy { missing }) => {
+            let details: &Details<'_> = &[("megabytes", &rough_megabytes(*missing))];
+            Some(detailed_trouble::new(NO_SPACE_FOR_COPY, details))
+        }
         Some(Objection::NoSpace) => Some(NO_SPACE_TO_REHEARSE),
         Some(Objection::Incomplete) => Some(NOT_REHEARSED),
         None => {
@@ -182,4 +186,10 @@ fn trouble<D: Database>(engine: &SqliteEngine<D>, open: &OpenDatabase<D>) -> Opt
             (is_pending && open.rehearsal.is_running()).then_some(REHEARSING)
         }
     }
+}
+
+/// Rounds up to two significant digits, because the details of a trouble must come from a small set.
+fn rough_megabytes(bytes: u64) -> u64 {
+    let megabytes = bytes.div_ceil(1_000_000);
+    megabytes.next_multiple_of(10_u64.pow(megabytes.max(10).ilog10() - 1))
 }

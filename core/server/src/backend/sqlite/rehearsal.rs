@@ -14,8 +14,8 @@
 //! | up to 8 MiB | in a transaction that is rolled back. Requests wait meanwhile | 20 times its duration |
 //! | larger | on a copy in the data directory, while the node serves and reports `rehearsing`. That takes as long as `VACUUM INTO` and the steps, and needs space for the copy and for what the steps write. The WAL grows during the copy | 4 times its duration |
 //!
-//! A rehearsal leaves half of the free space unused, or 1 GiB if that is less. If the rest does not suffice, the node deletes
-//! the copy, and holds the steps back until there is space.
+//! A rehearsal leaves half of the free space unused, or 1 GiB if that is less. If the rest does not suffice, the node tries
+//! the steps in place for 200 ms. It holds slower steps back until there is space, and repeats that trial meanwhile.
 //!
 //! Steps count as quick if they took at most 100 ms. The leader rehearses once more if an empty table has gained rows since its
 //! copy, or a dropped table its first reference.
@@ -37,6 +37,7 @@ use super::schema::{Failure, Schema};
 use super::shrink;
 use super::writer::Writer;
 use crate::storage::database::files::{self, Files};
+use crate::util::free_space;
 use crate::util::progress::LongWork;
 
 /// A database of up to this many bytes is tried in place.
@@ -72,6 +73,11 @@ pub(super) enum Stage {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Objection {
     Fails(Failure),
+    /// The steps need a copy, for which the disk lacks this many bytes.
+    NoSpaceForCopy {
+        missing: u64,
+    },
+    /// The space has run out during the rehearsal, so the missing amount is unknown.
     NoSpace,
     /// Another fault of this machine has ended the rehearsal.
     Incomplete,
@@ -109,7 +115,7 @@ impl Rehearsal {
         Self {
             schema,
             files,
-            free_space: |it| fs4::available_space(it),
+            free_space: |it| Ok(free_space::disk(it)),
             finished: None,
             running: None,
         }
@@ -175,27 +181,45 @@ impl Rehearsal {
         };
         let outcome = match bytes <= SMALL {
             true => Some(self.try_in_place(live, None)),
-            false => self.last_check(live),
+            false => self.try_without_copy(live, bytes),
         };
-        let outcome = outcome.or_else(|| self.start_on_copy(position).err().map(Err));
+        let outcome = outcome.or_else(|| self.start_on_copy(position, bytes).err().map(Err));
         if let Some(outcome) = outcome {
             let backoff = begun.elapsed() * BACKOFF_IN_PLACE;
             self.finished = Some(Finished::new(position, outcome, backoff));
         }
     }
 
+    /// Returns `None` if a large database of this many bytes needs a rehearsal on a copy.
+    fn try_without_copy(&mut self, live: &Writer, bytes: u64) -> Option<Outcome> {
+        if let Some(last) = self.finished.take_if(|it| it.verdict.is_ok()) {
+            return self.last_check(live, last);
+        }
+        // A copy is preferred, because no deadline ends a single instruction, such as the one that drops a table.
+        let lacks_space =
+            self.check_space(bytes).is_err() || self.objection() == Some(&Objection::NoSpace);
+        lacks_space.then(|| self.try_quickly(live))?
+    }
+
     /// Extends a rehearsal that has passed to the present rows. Returns `None` if they need a rehearsal on a copy.
-    fn last_check(&mut self, live: &Writer) -> Option<Outcome> {
-        let last = self.finished.take_if(|it| it.verdict.is_ok())?;
+    fn last_check(&self, live: &Writer, last: Finished) -> Option<Outcome> {
         let pass = last.verdict.ok()?;
         if pass.duration <= QUICK {
-            match self.try_in_place(live, Some(Instant::now() + 2 * QUICK)) {
-                Err(Interruption::Deadline) => {}
-                Ok(Ok(_)) => return Some(Ok(Ok(pass))),
-                outcome => return Some(outcome),
+            match self.try_quickly(live) {
+                None => {}
+                Some(Ok(Ok(_))) => return Some(Ok(Ok(pass))),
+                outcome => return outcome,
             }
         }
         (last.is_recent && !pass.misses_rows(&live.connection)).then_some(Ok(Ok(pass)))
+    }
+
+    /// Tries the steps in place. Returns `None` if they take too long for that.
+    fn try_quickly(&self, live: &Writer) -> Option<Outcome> {
+        match self.try_in_place(live, Some(Instant::now() + 2 * QUICK)) {
+            Err(Interruption::Deadline) => None,
+            outcome => Some(outcome),
+        }
     }
 
     fn try_in_place(&self, live: &Writer, deadline: Option<Instant>) -> Outcome {
@@ -211,7 +235,18 @@ impl Rehearsal {
         limits.unless_interrupted(outcome)
     }
 
-    fn start_on_copy(&mut self, position: Position) -> Result<(), Interruption> {
+    /// Fails unless the disk has room for a copy of this many bytes.
+    fn check_space(&self, bytes: u64) -> Result<(), Interruption> {
+        let free = (self.free_space)(&self.files.database())?;
+        match limits::space_for(bytes).saturating_sub(free) {
+            0 => Ok(()),
+            missing => Err(Interruption::NoSpaceForCopy { missing }),
+        }
+    }
+
+    fn start_on_copy(&mut self, position: Position, bytes: u64) -> Result<(), Interruption> {
+        self.check_space(bytes)?;
+        info!(bytes, "copying the database for a rehearsal");
         let limits = Limits::new(self.files.database(), self.free_space, None)?;
         self.running = Some(Running {
             position,
@@ -227,6 +262,9 @@ impl Finished {
     fn new(position: Position, outcome: Outcome, backoff: Duration) -> Self {
         let verdict = match outcome {
             Ok(result) => result.map_err(Objection::Fails),
+            Err(Interruption::NoSpaceForCopy { missing }) => {
+                Err(Objection::NoSpaceForCopy { missing })
+            }
             Err(Interruption::NoSpace) => Err(Objection::NoSpace),
             Err(Interruption::Error(error)) => {
                 warn!(error = %error.cause(), "cannot rehearse the new steps of SCHEMA");

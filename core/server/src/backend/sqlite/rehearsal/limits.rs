@@ -19,6 +19,10 @@ const SPACE_INTERVAL: Duration = Duration::from_millis(1);
 /// Why a rehearsal has no result.
 #[derive(Debug, Clone)]
 pub(super) enum Interruption {
+    /// The disk needs this many more free bytes before a copy can begin.
+    NoSpaceForCopy {
+        missing: u64,
+    },
     NoSpace,
     Deadline,
     Cancelled,
@@ -36,6 +40,11 @@ impl<E: Into<DatabaseError>> From<E> for Interruption {
 
 /// Returns the free bytes on the disk of a file.
 pub(super) type FreeSpace = fn(&Path) -> io::Result<u64>;
+
+/// Returns the free space with which a rehearsal may write this many bytes.
+pub(super) fn space_for(bytes: u64) -> u64 {
+    bytes + bytes.min(MAX_RESERVE)
+}
 
 /// The limits of one rehearsal. Clones share the interruption.
 #[derive(Debug, Clone)]
@@ -64,7 +73,7 @@ impl Limits {
     }
 
     /// Returns the bytes that the rehearsal may still write.
-    pub(super) fn space(&self) -> io::Result<u64> {
+    fn space(&self) -> io::Result<u64> {
         Ok((self.free_space)(&self.database)?.saturating_sub(self.reserve))
     }
 

@@ -5,7 +5,6 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
-use tracing::info;
 
 use super::limits::{Interruption, Limits};
 use super::trial::Trial;
@@ -13,7 +12,6 @@ use crate::StopKind;
 use crate::backend::sqlite::cascades::Cascade;
 use crate::backend::sqlite::rows::{self, quote};
 use crate::backend::sqlite::schema::{Failure, Schema};
-use crate::backend::sqlite::shrink;
 use crate::storage::data_dir;
 use crate::storage::database::error::DatabaseError;
 use crate::storage::database::files::{self, Files};
@@ -110,12 +108,6 @@ fn rehearse(files: &Files, schema: Schema, limits: &Limits) -> Outcome {
 /// Copies the used pages of the database. Unlike a backup, this can be interrupted at any time.
 fn copy(files: &Files, schema: Schema, limits: &Limits) -> Result<(), Interruption> {
     let mut source = schema.prepared(files::connect_to_read(&files.database())?)?;
-    let (bytes, _) = shrink::space(&source)?;
-    let allowed_bytes = limits.space()?;
-    info!(bytes, allowed_bytes, "copying the database for a rehearsal");
-    if bytes > allowed_bytes {
-        return Err(Interruption::NoSpace);
-    }
     let path = files.rehearsal();
     files::remove(&path)?;
     let file = data_dir::private_file().create_new(true).open(&path)?;

@@ -79,17 +79,20 @@ fn a_trial_that_restarts_the_wal_is_no_write_of_another_program() {
 }
 
 #[test]
-fn a_copy_that_does_not_fit_waits_for_space() {
-    let mut node = Node::new(LARGE, &["CREATE TABLE more (id)"]);
+fn a_slow_step_waits_for_the_space_that_its_copy_lacks() {
+    let mut node = Node::new(LARGE, ENDLESS);
     node.rehearsal.free_space = disk::<20>;
-    node.rehearse(START, Stage::Waiting);
-    assert_eq!(node.rehearsal.objection(), Some(&Objection::NoSpace));
+    assert!(!node.rehearse(START, Stage::Waiting));
+    let Some(&Objection::NoSpaceForCopy { missing }) = node.rehearsal.objection() else {
+        panic!("{:?}", node.rehearsal.objection());
+    };
+    assert_eq!(missing.div_ceil(1_000_000), 8);
 
-    node.rehearsal.free_space = disk::<40>;
+    node.rehearsal.free_space = disk::<28>;
     node.rehearsal.finished.as_mut().unwrap().retry_at = Instant::now();
     assert!(node.rehearsal.is_due(START, Stage::Waiting));
-    assert!(node.rehearse(START, Stage::Waiting));
-    assert!(node.rehearsal.has_passed(START));
+    node.rehearsal.run(&node.live, START);
+    assert!(node.rehearsal.is_running());
 }
 
 #[test]
