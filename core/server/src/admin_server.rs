@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use serde::Serialize;
+use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{debug, info};
@@ -166,9 +167,13 @@ impl AdminServer {
                 protocol::send(stream, &Reply::Ok(handle.interrupt(index))).await
             }
             Request::FinalizeUpgrade => {
-                let version =
-                    async { handle.finalize_upgrade().await.map_err(|it| it.to_string()) };
-                reply(stream, version, &mut stopping).await
+                let version = tokio::select! {
+                    version = handle.finalize_upgrade() => version,
+                    stop = stopped(&mut stopping) => Err(Error::Stopped(stop)),
+                    // A rehearsal can take hours, and an operator who has hung up may count on a rollback.
+                    Err(closed) = stream.read_u8() => return Err(closed),
+                };
+                protocol::send(stream, &version.map_err(|it| it.to_string())).await
             }
             Request::Resync { id, from } => {
                 reply(stream, self.resync(id, from), &mut stopping).await

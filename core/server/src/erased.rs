@@ -46,6 +46,7 @@ pub(crate) trait AnyEngine: Any {
     fn skip_drops_later_writes(&self) -> bool;
     fn request_skip(&mut self, index: u64) -> bool;
     fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle>;
+    fn is_checking_steps(&self) -> bool;
     fn cancel_finalization(&mut self) -> Option<NodeId>;
 }
 
@@ -95,6 +96,10 @@ impl<M: StateMachine> AnyEngine for Engine<M, Payload> {
 
     fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle> {
         self.finalize_upgrade(now_ms)
+    }
+
+    fn is_checking_steps(&self) -> bool {
+        self.is_checking_steps()
     }
 
     fn cancel_finalization(&mut self) -> Option<NodeId> {

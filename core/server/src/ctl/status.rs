@@ -92,7 +92,7 @@ fn is_joining(member: &MemberReport) -> bool {
     !member.is_voter && member.node.state == State::NotServing && member.node.error.is_some()
 }
 
-fn leader(members: &[MemberReport]) -> Option<&MemberReport> {
+pub(super) fn leader(members: &[MemberReport]) -> Option<&MemberReport> {
     let leaders = members.iter().filter(|it| field(it, "role") == "leader");
     leaders.max_by_key(|it| field(it, "term").as_u64())
 }

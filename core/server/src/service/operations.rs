@@ -151,6 +151,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// You can call this on any node, and repeat it: if nothing is left to finalize, it only returns the version. It fails with
     /// [`Error::Invalid`], which names the member, if a server is down, runs an older binary, has diverged, or has not applied
     /// the log. If a failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
+    ///
+    /// With SQLite, the call waits beyond [`Builder::timeout`](crate::Builder::timeout) while the leader rehearses the new steps,
+    /// and while this node runs them. If you drop the future, the hold returns after that timeout.
     pub async fn finalize_upgrade(&self) -> Result<u32, Error> {
         self.handle.finalize_upgrade().await
     }

@@ -20,6 +20,7 @@ mod rehearsals;
 mod scripts;
 mod shrinking;
 mod simulated;
+mod slow_steps;
 mod small_disks;
 mod steps;
 mod wal;

@@ -199,6 +199,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         Ok(!self.is_upgrade_pending() && self.replicated().version() >= self.own_version())
     }
 
+    /// Returns whether an order waits for the leader's [running checks](StepCheck::Running), which can outlast any timeout.
+    pub fn is_checking_steps(&self) -> bool {
+        self.any_member(Flags::CHECKS)
+    }
+
     /// Withdraws the order of [`finalize_upgrade`](Self::finalize_upgrade). The leader can have acted on it already. Returns
     /// the member that has applied the fewest entries, if the order was still waiting and that member is behind this node.
     pub fn cancel_finalization(&mut self) -> Option<NodeId> {
@@ -334,11 +339,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let has_failed = is_pending && self.driver.failed_command().is_some();
         let rejects = is_pending && self.step_check() == StepCheck::Rejected;
         let holds = is_held_by_settings || has_failed || rejects;
+        let checks = is_ordered && self.is_leader() && self.step_check() == StepCheck::Running;
 
         let old_flags = self.reports.flags;
         self.reports.flags.set(Flags::ORDERS, orders);
         self.reports.flags.set(Flags::HOLDS, holds);
         self.reports.flags.set(Flags::REJECTS, rejects);
+        self.reports.flags.set(Flags::CHECKS, checks);
         if self.reports.flags != old_flags {
             self.report_to_all(false);
         }

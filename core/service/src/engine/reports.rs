@@ -49,6 +49,8 @@ impl Flags {
     pub(super) const DOWNGRADES: u8 = 4;
     /// The node holds the upgrade because it rejects a migration step. Release 0.1.5 sees only the hold.
     pub(super) const REJECTS: u8 = 8;
+    /// The node leads, and an order waits for its checks of the migration steps. Releases before 0.1.7 ignore this.
+    pub(super) const CHECKS: u8 = 16;
 
     pub(super) fn has(self, flag: u8) -> bool {
         self.0 & flag != 0

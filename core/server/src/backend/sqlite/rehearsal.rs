@@ -4,8 +4,8 @@
 //! on a copy, on another thread, while commands continue.
 //!
 //! The leader makes a *last check* when it has drained its commands. That is a trial in place if the steps are quick. Otherwise
-//! the leader relies on a rehearsal that has ended after all members were ready, so the steps can still fail on a row that was
-//! written since that rehearsal began.
+//! the leader relies on a *recent* rehearsal: all members have been ready ever since it ended. For a held upgrade, that means
+//! during the same call of `finalize-upgrade`. The steps can still fail on a row that was written since that rehearsal began.
 //!
 //! While the cluster writes, a node repeats a failed rehearsal.
 //!
@@ -87,7 +87,7 @@ pub(super) enum Objection {
 struct Finished {
     position: Position,
     verdict: Result<Pass, Objection>,
-    /// Whether the rehearsal has run on a copy while all members were ready.
+    /// Whether the rehearsal has run on a copy, and all members have been ready ever since it ended.
     is_recent: bool,
     retry_at: Instant,
 }
@@ -97,7 +97,6 @@ struct Running {
     /// The copy is at least as new as this.
     position: Position,
     begun: Instant,
-    is_recent: bool,
     thread: OnCopy,
 }
 
@@ -124,7 +123,6 @@ impl Rehearsal {
     /// Collects the result of a rehearsal on a copy, and forgets what concerns an earlier version. Call this first in each turn.
     pub(super) fn poll(&mut self, version: u32, stage: Stage) {
         if let Some(mut running) = self.running.take() {
-            running.is_recent |= stage >= Stage::Ready;
             if running.position.version != version {
                 running.thread.cancel();
             }
@@ -136,13 +134,16 @@ impl Rehearsal {
                     let has_passed = matches!(outcome, Ok(Ok(_)));
                     info!(?duration, has_passed, "the rehearsal has ended");
                     self.finished = Some(Finished {
-                        is_recent: running.is_recent,
+                        is_recent: true,
                         ..Finished::new(running.position, outcome, duration * BACKOFF_ON_COPY)
                     });
                 }
             }
         }
         self.finished.take_if(|it| it.position.version != version);
+        if let Some(finished) = &mut self.finished {
+            finished.is_recent &= stage >= Stage::Ready;
+        }
     }
 
     pub(super) fn objection(&self) -> Option<&Objection> {
@@ -251,7 +252,6 @@ impl Rehearsal {
         self.running = Some(Running {
             position,
             begun: Instant::now(),
-            is_recent: false,
             thread: OnCopy::start(self.files.clone(), self.schema, limits)?,
         });
         Ok(())

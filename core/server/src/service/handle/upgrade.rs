@@ -7,16 +7,24 @@ use tokio::time::sleep;
 
 use super::NodeHandle;
 use crate::cluster::problem_table::Kind;
+use crate::cluster::status::problem_kind::kind_of;
 use crate::inbox::VisitContext;
 use crate::{Action, Error, Finding};
 
 const POLL: Duration = Duration::from_millis(20);
 
+/// The state of an order that has met no obstacle.
+enum Order {
+    Done,
+    /// The leader rehearses the steps, or this node runs them. That time grows with the data, so no timeout applies.
+    Working,
+    Waiting,
+}
+
 impl NodeHandle {
     /// See [`Service::finalize_upgrade`](crate::Service::finalize_upgrade).
     pub(crate) async fn finalize_upgrade(&self) -> Result<u32, Error> {
         self.read_barrier().await?;
-        let end = Instant::now().checked_add(self.timeout);
         let status = self.status();
         let diverged = status
             .findings()
@@ -26,21 +34,38 @@ impl NodeHandle {
             let fact = format!("{fact}. The new binary can be the cause");
             return Err(cannot(&Action::RunDoctor.here().after(fact)));
         }
-        let order = |it: VisitContext<'_>| Ok(it.engine.finalize_upgrade(it.now_ms));
-        while !self.on_node(order).await?.map_err(|it| self.explain(it))? {
-            if end.is_some_and(|it| it <= Instant::now()) {
-                let slow = self
-                    .on_node(|it| Ok(it.engine.cancel_finalization()))
-                    .await?;
-                return Err(slow.map_or(Error::TimedOut, |id| {
-                    cannot(&format!(
-                        "node {id} is still applying the log: try again when it has caught up"
-                    ))
-                }));
+        let mut waits_since = Instant::now();
+        loop {
+            match self.renew_order().await? {
+                Order::Done => return Ok(self.machine.version),
+                Order::Working => waits_since = Instant::now(),
+                Order::Waiting if waits_since.elapsed() >= self.timeout => break,
+                Order::Waiting => {}
             }
             sleep(POLL).await;
         }
-        Ok(self.machine.version)
+        let slow = self.on_node(|it| Ok(it.engine.cancel_finalization()));
+        Err(slow.await?.map_or(Error::TimedOut, |id| {
+            cannot(&format!(
+                "node {id} is still applying the log: try again when it has caught up"
+            ))
+        }))
+    }
+
+    async fn renew_order(&self) -> Result<Order, Error> {
+        let renew = |it: VisitContext<'_>| {
+            let is_done = it.engine.finalize_upgrade(it.now_ms);
+            Ok(is_done.map(|is_done| match is_done {
+                true => Order::Done,
+                false if it.engine.is_checking_steps() => Order::Working,
+                false => Order::Waiting,
+            }))
+        };
+        let is_working = || self.status().blockage().map(kind_of) == Some(Kind::LongWork);
+        match self.on_node(renew).await {
+            Err(Error::TimedOut) if is_working() => Ok(Order::Working),
+            result => result?.map_err(|it| self.explain(it)),
+        }
     }
 
     /// Adds the reason for a rejected step, if this node has one.
