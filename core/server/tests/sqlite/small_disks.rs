@@ -4,6 +4,7 @@
 use std::fs;
 use std::io::{ErrorKind, Write as _, stderr};
 use std::process::Command;
+use std::time::Duration;
 
 use raftbare_kit::Link;
 use raftbare_kit::log::{self, Pause, logged};
@@ -17,6 +18,7 @@ use crate::cluster::{
 use crate::ctl;
 use crate::joins::{Newcomer, donor, fill};
 use crate::scripts::{add, ballast, script, with_steps};
+use crate::wal::overlap_until_restart;
 
 /// Returns `true` in the namespace. Outside, runs the test with this name there.
 fn is_in_namespace(name: &str) -> bool {
@@ -221,4 +223,15 @@ async fn a_resync_asks_for_room_for_both_copies() {
     assert_invalid(nodes[1].resync_from(2, 1).await, "free at least 20 MB more");
     disk.leave_free(15_000_000 + 20_000_000);
     nodes[1].resync_from(2, 1).await.unwrap();
+}
+
+#[tokio::test]
+async fn overlapping_reports_do_not_fill_the_disk() {
+    if !is_in_namespace("overlapping_reports_do_not_fill_the_disk") {
+        return;
+    }
+    let cluster = Cluster::new(1);
+    let _disk = SmallDisk::new(&cluster, 1, 220);
+    let node = start(&cluster, 1).await;
+    overlap_until_restart(&cluster, node, Duration::from_secs(2)).await;
 }

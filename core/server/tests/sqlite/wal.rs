@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use raftbare_kit::wait::{TIMEOUT, until};
 use tokio::sync::oneshot;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
-use crate::cluster::{Node, has_problem, names, running};
+use crate::cluster::{Cluster, Node, has_problem, names, running};
 use crate::joins::fill;
 
 /// A read that runs until this is dropped.
@@ -44,9 +44,9 @@ async fn wal_bytes(node: &Node) -> u64 {
     value.unwrap().parse().unwrap()
 }
 
-#[tokio::test]
-async fn the_wal_restarts_although_reads_overlap_without_a_gap() {
-    let (cluster, [node]) = running().await;
+/// Writes until the WAL restarts, under reads that overlap without a gap. A read ends when its successor begins, or has waited
+/// for `patience`.
+pub(crate) async fn overlap_until_restart(cluster: &Cluster, node: Node, patience: Duration) {
     let node = Arc::new(node);
     let header = || {
         let mut header = [0; 32];
@@ -62,14 +62,37 @@ async fn the_wal_restarts_although_reads_overlap_without_a_gap() {
         node.write(fill(1, 4_000_000 + round)).await.unwrap();
         let mut next = Report::start(&node);
         // A read that does not begin is waiting for the end of its predecessor.
-        let is_overlapping = next.begins_within(Duration::from_secs(2)).await;
+        let is_overlapping = next.begins_within(patience).await;
         drop(std::mem::replace(&mut report, next));
         assert!(is_overlapping || report.begins_within(TIMEOUT).await);
         if header() != first {
             return;
         }
+        // Without a limit on their rate, the writes would fill a small disk in memory within a second.
+        sleep(Duration::from_millis(100)).await;
     }
     panic!("the WAL has {} bytes", wal_bytes(&node).await);
+}
+
+#[tokio::test]
+async fn the_wal_restarts_although_short_reads_overlap_without_a_gap() {
+    let (cluster, [node]) = running().await;
+    overlap_until_restart(&cluster, node, Duration::from_millis(100)).await;
+}
+
+#[tokio::test]
+async fn no_read_waits_for_the_end_of_overlapping_reports() {
+    let cluster = Cluster::new(1);
+    // No report reaches its deadline.
+    let builder = cluster.builder(1).timeout(10 * TIMEOUT);
+    let node = Arc::new(builder.start().await.unwrap());
+    let mut running = None;
+    for round in 0..25 {
+        node.write(fill(1, 4_000_000 + round)).await.unwrap();
+        let mut next = Report::start(&node);
+        assert!(next.begins_within(TIMEOUT).await, "round {round}");
+        drop(running.replace(next));
+    }
 }
 
 #[tokio::test]

@@ -19,6 +19,10 @@ use crate::storage::database::wal::{Wal, WalSize};
 const FULL_WAL: u64 = 32 << 20;
 /// New reads wait once this many bytes of a WAL are checkpointed, and the WAL still has not restarted.
 const OVERLAPPED_WAL: u64 = 48 << 20;
+/// How long new reads wait for the running reads. A longer read makes the WAL grow instead.
+const MAX_DRAIN: Duration = Duration::from_millis(200);
+/// New reads wait even for long reads once the WAL has this many bytes, or a quarter of the free disk space.
+const MAX_WAL: u64 = 1 << 30;
 /// The size at which a WAL is a problem.
 const LARGE_WAL: u64 = 128 << 20;
 /// The thread tries to get the pending bytes down to this number before it pauses apply.
@@ -154,9 +158,12 @@ fn limit_copies(wal: &Wal, size: WalSize, notify: &impl Fn(Event)) {
 ///
 /// A single long read stops the checkpoints at its beginning. Overlapping reads let them advance, but never to the end. So the
 /// checkpointed part of the WAL tells the two apart, and a single long read delays no other.
+///
+/// Nothing tells a short read from a report before it runs. So a drain gives up after [`MAX_DRAIN`], until the WAL is at its limit.
 struct Drain<'a> {
     gate: &'a ReadGate,
-    is_running: bool,
+    /// When the running drain has closed the gate.
+    begun: Option<Instant>,
     /// The checkpointed bytes at the end of the last drain, until the WAL has restarted.
     drained: u64,
 }
@@ -165,7 +172,7 @@ impl<'a> Drain<'a> {
     fn new(gate: &'a ReadGate) -> Self {
         Self {
             gate,
-            is_running: false,
+            begun: None,
             drained: 0,
         }
     }
@@ -178,14 +185,22 @@ impl<'a> Drain<'a> {
         // No checkpoint runs during a copy, so reads would wait in vain.
         let can_help = size.pending > 0 && !wal.has_copy();
         if can_help && size.checkpointed() >= self.drained + OVERLAPPED_WAL {
-            self.is_running = true;
+            self.begun.get_or_insert_with(Instant::now);
             self.gate.close();
         }
-        self.is_running && can_help && self.gate.has_timely_reader()
+        let has_readers = can_help && self.gate.has_timely_reader();
+        let Some(begun) = self.begun.filter(|_| has_readers) else {
+            return false;
+        };
+        if begun.elapsed() < MAX_DRAIN || size.len >= MAX_WAL.min(wal.free_disk_space() / 4) {
+            return true;
+        }
+        self.end(size);
+        false
     }
 
     fn end(&mut self, size: WalSize) {
-        if std::mem::take(&mut self.is_running) {
+        if self.begun.take().is_some() {
             self.drained = size.checkpointed();
             self.gate.open();
         }

@@ -21,8 +21,9 @@ use super::writer::{Redo, Writer};
 /// in memory.
 ///
 /// Reads run on up to 16 threads, each in its own transaction. A long read does not delay writes, but `state.sqlite-wal` grows
-/// until the read ends. If reads overlap without a gap, new reads wait for the running ones each time the WAL has reached about
-/// 48 MiB. The metric `raftbare_wal_bytes` has the size of the WAL, which is the problem `large_wal` above 128 MiB.
+/// until the read ends. If reads overlap without a gap, new reads wait about 200 ms for the running ones each time the WAL has
+/// grown by 48 MiB. They wait until those reads end only once the WAL has 1 GiB, or a quarter of the free disk space.
+/// The metric `raftbare_wal_bytes` has the size of the WAL, which is the problem `large_wal` above 128 MiB.
 ///
 /// | Call | SQL is interrupted after |
 /// |---|---|
