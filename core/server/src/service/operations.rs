@@ -153,7 +153,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// the log. If a failure interrupts the call, [`Status::version`](crate::Status::version) shows the result.
     ///
     /// With SQLite, the call waits beyond [`Builder::timeout`](crate::Builder::timeout) while the leader rehearses the new steps,
-    /// and while this node runs them. If you drop the future, the hold returns after that timeout.
+    /// and while the nodes run them. If you drop the future, the hold returns after that timeout.
     pub async fn finalize_upgrade(&self) -> Result<u32, Error> {
         self.handle.finalize_upgrade().await
     }

@@ -376,7 +376,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return Some(Obstacle::NotUpgraded(id, newest));
         }
         let is_silent = |id: &NodeId| self.reports.has_waited() && self.reports.of(*id).is_none();
-        if let Some(id) = self.replica().servers().find(is_silent) {
+        // A member is also silent while it runs the steps, and the leader can begin before others learn of the commit.
+        if let Some(id) = self.replica().servers().find(is_silent)
+            && !self.has_unapplied_migration(newest)
+        {
             return Some(Obstacle::Silent(id));
         }
         if let Some(id) = self.member_without_hashes() {
@@ -389,6 +392,15 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return Some(Obstacle::Halted(own_id));
         }
         (self.finalization() == Finalization::Blocked).then_some(Obstacle::StepRejected)
+    }
+
+    /// Returns whether the log has an entry that finalizes this version of a database, and that is not applied yet.
+    fn has_unapplied_migration(&self, target: u32) -> bool {
+        let last = self.replica().node().log().last_position().index.get();
+        let mut entries =
+            (self.applied().saturating_add(1)..=last).filter_map(|index| self.entry_at(index));
+        self.migrations().is_some()
+            && entries.any(|it| matches!(it, Entry::Migrate { version, .. } if version == target))
     }
 
     /// Returns the gate if the cluster has never run in an earlier version, so that there is nothing to roll back to.

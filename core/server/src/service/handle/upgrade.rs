@@ -3,12 +3,16 @@
 use std::time::{Duration, Instant};
 
 use raftbare_service::engine::Obstacle;
+use serde::Deserialize;
 use tokio::time::sleep;
 
 use super::NodeHandle;
+use super::interrupt::connect;
+use crate::admin::protocol::{NodeReport, REPORT_TIMEOUT, Request};
 use crate::cluster::problem_table::Kind;
 use crate::cluster::status::problem_kind::kind_of;
 use crate::inbox::VisitContext;
+use crate::util::tasks::task;
 use crate::{Action, Error, Finding};
 
 const POLL: Duration = Duration::from_millis(20);
@@ -16,9 +20,16 @@ const POLL: Duration = Duration::from_millis(20);
 /// The state of an order that has met no obstacle.
 enum Order {
     Done,
-    /// The leader rehearses the steps, or this node runs them. That time grows with the data, so no timeout applies.
+    /// The leader rehearses the steps, or a node runs them. That time grows with the data, so no timeout applies.
     Working,
     Waiting,
+}
+
+/// The part of another server's status that shows a migration.
+#[derive(Deserialize)]
+struct PeerStatus {
+    version: u32,
+    problems: Vec<Finding>,
 }
 
 impl NodeHandle {
@@ -36,10 +47,17 @@ impl NodeHandle {
         }
         let mut waits_since = Instant::now();
         loop {
-            match self.renew_order().await? {
+            let is_overdue = waits_since.elapsed() >= self.timeout;
+            let order = match self.renew_order().await? {
+                Order::Waiting if is_overdue && self.machine.backend.has_database => {
+                    self.ask_peers().await
+                }
+                order => order,
+            };
+            match order {
                 Order::Done => return Ok(self.machine.version),
                 Order::Working => waits_since = Instant::now(),
-                Order::Waiting if waits_since.elapsed() >= self.timeout => break,
+                Order::Waiting if is_overdue => break,
                 Order::Waiting => {}
             }
             sleep(POLL).await;
@@ -66,6 +84,37 @@ impl NodeHandle {
             Err(Error::TimedOut) if is_working() => Ok(Order::Working),
             result => result?.map_err(|it| self.explain(it)),
         }
+    }
+
+    /// Looks for a server that runs the steps, or has just done so. Such a server sends no reports, but still has a status.
+    async fn ask_peers(&self) -> Order {
+        let own = self.status();
+        for member in own
+            .members
+            .iter()
+            .filter(|it| it.id != own.id && !it.is_witness)
+        {
+            let Some(PeerStatus { version, problems }) = self.status_of(member.id).await else {
+                continue;
+            };
+            if own.version < version && version == self.machine.version {
+                return Order::Done;
+            }
+            if problems.iter().any(|it| it.known_kind() == Kind::LongWork) {
+                return Order::Working;
+            }
+        }
+        Order::Waiting
+    }
+
+    async fn status_of(&self, id: u64) -> Option<PeerStatus> {
+        let peers = self.peers.clone();
+        let ask = task(async move {
+            let mut session = connect(&peers, id).await.ok()?;
+            let report: NodeReport = session.request(Request::Node, REPORT_TIMEOUT).await.ok()?;
+            serde_json::from_value(report.status?).ok()
+        });
+        self.peers.links.runtime().spawn(ask).await.ok()?
     }
 
     /// Adds the reason for a rejected step, if this node has one.
