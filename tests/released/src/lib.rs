@@ -7,6 +7,7 @@
 //! | [`sqlite`] | the same with a database |
 //! | [`servers`] | three such stores |
 //! | [`witness`] | two such stores and their witness |
+//! | [`transfer`] | a database on its way to a new member |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
 //! | [`witness_board`] | a flash image of a witness |
@@ -26,5 +27,6 @@ pub mod servers;
 pub mod service;
 pub mod sqlite;
 pub mod text;
+pub mod transfer;
 pub mod witness;
 pub mod witness_board;

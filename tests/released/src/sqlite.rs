@@ -74,16 +74,20 @@ pub async fn describe<D: Shown>(directory: &Path) -> Result<String> {
     let mut text = String::new();
     for (what, number) in [("stored", 100), ("after another write, and a restart", 101)] {
         let service = Service::<Sqlite<D>>::builder(1, directory).start().await?;
-        let rows = format!(
-            "SELECT group_concat({}, ' ' ORDER BY rowid) FROM numbers",
-            D::ROW
-        );
-        let rows: String = service
-            .read(move |db| db.query_one(&rows, [], |row| row.get(0)))
-            .await??;
+        let rows = rows(&service).await?;
         text += &format!("{what}\n  {rows}\n");
         service.write(number).await?;
         service.shutdown().await?;
     }
     Ok(text)
+}
+
+/// Returns all rows as text, in the order of their writes.
+pub(crate) async fn rows<D: Shown>(service: &Service<Sqlite<D>>) -> Result<String> {
+    let sql = format!(
+        "SELECT group_concat({}, ' ' ORDER BY rowid) FROM numbers",
+        D::ROW
+    );
+    let rows = service.read(move |db| db.query_one(&sql, [], |row| row.get(0)));
+    Ok(rows.await??)
 }

@@ -6,7 +6,7 @@ use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
 use raftbare_released::{
-    applications, boards, server, servers, service, sqlite, witness, witness_board,
+    applications, boards, server, servers, service, sqlite, transfer, witness, witness_board,
 };
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
@@ -62,6 +62,9 @@ const DATABASES: &[(&str, &[&str])] = &[
     ("0.1.5/sqlite/sealed", &["sqlite"]),
 ];
 const MIGRATED: &str = "0.1.5/sqlite/migrated";
+
+/// The bytes that a donor has sent to a new member, and the donor's data directory.
+const TRANSFER: &str = "0.1.6/transfer/with-log";
 
 /// The stores of three servers.
 const PEERS: &str = "0.1.5/servers/peers";
@@ -285,6 +288,18 @@ async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> 
 }
 
 #[tokio::test]
+async fn a_node_joins_with_a_copy_and_the_entries_after_it() -> anyhow::Result<()> {
+    let (from, copy) = (directory().join(TRANSFER), tempfile::tempdir()?);
+    unpack_directory(&from.with_extension("store"), &copy.path().join("1/store"))?;
+    let database = unpack(&from.with_extension("sqlite.gz"))?;
+    std::fs::write(copy.path().join("1/state.sqlite"), database)?;
+    let recorded = unpack(&from.with_extension("bin.gz"))?;
+    let found = transfer::describe(copy.path(), recorded).await?;
+    compare(&format!("{TRANSFER}.txt"), &found);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_witness_keeps_its_grant_and_its_servers_go_on() -> anyhow::Result<()> {
     let (from, copy) = (
         directory().join(format!("{GRANTED}.store")),
@@ -441,7 +456,13 @@ fn every_released_file_is_in_a_table() {
         .chain(scenarios)
         .chain(recordings)
         .chain(databases)
+        .chain(forms(TRANSFER, &["bin.gz", "sqlite.gz", "txt"]))
         .chain(npm)
+        // `wasm/js/test/released.test.mjs` tests these.
+        .chain(forms("0.1.6/npm/reject-on-error", &["json.gz", "txt"]))
+        .chain(forms("0.1.6/npm/checksum", &["bin", "txt"]))
+        // And `embedded-example/src/link/router/hellos.rs` this.
+        .chain(forms("0.1.6/link/hellos", &["bin"]))
         .collect();
     let there = released().expect("the directory can be read").into_iter();
     // The directory of a log belongs to the text beside it.

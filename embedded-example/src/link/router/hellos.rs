@@ -110,3 +110,63 @@ impl<const PORTS: usize> Router<PORTS> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec::Vec;
+
+    use embassy_time::Instant;
+
+    use super::*;
+    use crate::link::LinkState;
+    use crate::link::frame::MAX_WIRE;
+
+    /// Three hellos of node 2: after its boot, while it hears nobody, and when it hears node 1.
+    const RELEASED: &[u8] = include_bytes!("../../../../tests/released/0.1.6/link/hellos.bin");
+    const NONCE: u16 = 0x1234;
+    const LABEL: u16 = 0x5678;
+
+    fn sent(router: &mut Router<2>) -> Vec<u8> {
+        let (mut bytes, mut wire) = (Vec::new(), [0; MAX_WIRE]);
+        while let Some(frame) = router.next(0) {
+            let len = frame.encode(&mut wire);
+            bytes.extend(&wire[..len]);
+        }
+        bytes
+    }
+
+    fn receive(router: &mut Router<2>, bytes: &[u8]) {
+        for &byte in bytes {
+            assert!(router.receive(0, byte, Instant::MIN).is_none());
+        }
+        router.tick();
+    }
+
+    #[test]
+    fn the_released_hellos_are_sent() {
+        let (mut neighbour, mut router) = (Router::new(1, 0), Router::new(2, NONCE));
+        router.set_label(LABEL);
+        let mut bytes = sent(&mut router);
+        neighbour.send_hellos();
+        for input in [Vec::new(), sent(&mut neighbour)] {
+            receive(&mut router, &input);
+            router.send_hellos();
+            bytes.extend(sent(&mut router));
+        }
+        assert_eq!(bytes, RELEASED);
+    }
+
+    #[test]
+    fn the_released_hellos_are_understood() {
+        let listen = |id, nonce| {
+            let mut router = Router::new(id, nonce);
+            (0..=PATIENCE).for_each(|_| receive(&mut router, RELEASED));
+            router
+        };
+        assert_eq!(listen(1, 0).label_of(2), Some(LABEL));
+        assert_eq!(listen(1, 0).wiring().links[0], LinkState::Up(Some(2)));
+        assert_eq!(listen(3, 0).wiring().links[0], LinkState::OneWay(2));
+        assert_eq!(listen(2, NONCE).wiring().links[0], LinkState::Loopback);
+        assert!(listen(2, 0).wiring().has_duplicate_id);
+    }
+}

@@ -12,6 +12,7 @@ mod server;
 mod servers;
 mod service;
 mod sqlite;
+mod transfer;
 mod wires;
 mod witness;
 mod witness_board;
@@ -22,7 +23,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 10] = [
+const KINDS: [&str; 11] = [
     "applications",
     "boards",
     "recordings",
@@ -31,6 +32,7 @@ const KINDS: [&str; 10] = [
     "servers",
     "service",
     "sqlite",
+    "transfer",
     "witness",
     "witness-board",
 ];
@@ -63,6 +65,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("service") {
         runtime.block_on(service::write(directory))?;
+    }
+    if is_wanted("transfer") {
+        runtime.block_on(transfer::write(directory))?;
     }
     if is_wanted("witness") {
         runtime.block_on(witness::write(directory))?;

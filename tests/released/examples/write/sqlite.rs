@@ -100,7 +100,7 @@ async fn imported(programs: &Programs, to: &Path) -> Result<()> {
     )?)
 }
 
-fn pack_database(data_dir: &Path, to: &Path, endings: &[&str]) -> Result<()> {
+pub(crate) fn pack_database(data_dir: &Path, to: &Path, endings: &[&str]) -> Result<()> {
     for ending in endings {
         let bytes = fs::read(data_dir.join("state").with_extension(ending))?;
         files::pack(&to.with_extension(format!("{ending}.gz")), &bytes)?;

@@ -28,7 +28,13 @@ const README: &str = "embedded-example/README.md";
 /// The packages with programs for the Pico. The Pico 2 has the same sources.
 const PICO: [&str; 4] = ["pico", "pico-pump", "pico-junction", "pico-tank"];
 /// The boards without an emulator, and the firmware that logs through a debug probe. Each has a package of its name.
-const CHECKED: [&str; 4] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re", "pico-defmt"];
+const CHECKED: [&str; 5] = [
+    "esp32-c3",
+    "nrf52840-dk",
+    "nucleo-g474re",
+    "nucleo-pump",
+    "pico-defmt",
+];
 
 /// The libraries of the boards hold only bitcode, so linking generates all code of a program. These flags do that fast.
 const LINK: [&str; 4] = [

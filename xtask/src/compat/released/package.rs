@@ -36,13 +36,15 @@ const PID_LOCK_TEST: &str = "one process at a time";
 
 /// The tests for the examples that need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &[&str]); 13] = [
+const EXAMPLES: [(&str, &[&str]); 15] = [
     ("booking.test.mjs", &["booking.html", "booking.mjs", "seats.js"]),
     ("client.test.mjs", &["poll.html"]),
     ("frameworks.test.mjs", &["frameworks/seats.ts", "frameworks/react/App.tsx", "frameworks/svelte/App.svelte", "frameworks/vue/App.vue"]),
+    ("frameworks.test.mjs", &["frameworks/react/App.test.tsx", "frameworks/svelte/Seats.svelte"]),
     ("members-example.test.mjs", &["members.mjs"]),
     ("recipes.test.mjs", &["server.mjs"]),
     ("recipes-browser.test.mjs", &["tabs.html", "tabs.js"]),
+    ("recipes-browser.test.mjs", &["visualizer.html", "visualizer.js"]),
     ("ring-browser.test.mjs", &["ring/Ring.jsx", "ring/Ring.svelte", "ring/Ring.vue", "ring/places.js", "ring/ring.css"]),
     ("service-browser.test.mjs", &["list.html"]),
     ("service-browser.test.mjs", &["shared-list.html"]),

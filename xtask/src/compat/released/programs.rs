@@ -26,7 +26,7 @@ type Check = fn(&mut Command) -> Result<()>;
 
 /// The examples of all releases: name, source and check.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, Check); 20] = [
+const EXAMPLES: [(&str, &str, Check); 21] = [
     ("counter", "core/examples/counter.rs", examples::counter),
     ("three_nodes", "core/examples/three_nodes.rs", examples::three_nodes),
     ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
@@ -35,6 +35,7 @@ const EXAMPLES: [(&str, &str, Check); 20] = [
     ("shop", "core/server/examples/shop/main.rs", |it| shop::test(it.get_program().as_ref(), working_directory(it)?)),
     ("witness", "core/witness/src/main.rs", witness),
     ("decode", "embedded-example/examples/decode.rs", decode),
+    ("durable", "embedded-example/examples/durable/main.rs", run),
     ("junction", "embedded-example/examples/junction/main.rs", run),
     ("locks", "embedded-example/examples/locks/main.rs", run),
     ("minimal", "embedded-example/examples/minimal.rs", run),
@@ -51,7 +52,7 @@ const EXAMPLES: [(&str, &str, Check); 20] = [
 
 const SCENARIO: &str = "tests/released/0.1.0/scenarios/page.txt";
 
-/// The READMEs with programs. The example `locks` of the server is the program in the first README.
+/// The READMEs with programs. Up to 0.1.5, the first README has the example `locks` of the server.
 const READMES: [(&str, &str); 4] = [
     ("readme", "README.md"),
     ("core_readme", "core/README.md"),
@@ -142,6 +143,12 @@ impl Programs<'_> {
                 let (text, output, check): (_, _, Check) = if block.contains("#[tokio::main]") {
                     server = readme::with_any_ports(block)?;
                     (server.clone(), Output::Program, three_servers)
+                } else if block.contains("cli::main") {
+                    block.clone_into(&mut server);
+                    (server.clone(), Output::Program, three_peers)
+                } else if block.contains("check_store(") {
+                    // This fragment calls the reader's own functions.
+                    continue;
                 } else if block.starts_with("#[test]") {
                     (format!("{server}{block}"), Output::Tests, one_seed)
                 } else if block.contains("fn main(") {
@@ -236,6 +243,23 @@ fn three_servers(command: &mut Command) -> Result<()> {
     readme::run(command.get_program().as_ref(), working_directory(command)?)
 }
 
+/// Three nodes of a binary with `cli::main` become a healthy cluster.
+fn three_peers(command: &mut Command) -> Result<()> {
+    let _nodes = start_peers(command, &[])?;
+    run(&mut again(command, &["wait", "--data-dir", "1"])?)
+}
+
+/// Starts three nodes in the data directories 1 to 3, and gives `command` their peer list.
+fn start_peers(command: &mut Command, flags: &[&str]) -> Result<[Node; 3]> {
+    let peers = [(); 3].map(|()| raftbare_ports::address());
+    command.env("RAFTBARE_PEERS", peers.join(","));
+    let start = |dir, peer: usize| {
+        let mut serve = again(command, &["serve", "--data-dir", dir])?;
+        Node::start(serve.args(flags).args(["--address", &peers[peer]]))
+    };
+    Ok([start("1", 0)?, start("2", 1)?, start("3", 2)?])
+}
+
 /// Simulations are slow without optimisation.
 fn one_seed(command: &mut Command) -> Result<()> {
     run(command.env("RAFTBARE_SEED", "1"))
@@ -265,13 +289,7 @@ fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
 
 /// Three nodes with SQLite take a job, and a worker gets it.
 fn jobs(command: &mut Command) -> Result<()> {
-    let peers = [(); 3].map(|()| raftbare_ports::address());
-    command.env("RAFTBARE_PEERS", peers.join(","));
-    let start = |dir, peer: usize| {
-        let mut serve = again(command, &["serve", "--sqlite", "--data-dir", dir])?;
-        Node::start(serve.args(["--address", &peers[peer]]))
-    };
-    let _nodes = [start("1", 0)?, start("2", 1)?, start("3", 2)?];
+    let _nodes = start_peers(command, &["--sqlite"])?;
     run_job(command)
 }
 

@@ -1,0 +1,56 @@
+// The commands and the checksums that version 0.1.6 has written, in simulated time.
+import { Disk, ended, stop } from "./simulated.mjs";
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+import { gunzipSync } from "node:zlib";
+import { Service } from "raftbare/service";
+
+const read = (name) => readFileSync(join(process.env.RAFTBARE_ROOT, "tests/released/0.1.6/npm", name));
+const importInternal = (file) => import(new URL(file, import.meta.resolve("raftbare/service")));
+
+/** The machine lacks `rejectOnError`, so only the prefix of a stored command can reject it. */
+function replay(convert) {
+  const disk = new Disk();
+  for (const [key, row] of JSON.parse(gunzipSync(read("reject-on-error.json.gz"))))
+    disk.rows.set(key, Uint8Array.from(row));
+  const machine = { initial: [], apply: (items, text) => [...items, convert(text)] };
+  return ended(Service.start({ name: "list", store: disk.store(), machine }));
+}
+
+test("a command that an exception has rejected stays rejected", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  const service = await replay((text) => text.trim());
+  assert.match(warn.mock.calls[0].arguments[0], /an exception has rejected a command/);
+  assert.deepEqual(await ended(service.write("one more")), [...JSON.parse(read("reject-on-error.txt")), "one more"]);
+  await stop([service]);
+});
+
+test("a command that has passed at its writer is not rejected by a changed `apply`", async (t) => {
+  for (const name of ["error", "warn"]) t.mock.method(console, name, () => {});
+  for (const failing of JSON.parse(read("reject-on-error.txt"))) {
+    const started = replay((text) => (text === failing ? assert.fail() : text.trim()));
+    await assert.rejects(started, /has passed where it was written/);
+  }
+});
+
+test("a packet with a checksum is understood, and the same state gives the same packet", async (t) => {
+  t.mock.method(console, "warn", () => {});
+  const { ConsistencyCheck } = await importInternal("consistency-check.js");
+  const { MachineState } = await importInternal("machine.js");
+  const packet = Uint8Array.from(read("checksum.bin"));
+  const { from, to, cluster, state } = JSON.parse(read("checksum.txt"));
+  const run = (id, initial) => {
+    const [machine, sent] = [new MachineState({ initial, apply: (it) => it }), []];
+    const view = { id, cluster, members: [{ id: from }, { id: to }] };
+    const check = new ConsistencyCheck(machine, { send: (_, bytes) => sent.push(bytes) }, () => view);
+    check.step(state.index, { leader: from }, 0);
+    check.receive(packet);
+    check.step(state.index, { leader: from }, 1_000);
+    return { sent, problems: check.problems };
+  };
+  assert.deepEqual(run(from, state).sent, [packet]);
+  assert.deepEqual(run(to, state).problems, []);
+  assert.match(run(to, { ...state, items: [] }).problems[0], /the state differs/);
+});
