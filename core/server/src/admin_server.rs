@@ -162,7 +162,15 @@ impl AdminServer {
             Request::Skip {
                 index,
                 is_confirmed,
-            } => reply(stream, self.skip(index, is_confirmed), &mut stopping).await,
+            } => {
+                let skipped = tokio::select! {
+                    skipped = self.skip(index, is_confirmed) => skipped,
+                    stop = stopped(&mut stopping) => Err(Error::Stopped(stop).to_string()),
+                    // The tool sends nothing more, so this is the end of its connection, as after Ctrl-C.
+                    _ = stream.read_u8() => return Ok(()),
+                };
+                protocol::send(stream, &skipped).await
+            }
             Request::Interrupt { index } => {
                 protocol::send(stream, &Reply::Ok(handle.interrupt(index))).await
             }

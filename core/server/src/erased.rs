@@ -45,6 +45,7 @@ pub(crate) trait AnyEngine: Any {
     fn has_failed_step(&self) -> bool;
     fn skip_drops_later_writes(&self) -> bool;
     fn request_skip(&mut self, index: u64) -> bool;
+    fn withdraw_skip(&mut self, index: u64);
     fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle>;
     fn is_checking_steps(&self) -> bool;
     fn cancel_finalization(&mut self) -> Option<NodeId>;
@@ -92,6 +93,10 @@ impl<M: StateMachine> AnyEngine for Engine<M, Payload> {
 
     fn request_skip(&mut self, index: u64) -> bool {
         self.request_skip(index)
+    }
+
+    fn withdraw_skip(&mut self, index: u64) {
+        self.withdraw_skip(index);
     }
 
     fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle> {

@@ -88,7 +88,7 @@ mod quorum_time;
 mod receive;
 mod removal_check;
 mod replay;
-mod reports;
+pub(crate) mod reports;
 mod requests;
 mod retry;
 mod rollback;

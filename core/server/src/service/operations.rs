@@ -97,6 +97,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// command. **If a member that is down or an earlier binary has applied it, an acknowledged write is lost.** A
     /// corrected binary keeps the write. [`Status::skipped_commands`](crate::Status::skipped_commands) lists the skip.
     ///
+    /// The call waits for servers that are loading or applying their log, so stop a server that is stuck. The request ends
+    /// when the call times out or is cancelled, but a skip that is already under way can still complete.
+    ///
     /// With SQLite, you can also pass [`Status::long_command`](crate::Status::long_command). The call then interrupts that
     /// command on all servers first. It fails, and skips nothing, if a server has completed the command or cannot be reached.
     ///

@@ -1,13 +1,15 @@
 //! Mistakes in a state machine: it panics, or does not do the same on all nodes.
 
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::time::Duration;
 
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until, until_some};
 use raftbare_server::{Context, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
+use tokio::time::{sleep, timeout};
 
-use crate::numbers::{agree, assert_invalid, push, running};
+use crate::numbers::{Cluster, agree, assert_invalid, push, running};
 use crate::queries::Query;
 
 fn stalled_at<M: StateMachine + Send>(node: &Service<M>) -> Option<u64> {
@@ -70,6 +72,57 @@ async fn an_operator_skips_a_command_while_a_member_is_down() {
     );
     cluster.resume(3).await;
     assert_eq!(agree(&cluster).await, [0]);
+}
+
+/// Cancels `skip` at node 2 while the cluster has no quorum, and checks that only the next call skips the command.
+async fn assert_request_ends(skip: impl AsyncFn(&Cluster, u64)) {
+    let are_halted = |it: &Cluster| it.nodes.values().all(|it| stalled_at(it).is_some());
+    let mut cluster = running(3).await;
+    cluster.kill(3).await;
+    tokio::select! {
+        _ = cluster[1].write((1, "panic at 1 2 3".into())) => panic!("apply is halted"),
+        () = until("both nodes are halted", || are_halted(&cluster)) => {}
+    }
+    cluster.kill(1).await;
+    until("nobody leads", || cluster[2].status().leader.is_none()).await;
+    let index = stalled_at(&cluster[2]).unwrap();
+    let call = timeout(Duration::from_millis(300), skip(&cluster, index));
+    assert!(call.await.is_err());
+
+    cluster.resume(1).await;
+    cluster.resume(3).await;
+    let is_skipped = || !cluster[2].status().skipped_commands.is_empty();
+    until("all nodes are at the command", || {
+        are_halted(&cluster) || is_skipped()
+    })
+    .await;
+    // The nodes report twice in this time.
+    sleep(Duration::from_secs(1)).await;
+    assert!(!is_skipped());
+    cluster[2].skip_command(index).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_skip_request_ends_with_its_call() {
+    assert_request_ends(async |cluster, index| drop(cluster[2].skip_command(index).await)).await;
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_skip_request_ends_with_the_connection_of_the_admin_tool() {
+    use raftbare_server::internal::frames::{read_frame, write_frame};
+
+    assert_request_ends(async |cluster, index| {
+        let socket = tokio::net::UnixStream::connect(cluster.path("2/admin.sock"));
+        let mut socket = socket.await.unwrap();
+        let request = format!(r#"{{"command":"skip","index":{index},"is_confirmed":true}}"#);
+        read_frame(&mut socket, 1_000).await.unwrap();
+        write_frame(&mut socket, request.as_bytes(), 1_000)
+            .await
+            .unwrap();
+        read_frame(&mut socket, 1_000).await.unwrap();
+    })
+    .await;
 }
 
 /// Whether the binary of [`Fragile`] has the bug.

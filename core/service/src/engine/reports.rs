@@ -155,6 +155,8 @@ pub(crate) struct Reports {
     next_poll_ms: u64,
     /// Whether session expiry needs reports.
     pub(crate) is_wanted: bool,
+    /// The number of callers that wait for `skip_request`.
+    pub(crate) skip_callers: u8,
     /// This field and the next three are the stored parts of this node's own [`Report`].
     pub(crate) skip_request: u64,
     pub(crate) checksum: Checksum,
@@ -196,8 +198,7 @@ impl Reports {
         self.received
             .retain(|it| now_ms < it.expires_ms && node.config().contains(it.sender));
         if !(is_needed || self.is_wanted) {
-            self.rounds = 0;
-            self.next_poll_ms = 0;
+            self.restart_polling();
             return false;
         }
         // Without a leader, this node may be the one that is cut off, so the silence of others must not count.
@@ -207,6 +208,12 @@ impl Reports {
             self.next_poll_ms = now_ms.saturating_add(Self::POLL_MS);
         }
         is_due
+    }
+
+    /// Returns to the idle state, so that the silence of a member counts only after new polls.
+    pub(crate) fn restart_polling(&mut self) {
+        self.rounds = 0;
+        self.next_poll_ms = 0;
     }
 
     /// Returns whether each member has had time to respond.

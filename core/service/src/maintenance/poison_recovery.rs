@@ -19,10 +19,12 @@
 //!   Witnesses apply nothing, and are not asked. A command that a server cannot decode needs a request.
 //! - The leader's whole log is committed, and has no configuration after the command, because a former member does not report.
 //!
-//! Otherwise an operator can **[request](Engine::request_skip)** the skip. The leader then requires all of these:
+//! Otherwise an operator can **[request](Engine::request_skip)** the skip. Until the request is
+//! [withdrawn](Engine::withdraw_skip), the leader proposes the skip as soon as all of these hold:
 //!
-//! - All servers have reported, or have had time to.
-//! - No server that reports has applied the command.
+//! - All servers have reported, or have had time to in this term.
+//! - Each server that reports is halted at the command or before it, or is receiving the leader's snapshot. A low applied
+//!   index is not enough: a server that is loading its own snapshot or replaying its log can have acknowledged the command.
 //! - The skip [drops no later writes](Engine::skip_drops_later_writes) of the same session.
 //!
 //! # Whether an acknowledged write can be lost
@@ -53,8 +55,9 @@ use raftbare::replica::Payload;
 use raftbare::{LogEntry, LogIndex, LogPosition, NodeId, Term};
 
 use crate::driver::command_at;
-use crate::driver::{Fault, Stall};
+use crate::driver::{Fault, ReplicatedState as _, Stall};
 use crate::engine::Engine;
+use crate::engine::reports::Report;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 use crate::state::replicated::Replicated;
@@ -78,8 +81,8 @@ pub struct PoisonRecovery {
 /// | State | Fields | Next state |
 /// |---|---|---|
 /// | none | `index` is 0 | searching, when apply halts at a command |
-/// | searching | `proposed` is not the current term | proposed, when this node leads and [may skip](Self::may_skip) |
-/// | proposed | `proposed` is the current term | searching, in the next term, because the entry can be lost |
+/// | searching | `is_proposed` is not set | proposed, when this node leads and [may skip](Self::may_skip) |
+/// | proposed | `is_proposed` is set | searching, in the next term, because the entry can be lost |
 ///
 /// A committed skip entry ends the incident in both of the last two states, and a halt at another command begins a new
 /// incident. If apply resumes with a donor's state, the fields stay, so they count only while apply is halted at `index`.
@@ -93,8 +96,10 @@ struct Incident {
     searched: u64,
     /// Whether the searched entries include a configuration.
     has_membership_changed: bool,
-    /// The term in which this node has proposed to skip the command.
-    proposed: Option<Term>,
+    /// The term of the last step.
+    term: Option<Term>,
+    /// Whether this node has proposed in that term to skip the command.
+    is_proposed: bool,
 }
 
 /// The header of a write in the log.
@@ -206,7 +211,7 @@ impl Incident {
         debug_assert!(self.searched >= self.index);
         debug_assert!(
             self.index != 0
-                || (self.searched == 0 && !self.has_membership_changed && self.proposed.is_none())
+                || (self.searched == 0 && !self.has_membership_changed && !self.is_proposed)
         );
     }
 
@@ -225,6 +230,11 @@ impl Incident {
                 ..Self::default()
             };
         }
+        if self.term.replace(term) != Some(term) {
+            self.is_proposed = false;
+            // A member that was silent before an election can be one of its voters.
+            engine.reports.restart_polling();
+        }
         let has_skip_entry = self.search_skip_entry(engine);
         if has_skip_entry && let Some((_, payload)) = command_at(engine.replica(), index) {
             let payload = payload.clone();
@@ -233,10 +243,10 @@ impl Incident {
             state.skip(index, payload.as_ref());
             // After this snapshot, a restart no longer replays the command.
             engine.driver.save_soon();
-        } else if engine.is_leader() && self.proposed != Some(term) && self.may_skip(engine) {
+        } else if engine.is_leader() && !self.is_proposed && self.may_skip(engine) {
             let time_ms = engine.time_ms(now_ms);
             let ticket = Entry::Skip { time_ms, index }.propose(engine.replica_mut());
-            self.proposed = ticket.map(|_| term);
+            self.is_proposed = ticket.is_some();
         }
     }
 
@@ -268,7 +278,11 @@ impl Incident {
         if is_requested {
             // The operator accepts the loss of this command, but not of others. A member that has applied it is a donor.
             return (has_all_reports || engine.reports.has_waited())
-                && reports().all(|it| it.applied < self.index)
+                && own_report.applied < self.index
+                && engine
+                    .reports
+                    .iter()
+                    .all(|(id, it)| self.lacks_command(engine, id, it))
                 && !engine.skip_drops_later_writes();
         }
         // Only a server that has applied a command can have acknowledged it. A former member does not report, so the
@@ -278,6 +292,20 @@ impl Incident {
             && !self.has_membership_changed
             && has_all_reports
             && reports().all(|it| it.never_applied == self.index)
+    }
+
+    /// Returns whether a member's state lacks the command, and will not regain it from that member's own store.
+    fn lacks_command<M: RawMachine, P: Payload>(
+        &self,
+        engine: &Engine<M, P>,
+        id: NodeId,
+        report: &Report,
+    ) -> bool {
+        // A replay also halts at a command that is skipped already, but only until it has found the skip entry.
+        let is_lasting = |it: Stall| it.index <= self.index && !engine.replicated().skips(it.index);
+        // The log of such a member ends before this leader's snapshot, and therefore before the command.
+        let needs_snapshot = engine.replica().snapshot_progress(id).is_some();
+        report.applied < self.index && (report.stall.is_some_and(is_lasting) || needs_snapshot)
     }
 }
 
@@ -356,13 +384,32 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Asks the leader to skip the command at this index. Returns `false`, and does nothing, unless this node is halted
     /// at that command.
     ///
-    /// **The command is lost even if it was acknowledged.**
+    /// **The command is lost even if it was acknowledged.** So [withdraw](Self::withdraw_skip) the request when its caller
+    /// stops waiting: otherwise it takes effect whenever the members that have applied the command are down.
     pub fn request_skip(&mut self, index: u64) -> bool {
         let is_halted = self.skippable().is_some_and(|it| it.index == index);
         if is_halted {
-            self.reports.skip_request = index;
+            let reports = &mut self.reports;
+            if reports.skip_request != index {
+                (reports.skip_request, reports.skip_callers) = (index, 0);
+            }
+            reports.skip_callers = reports.skip_callers.saturating_add(1);
         }
         is_halted
+    }
+
+    /// Ends one successful call of [`request_skip`](Self::request_skip). A skip that the leader proposes before it learns
+    /// of this can still be committed.
+    pub fn withdraw_skip(&mut self, index: u64) {
+        if self.reports.skip_request != index {
+            return;
+        }
+        self.reports.skip_callers = self.reports.skip_callers.saturating_sub(1);
+        if self.reports.skip_callers == 0 {
+            self.reports.skip_request = 0;
+            // The leader acts on the last report that it has.
+            self.report_to_all(false);
+        }
     }
 
     /// Returns the donors: the members whose state this node can adopt to resume apply.

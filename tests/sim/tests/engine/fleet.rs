@@ -12,6 +12,8 @@ use raftbare_sim::service::cluster::{Binary, Cluster, Config, bytes_of};
 pub(crate) const POISON: u8 = 99;
 /// Every binary panics at this kind.
 pub(crate) const FATAL: u8 = 2 * POISON;
+/// A binary that panics at [`POISON`] cannot decode this command, which has the number 7.
+pub(crate) const UNREADABLE: [u8; 3] = [0, 7, POISON];
 
 pub(crate) type Downgrade = fn(&[u8]) -> Option<Vec<u8>>;
 
@@ -43,6 +45,9 @@ impl RawMachine for Notes {
         context: &Context,
         answer: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
+        if command == UNREADABLE && self.1.panics {
+            return Err(FormatError);
+        }
         // A binary knows nothing of later versions.
         let note = [command[1], context.version.min(self.1.version) as u8];
         self.0.push(note);

@@ -5,7 +5,7 @@ use raftbare::replica::Problem;
 use raftbare_service::engine::{ClientWrite, Error};
 use raftbare_sim::service::cluster::Binary;
 
-use crate::fleet::{FATAL, Fleet, POISON, version};
+use crate::fleet::{FATAL, Fleet, POISON, UNREADABLE, version};
 
 const BAD: Binary = Binary {
     version: 0,
@@ -71,6 +71,73 @@ fn a_member_that_has_applied_a_skipped_command_takes_the_state_of_another() {
     fleet.host(1).process = cut_off;
     assert!(fleet.settle().is_empty());
     assert_eq!(fleet.adoptions, 1);
+}
+
+#[test]
+fn a_skip_request_lasts_until_its_last_caller_has_withdrawn() {
+    for (callers, result) in [(1, Err(Error::TimedOut)), (2, Ok(0))] {
+        let mut fleet = Fleet::new([BAD; 3]);
+        fleet.settle();
+        fleet.crash(3);
+        fleet.begin(1, POISON, 0).unwrap();
+        fleet.pass(500);
+        let index = stalled_at(&fleet, 2);
+        (0..callers).for_each(|_| assert!(fleet.engine(2).request_skip(index)));
+        // The leader learns of the request, and still waits for node 3.
+        fleet.pass(500);
+        fleet.engine(2).withdraw_skip(index);
+        assert_eq!(fleet.write(1, 0, 1), result);
+    }
+}
+
+/// Nodes 1 and 2 have acknowledged a command at which node 3 is halted. They restart while node 3 requests the skip.
+fn assert_kept_through_restarts(load_ms: u64) {
+    let mut fleet = Fleet::with([version(0), version(0), BAD], |it| it.load_ms = load_ms);
+    for _ in 0..20 {
+        fleet.write(1, 0, 0).unwrap();
+    }
+    let request = fleet.call(1, |it, now_ms| it.write(UNREADABLE.into(), now_ms));
+    fleet.answer(1, request.unwrap()).unwrap();
+    fleet.pass(5_000);
+    let index = fleet.engine(3).stall().unwrap().index;
+    assert!(fleet.engine(3).request_skip(index));
+    // Only a leader that is halted proposes a skip.
+    let has_halted_node_led = (0..10).any(|_| {
+        (1..=2).for_each(|id| fleet.crash(id));
+        fleet.pass(3_000);
+        (1..=2).for_each(|id| fleet.start(id));
+        while fleet.leader().is_none() {
+            fleet.pass(1);
+        }
+        let leader = fleet.leader();
+        fleet.pass(load_ms + 3_000);
+        leader == Some(3)
+    });
+    assert!(has_halted_node_led);
+    fleet.deploy(3, version(0));
+    fleet.pass(load_ms);
+    assert_eq!(fleet.settle().last(), Some(&[7, 0]));
+}
+
+#[test]
+fn a_member_that_is_loading_its_snapshot_prevents_a_requested_skip() {
+    assert_kept_through_restarts(4_000);
+}
+
+#[test]
+fn a_new_leader_asks_the_members_before_a_requested_skip() {
+    assert_kept_through_restarts(0);
+}
+
+#[test]
+fn a_member_that_is_halted_at_an_earlier_command_allows_a_requested_skip() {
+    let mut fleet = Fleet::new([version(0), version(0), BAD]);
+    let request = fleet.call(1, |it, now_ms| it.write(UNREADABLE.into(), now_ms));
+    fleet.answer(1, request.unwrap()).unwrap();
+    assert_eq!(fleet.write(1, FATAL, 0), Err(Error::TimedOut));
+    let index = stalled_at(&fleet, 2);
+    assert!(fleet.engine(2).request_skip(index));
+    assert_eq!(fleet.write(1, 0, 1), Ok(0));
 }
 
 /// Checks that no node gets past the command, and that a corrected binary brings it back.

@@ -36,7 +36,7 @@ impl NodeHandle {
         let is_repeated = self.running.was_interrupted(index);
         let is_interrupted =
             self.interrupt(index) && self.interrupt_others(index, is_repeated).await?;
-        if is_interrupted {
+        let _request = if is_interrupted {
             let halted = Problem::CommandPanicked { index };
             self.wait_for(|it| is_past(it) || it.problems.contains(&halted))
                 .await
@@ -47,13 +47,14 @@ impl NodeHandle {
                     )),
                     error => error,
                 })?;
-            // The cluster may have skipped the command by itself.
-            if let Err(error) = self.request_skip(index).await
-                && !is_past(&self.status())
-            {
-                return Err(error);
+            match self.request_skip(index).await {
+                // The cluster has skipped the command by itself.
+                Err(_) if is_past(&self.status()) => None,
+                request => Some(request?),
             }
-        }
+        } else {
+            None
+        };
         self.wait_for(is_past).await?;
         let status = self.status();
         match status.skipped_commands.contains(&index) || (is_interrupted && status.applied < index)

@@ -1,8 +1,26 @@
 //! Skips a poison command.
 
+use std::sync::Arc;
+
 use super::NodeHandle;
-use crate::inbox::VisitContext;
+use crate::inbox::{InboxSender, Input, VisitContext};
 use crate::{Error, Problem};
+
+/// A request that the engine has accepted. Dropping it withdraws the request, which therefore ends with a cancelled call too.
+#[must_use]
+pub(super) struct SkipRequest {
+    inbox: InboxSender,
+    index: u64,
+}
+
+impl Drop for SkipRequest {
+    fn drop(&mut self) {
+        let index = self.index;
+        let withdraw = move |it: VisitContext<'_>| it.engine.withdraw_skip(index);
+        // A node that has stopped has no requests.
+        let _ = self.inbox.send(Input::Visit(Box::new(withdraw)));
+    }
+}
 
 impl NodeHandle {
     /// See [`Service::skip_command`](crate::Service::skip_command).
@@ -10,7 +28,7 @@ impl NodeHandle {
         if self.can_interrupt(index) {
             return self.interrupt_and_skip(index).await;
         }
-        self.request_skip(index).await?;
+        let _request = self.request_skip(index).await?;
         // After a rebuild, a node can be halted at a command that it has applied before.
         let halts = [
             Problem::CommandPanicked { index },
@@ -22,12 +40,15 @@ impl NodeHandle {
         .await
     }
 
-    pub(super) async fn request_skip(&self, index: u64) -> Result<(), Error> {
+    pub(super) async fn request_skip(&self, index: u64) -> Result<SkipRequest, Error> {
+        // A node that is blocked can get to the request long after this call has ended.
+        let call = Arc::new(());
+        let (caller, inbox) = (Arc::downgrade(&call), self.inbox.clone());
         let skip = move |it: VisitContext<'_>| {
             check_skip(&it, index)?;
-            let is_requested = it.engine.request_skip(index);
+            let is_requested = caller.strong_count() > 0 && it.engine.request_skip(index);
             is_requested
-                .then_some(())
+                .then(|| SkipRequest { inbox, index })
                 .ok_or_else(|| not_skippable(index))
         };
         self.on_node(skip).await

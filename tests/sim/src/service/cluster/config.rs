@@ -15,8 +15,10 @@ pub struct Config {
     pub binary: Binary,
     /// How many milliseconds pass on the host's clock in a simulated second.
     pub clock_rate: u64,
-    /// The time to store a batch. Other jobs take no time.
+    /// The time to store a batch.
     pub disk_ms: u64,
+    /// The time to load a snapshot. Other jobs take no time.
+    pub load_ms: u64,
     /// Every job takes a random time up to `disk_ms` instead, so jobs overtake each other.
     pub has_disk_jitter: bool,
     /// Storing a batch fails.
@@ -48,6 +50,7 @@ impl Default for Config {
             binary: Binary::default(),
             clock_rate: 1_000,
             disk_ms: 0,
+            load_ms: 0,
             has_disk_jitter: false,
             is_disk_full: false,
             lacks_store: false,

@@ -336,6 +336,7 @@ impl<M: RawMachine + Default> Process<M> {
             let duration_ms = match job {
                 _ if config.has_disk_jitter => Some(random.between(0, config.disk_ms)),
                 Job::Store(_) => None,
+                Job::Load(_) => Some(config.load_ms),
                 _ => Some(0),
             };
             self.jobs.push(RunningJob {

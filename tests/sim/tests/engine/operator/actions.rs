@@ -192,6 +192,9 @@ impl World {
                 self.histories[history]
                     .skipped
                     .extend(command.and_then(|it| number_in(it.1)));
+                if is_accepted {
+                    self.wait_for_skip(self.id(at), index);
+                }
                 is_accepted
             }
             // A follower forwards this request.
@@ -216,6 +219,20 @@ impl World {
         };
         self.pass(300);
         is_accepted
+    }
+
+    /// Waits for up to ten seconds, as `skip` does. The request ends with that command.
+    fn wait_for_skip(&mut self, id: u64, index: u64) {
+        for _ in 0..100 {
+            let stall = self.cluster.running(id).and_then(|it| it.engine.stall());
+            if stall.is_none_or(|it| it.index != index) {
+                break;
+            }
+            self.pass(100);
+        }
+        if self.cluster.running(id).is_some() {
+            self.cluster.engine(id).withdraw_skip(index);
+        }
     }
 
     fn deploy(&mut self, machine: usize, binary: Binary) -> Outcome {
