@@ -22,6 +22,7 @@ use crate::util::checksum::checksum;
 use crate::util::lock::lock;
 use crate::util::resumable::Resumable;
 
+mod attempts;
 mod connection;
 mod nodes;
 mod queries;
@@ -136,6 +137,8 @@ impl<M: StateMachine> Client<M> {
     }
 
     /// Sets the timeout of each request, including its retries. Default: 10 seconds.
+    ///
+    /// A write that opens a session is retried for at most an hour, including any time that this machine sleeps.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;

@@ -36,7 +36,7 @@ pub enum Error {
     /// Backpressure: too many requests are queued at this node. The command was not sent.
     Busy,
     /// No response arrived in time. The cluster may have lost its quorum, or a [`Client`](crate::Client) may be unable to
-    /// reconnect.
+    /// reconnect. A write also ends this way if one attempt has no response and a node refuses the retry.
     TimedOut,
     /// This node has stopped. The [`Stop`] is also the error's [`source`](std::error::Error::source).
     Stopped(Stop),

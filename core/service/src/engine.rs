@@ -320,7 +320,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Like [`write`](Self::write), for a remote client that has its own session, and retries until it has the
-    /// response.
+    /// response. The engine does not know of the client's earlier attempts, so a refusal says nothing about their outcome.
     pub fn write_for_client(
         &mut self,
         write: ClientWrite,

@@ -30,8 +30,8 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 /// | `Busy` | no | try again later |
 /// | `NeedsVersion` | no | install the new firmware on all boards |
 /// | `Outdated` | no | install the new firmware on this board |
-/// | `StateTooLong` | no, unless it was sent to the leader twice | remove data from the state |
-/// | `Panicked` | the same | correct the firmware: see [`Status::panic`](super::Status::panic) |
+/// | `StateTooLong` | no | remove data from the state |
+/// | `Panicked` | no | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and use a new node ID |
 /// | `Stopped` | unknown | see [`Stop`] |
@@ -48,7 +48,7 @@ pub enum Error {
     Busy,
     /// The command would make the state grow beyond its [limits](super::Usage). Other commands still work.
     StateTooLong,
-    /// No response has arrived in time. Perhaps no majority of the nodes is up.
+    /// No response has arrived in time, perhaps because no majority of the nodes is up. Or the leader has refused a retry.
     TimedOut,
     /// This node has stopped.
     Stopped(Stop),

@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
+use super::attempts::Attempts;
 use super::connection::{Connection, Responder};
 use crate::Error;
 use crate::net::address::{self, Address};
@@ -94,11 +95,12 @@ impl Nodes {
 
     /// Sends a request, with retries and failover, for at most `limit`.
     ///
-    /// `request` builds the request for each attempt from the incarnation of the target node.
-    pub(super) async fn send_request(
+    /// `request` builds the request for each attempt from the incarnation of the target node. If it returns `None`, the call
+    /// times out.
+    pub(super) async fn send_request<R: Into<Option<Request>>>(
         &self,
         limit: Duration,
-        request: impl FnMut(u64) -> Request,
+        request: impl FnMut(u64) -> R,
     ) -> Result<Response, Error> {
         self.send_and_decode(limit, request, |response, _| Ok(response))
             .await
@@ -106,13 +108,14 @@ impl Nodes {
 
     /// Like [`send_request`](Self::send_request), but also fails over if `decode` fails, because another node may run
     /// another version.
-    pub(super) async fn send_and_decode<T>(
+    pub(super) async fn send_and_decode<T, R: Into<Option<Request>>>(
         &self,
         limit: Duration,
-        mut request: impl FnMut(u64) -> Request,
+        mut request: impl FnMut(u64) -> R,
         decode: impl Fn(Response, Responder) -> Result<T, String>,
     ) -> Result<T, Error> {
         let (mut started, mut failures) = (Instant::now(), Failures::default());
+        let mut attempts = Attempts::default();
         while started.elapsed() < limit {
             let address = lock(&self.routing).current.clone();
             let idle_timeout = failures.idle_timeout(&address);
@@ -120,7 +123,10 @@ impl Nodes {
                 let left = || limit.saturating_sub(started.elapsed());
                 let mut connection = timeout(left(), self.checkout(&address)).await??;
                 let node = connection.node;
-                let request = request(node.incarnation);
+                let Some(request) = request(node.incarnation).into() else {
+                    return Ok(None);
+                };
+                attempts.on_send(&request);
                 let result = if request.is_watch() {
                     // A long poll is no failure, so its time does not count against the limit, unless an attempt has failed.
                     let sent = Instant::now();
@@ -142,12 +148,16 @@ impl Nodes {
                 let (response, members) = result?;
                 self.release(&address, connection);
                 self.update_members(members.unwrap_or_default());
-                Ok((response, node))
+                Ok(Some((response, node)))
             };
-            let error = match attempt.await {
-                Ok((Response::Invalid(reason), _)) => return Err(Error::Invalid(reason)),
+            let Some(result) = attempt.await.transpose() else {
+                break;
+            };
+            let error = match result {
+                Ok((Response::Invalid(reason), _)) => return Err(attempts.error_for(reason)),
                 Ok((Response::Failed, _)) => io::Error::other("the node cannot answer now"),
                 Ok((Response::Excluded(reason), _)) => {
+                    attempts.on_excluded();
                     io::Error::new(ErrorKind::InvalidData, reason)
                 }
                 Ok((response, node)) => match decode(response, node) {

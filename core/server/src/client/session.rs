@@ -104,8 +104,13 @@ pub(super) struct Write {
 }
 
 impl Write {
-    /// Returns the request for the next attempt.
-    pub(super) fn request(&mut self, command: &[u8]) -> Request {
+    /// Returns the request for the next attempt, or `None` if a retry is no longer safe.
+    pub(super) fn request(&mut self, command: &[u8]) -> Option<Request> {
+        // The session of an earlier attempt can have expired while this machine slept. A retry would register that session
+        // again, and be applied a second time.
+        if self.is_opening && self.started.elapsed().is_ok_and(|it| it >= SAFE_LIFETIME) {
+            return None;
+        }
         let mut session = lock(&self.session);
         // Until a write has completed, the cluster may not know the session.
         let first_unacked = session
@@ -115,12 +120,12 @@ impl Write {
             .map_or(1, |it| *it);
         self.is_opening = first_unacked == 1;
         session.openings += usize::from(self.is_opening);
-        Request::Write {
+        Some(Request::Write {
             session: session.id,
             seq: self.seq,
             first_unacked,
             command: command.to_vec(),
-        }
+        })
     }
 
     /// Records that the write was applied, with an answer of `len` bytes.
@@ -170,6 +175,17 @@ mod tests {
         assert_eq!(slept.seq, 2);
         slept.started -= SAFE_LIFETIME;
         assert!(!slept.end_session());
+    }
+
+    #[test]
+    fn a_write_that_opens_its_session_is_not_retried_after_a_sleep() {
+        let first = Sessions::new().begin_write();
+        let second = second_write(&Sessions::new(), 1);
+        for (mut write, is_retried) in [(first, false), (second, true)] {
+            write.request(&[]);
+            write.started -= SAFE_LIFETIME;
+            assert_eq!(write.request(&[]).is_some(), is_retried);
+        }
     }
 
     #[test]

@@ -4,14 +4,20 @@
 //! store the same bytes, and clients of every release find SQLite's code in it.
 
 const WITH_CODE: &str = "the command has failed with SQLite code ";
+const WITHOUT_CODE: &str = "the command has failed, and has changed nothing: ";
 
 /// Returns the text for a failure. Release 0.1.4 names no code.
 #[cfg(feature = "sqlite")]
 pub(crate) fn encode(code: Option<i32>, cause: &str) -> String {
     match code {
         Some(code) => format!("{WITH_CODE}{code}, and has changed nothing: {cause}"),
-        None => format!("the command has failed, and has changed nothing: {cause}"),
+        None => format!("{WITHOUT_CODE}{cause}"),
     }
+}
+
+/// Returns whether this is the text of a failure.
+pub(crate) fn matches(text: &str) -> bool {
+    text.starts_with(WITH_CODE) || text.starts_with(WITHOUT_CODE)
 }
 
 /// Returns SQLite's extended result code, if the text has one.
@@ -38,6 +44,7 @@ mod tests {
         ] {
             assert_eq!(encode(code, "1, 2"), text);
             assert_eq!(decode(text), code);
+            assert!(matches(text));
         }
     }
 }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare_kit::Link;
 use raftbare_kit::wait::TIMEOUT;
-use raftbare_server::{Client, recover, restore};
+use raftbare_kit::{Link, Proxy};
+use raftbare_server::{Client, Error, recover, restore};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::numbers::{Numbers, agree, push, running};
+use crate::numbers::{Cluster, Numbers, agree, assert_invalid, prepared, push, running};
 
 /// The new cluster has a lower index than the clients have seen, the same one, and a higher one.
 #[tokio::test]
@@ -108,4 +108,28 @@ async fn a_read_continues_while_bytes_arrive() {
     let client = cluster.client([1]).await;
     cluster.proxy(1).set(Link::Throttled(100_000));
     assert_eq!(client.read(|it| it.1.len()).await, Ok(300_000));
+}
+
+/// A node with a higher limit could have applied the first attempt.
+#[tokio::test]
+async fn the_refusal_of_a_retry_is_an_unknown_outcome() {
+    let mut cluster = prepared(1).configure(|_, it| it.max_command(1_000));
+    cluster.start(1).await;
+    let long = (1, " ".repeat(2_000));
+    assert_eq!(retry(&cluster, long.clone()).await, Err(Error::TimedOut));
+    assert_invalid(cluster.client([1]).await.write(long).await, "longer than");
+}
+
+#[tokio::test]
+async fn a_retry_learns_that_its_command_was_skipped() {
+    let cluster = running(1).await;
+    assert_invalid(retry(&cluster, (1, "panic at 1".into())).await, "skipped");
+}
+
+/// Writes with a client whose first attempt gets no response.
+async fn retry(cluster: &Cluster, command: (u64, String)) -> Result<usize, Error> {
+    let proxy = Proxy::new(cluster.address(1));
+    let client = Client::<Numbers>::open([proxy.address(), cluster.address(1)]).await?;
+    proxy.set(Link::Stalled);
+    client.with_timeout(TIMEOUT).write(command).await
 }

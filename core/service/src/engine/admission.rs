@@ -39,8 +39,7 @@ pub trait Admission<M, P> {
         Ok(())
     }
 
-    /// Returns `false` while no command may enter the log. Writes then wait, and do not fail: an earlier attempt of a write
-    /// can be in the log, so a rejection could be untrue.
+    /// Returns `false` while no command may enter the log. Writes then wait, and do not fail.
     fn is_open(&self) -> bool {
         true
     }

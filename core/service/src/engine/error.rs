@@ -21,7 +21,7 @@ pub enum Error {
     /// Backpressure: too many requests are pending. The request was not submitted, so you can retry it later.
     #[doc(alias("backpressure"))]
     Busy,
-    /// No response has arrived in time. A command can still be applied later, at most once.
+    /// No response has arrived in time, or the leader has refused a retry. A command can still be applied later, at most once.
     TimedOut,
     /// The leader has refused the membership change.
     Refused(Refused),
@@ -66,6 +66,7 @@ impl fmt::Display for Error {
             Self::Outdated => f.write_str(
                 "this node's binary cannot read the data of its cluster: upgrade it if it is older, or else undo its change to a command",
             ),
+            // Clients recognize a skip by the words before the comma.
             Self::Skipped => f.write_str(
                 "`apply` has failed at this command, so it was skipped: the log of each node has the details",
             ),

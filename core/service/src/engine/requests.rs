@@ -56,6 +56,8 @@ struct Write {
     version: u32,
     /// When to send the write to the leader, for the first time or again.
     retry: Retry,
+    /// How often the write was passed to a leader, which can be this node.
+    attempts: u8,
     deadline_ms: u64,
 }
 
@@ -152,6 +154,7 @@ impl Requests {
             command,
             version,
             retry: Retry::NOW,
+            attempts: 0,
             deadline_ms: now_ms.saturating_add(self.timeout_ms),
         });
         self.next_seq = self.next_seq.saturating_add(1);
@@ -184,6 +187,7 @@ impl Requests {
             command: write.command,
             version,
             retry: Retry::NOW,
+            attempts: 0,
             deadline_ms: now_ms.saturating_add(self.timeout_ms),
         });
         Ok(id)
@@ -289,6 +293,7 @@ impl Requests {
                 first_unacked: write.first_unacked.unwrap_or(first_unacked),
                 command: &write.command,
             });
+            write.attempts = write.attempts.saturating_add(is_sent.into());
             write.retry = match is_leader && is_sent {
                 true => Retry::NEVER,
                 false => Retry {
@@ -352,6 +357,17 @@ impl Requests {
             let write = self.writes.remove(position);
             responses.extend(write.map(|it| (it.id, Err(Error::NeedsVersion(it.version)))));
         }
+    }
+
+    /// Fails a write that a leader has refused. A refusal concerns one attempt, and any other attempt can be in the log
+    /// or on its way there. So after a retry, the outcome is unknown.
+    pub(super) fn on_refusal(&mut self, session: u64, seq: u64, error: Error) -> Option<Response> {
+        let write = self.take_write(session, seq)?;
+        let error = match write.attempts {
+            ..=1 => error,
+            _ => Error::TimedOut,
+        };
+        Some((write.id, Err(error)))
     }
 
     /// Removes a write that has failed. Returns its request ID.

@@ -53,8 +53,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Fails a write that the leader has refused.
     pub(super) fn fail_write(&mut self, session: u64, seq: u64, error: Error) {
-        let id = self.requests.remove_write(session, seq);
-        self.responses.extend(id.map(|id| (id, Err(error))));
+        let response = self.requests.on_refusal(session, seq, error);
+        self.responses.extend(response);
     }
 
     /// Sends a frame at the end of this turn.

@@ -88,7 +88,8 @@ impl Sessions {
     }
 
     /// Returns a session and marks it as used. Only a sender that has acknowledged nothing can open a session: for any
-    /// other sender, an unknown session has expired.
+    /// other sender, an unknown session has expired. So the table cannot recognize a retry of an opening write once
+    /// its session has expired, and senders must give up long before that.
     fn get_or_open(&mut self, id: u64, first_unacked: u64, now_ms: u64) -> Option<&mut Session> {
         let mut found = self.0.binary_search_by_key(&id, |it| it.id);
         if found.is_err() && first_unacked <= FIRST_SEQ {

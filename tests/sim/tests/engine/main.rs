@@ -12,6 +12,7 @@ mod narrow;
 mod operator;
 mod panics;
 mod quorum_time;
+mod refusals;
 mod rollbacks;
 mod versions;
 mod witness;
