@@ -91,6 +91,16 @@ enum Untagged {
     Open,
 }
 
+/// `Close` is decoded as `Delete`.
+#[derive(Default, Serialize, Deserialize)]
+enum Shifted {
+    #[serde(skip)]
+    _Internal,
+    #[default]
+    Close,
+    Delete,
+}
+
 fn problem<T: Item>(node: &Service<List<T>>) -> Option<String> {
     let mut findings = node.status().findings().into_iter();
     let finding = findings.find(|it| it.kind == "state_unreadable")?;
@@ -157,6 +167,11 @@ async fn a_small_state_that_cannot_be_decoded_keeps_its_log() {
 #[tokio::test]
 async fn a_large_state_that_cannot_be_decoded_keeps_its_log() {
     no_kind_loses_anything(true).await;
+}
+
+#[tokio::test]
+async fn a_state_whose_variant_would_change_keeps_its_log() {
+    loses_nothing::<Shifted>(false, "`skip`").await;
 }
 
 #[tokio::test]
@@ -267,6 +282,7 @@ async fn a_refused_command_names_the_attribute() {
     };
     tokio::join!(
         is_refused(edit, "the field `title`"),
+        is_refused(Shifted::default, "`skip`"),
         is_refused(Tagged::default, "`tag`"),
         is_refused(Flattened::default, "`flatten`"),
     );

@@ -17,6 +17,8 @@ pub enum Defect {
     Unencodable,
     /// A type asks the decoder what comes next.
     NeedsSelfDescription,
+    /// A variant is decoded as a later one.
+    ShiftedVariant,
     /// The type reads something else than it writes.
     Undecodable,
 }
@@ -47,9 +49,12 @@ impl fmt::Display for Defect {
                 "a type needs a format like JSON, as with serde's `tag` or `untagged`, or a `serde_json::Value`: remove that \
                  attribute, or keep the JSON in a `String`",
             ),
+            Self::ShiftedVariant => f.write_str(
+                "a variant is decoded as another one, as after a variant with serde's `skip`: move that variant to the end",
+            ),
             Self::Undecodable => f.write_str(
-                "a type does not read what it writes, as with serde's `skip_serializing`, `skip_deserializing` or \
-                 `serialize_with`: remove that attribute",
+                "a type does not read what it writes, as with serde's `skip_serializing`, `skip_deserializing`, \
+                 `serialize_with`, or `skip` on a variant: remove that attribute",
             ),
         }
     }

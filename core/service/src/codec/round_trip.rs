@@ -7,21 +7,54 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub use super::defect::Defect;
+use super::format::read_nested;
 use super::skim::Skim;
 use super::walk::Walk;
 
 /// Checks that the encoding of a value would be complete. This allocates nothing.
 pub fn check_encoding(value: &impl Serialize) -> Result<(), Defect> {
-    value.serialize(Walk)
+    value.serialize(Walk(drop))
 }
 
-/// Checks that these bytes are exactly one `T`. This needs the memory for that value.
-pub fn check_decoding<T: DeserializeOwned>(bytes: &[u8]) -> Result<(), Defect> {
+/// Checks that the bytes of a value can be decoded. This needs the memory for a copy.
+pub fn check_decoding<T: Serialize + DeserializeOwned>(
+    value: &T,
+    bytes: &[u8],
+) -> Result<(), Defect> {
     match postcard::take_from_bytes::<T>(bytes) {
-        Ok((_, [])) => Ok(()),
+        Ok((copy, [])) => check_variants(variant_sum(value)?, &copy),
         Ok(_) => Err(Defect::Undecodable),
         Err(error) => Err(Defect::of_decoder(&error)),
     }
+}
+
+/// Checks that the bytes of a command cannot pass for another command. A node refuses the bytes that do not decode at all.
+pub fn check_command<T: Serialize + DeserializeOwned>(
+    command: &T,
+    bytes: &[u8],
+    max_depth: usize,
+) -> Result<(), Defect> {
+    match variant_sum(command)? {
+        // No skipped variant precedes the index 0.
+        0 => Ok(()),
+        sum => read_nested::<T>(bytes, max_depth).map_or(Ok(()), |it| check_variants(sum, &it)),
+    }
+}
+
+/// serde counts a skipped variant when it encodes, but not when it decodes. Each later variant then comes back with a higher
+/// index. A sum shows that, whatever the order of a `HashMap` is.
+fn check_variants(original_sum: u64, copy: &impl Serialize) -> Result<(), Defect> {
+    match variant_sum(copy)? > original_sum {
+        true => Err(Defect::ShiftedVariant),
+        false => Ok(()),
+    }
+}
+
+/// Like [`check_encoding`], and returns the sum of the indexes of all variants in the value.
+fn variant_sum(value: &impl Serialize) -> Result<u64, Defect> {
+    let sum = Cell::new(0_u64);
+    let add = |index: u32| sum.set(sum.get().saturating_add(index.into()));
+    value.serialize(Walk(add)).map(|()| sum.get())
 }
 
 /// How much of its input [`skim`] has checked.

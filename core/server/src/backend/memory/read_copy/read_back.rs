@@ -107,7 +107,8 @@ impl ReadBack {
 fn check_whole<M: StateMachine>(machine: &M) -> Result<(), Defect> {
     check_encoding(machine)?;
     let bytes = encode(machine).ok_or(Defect::Unencodable)?;
-    catch_unwind(|| check_decoding::<M>(&bytes)).unwrap_or(Err(Defect::Undecodable))
+    let decode = AssertUnwindSafe(|| check_decoding(machine, &bytes));
+    catch_unwind(decode).unwrap_or(Err(Defect::Undecodable))
 }
 
 #[cfg(test)]
