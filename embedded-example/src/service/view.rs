@@ -1,13 +1,13 @@
 //! [`View`]: this node's copy of the state, and [`Watcher`], which waits for the next view.
 
+use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::fmt;
 use core::future::poll_fn;
-use core::task::Poll;
+use core::task::{Poll, Waker};
 
 use embassy_sync::blocking_mutex::Mutex;
 use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
-use embassy_sync::waitqueue::MultiWakerRegistration;
 
 /// The state as this node knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,8 +48,8 @@ struct Published<M> {
     version: u32,
     /// The index of the last applied entry in `view`.
     index: u64,
-    /// More than four tasks can watch: an overflow only causes spurious wake-ups.
-    wakers: MultiWakerRegistration<4>,
+    /// One waker for each waiting task. In a list of fixed size, the tasks would evict and wake each other forever.
+    wakers: Vec<Waker>,
 }
 
 impl<M> Publisher<M> {
@@ -59,7 +59,7 @@ impl<M> Publisher<M> {
             view: None,
             version: 0,
             index: 0,
-            wakers: MultiWakerRegistration::new(),
+            wakers: Vec::new(),
         })))
     }
 
@@ -105,7 +105,9 @@ impl<M> Published<M> {
     /// Returns the previous view.
     fn replace(&mut self, view: View<M>) -> Option<View<M>> {
         self.version = self.version.wrapping_add(1);
-        self.wakers.wake();
+        while let Some(waker) = self.wakers.pop() {
+            waker.wake();
+        }
         self.view.replace(view)
     }
 }
@@ -136,7 +138,10 @@ impl<'a, M: Clone> Watcher<'a, M> {
                     self.seen = Some(it.version);
                     return Poll::Ready(view);
                 }
-                it.wakers.register(context.waker());
+                let waker = context.waker();
+                if !it.wakers.iter().any(|known| known.will_wake(waker)) {
+                    it.wakers.push(waker.clone());
+                }
                 Poll::Pending
             })
         })

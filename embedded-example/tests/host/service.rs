@@ -31,6 +31,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
+use crate::support::task::Task;
 
 struct Bare;
 
@@ -362,4 +363,18 @@ fn a_command_that_is_too_long_is_refused_and_an_answer_can_be_longer() {
         assert_eq!(write(63), Ok("x".repeat(20 * 63)));
         assert_eq!(write(64), Err(Error::TooLong(64)));
     }
+}
+
+#[test]
+fn many_watching_tasks_sleep_until_the_state_changes() {
+    let mut cluster = Cluster::started(1, 12);
+    let service = cluster.services[0];
+    let mut tasks = [(); 9].map(|()| Task::new(async { service.watch().changed().await }));
+    let mut context = TaskContext::from_waker(Waker::noop());
+    for task in &mut tasks {
+        assert!(pin!(task).poll(&mut context).is_pending());
+    }
+    assert!(!tasks.iter().any(Task::is_woken));
+    assert_eq!(cluster.write(1, 1), Ok(2));
+    assert!(tasks.iter().all(Task::is_woken));
 }
