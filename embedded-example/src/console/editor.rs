@@ -21,6 +21,7 @@ pub struct LineReader {
     line: heapless::Vec<u8, MAX_LINE>,
     is_too_long: bool,
     escape: Escape,
+    is_after_return: bool,
 }
 
 /// A complete input line.
@@ -37,6 +38,7 @@ impl LineReader {
             line: heapless::Vec::new(),
             is_too_long: false,
             escape: Escape::Outside,
+            is_after_return: false,
         }
     }
 
@@ -48,6 +50,7 @@ impl LineReader {
 
     /// Like [`push`](Self::push), but also returns the text of an invalid line.
     pub(super) fn take(&mut self, byte: u8) -> Option<InputLine> {
+        let is_after_return = core::mem::replace(&mut self.is_after_return, byte == b'\r');
         if self.escape.takes(byte) {
             return None;
         }
@@ -57,7 +60,9 @@ impl LineReader {
             CTRL_C | CTRL_U => *self = Self::default(),
             ESCAPE => self.escape = Escape::Begun,
             b'\t' => self.add(b' '),
-            // NUL suggests UTF-16. 0xff is never valid in UTF-8, so the line is rejected.
+            // Telnet ends a line with CR NUL.
+            0 if is_after_return => {}
+            // Any other NUL suggests UTF-16. 0xff is never valid in UTF-8, so the line is rejected.
             0 => self.add(0xff),
             1..b' ' => {}
             byte => self.add(byte),

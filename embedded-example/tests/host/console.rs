@@ -6,7 +6,7 @@ use std::task::{Context, Waker};
 
 use embassy_futures::join::join3;
 use embassy_time::{Duration, MockDriver};
-use raftbare_embedded::console::{Console, Request};
+use raftbare_embedded::console::{Console, LineReader, Request};
 
 use crate::support::clock;
 use crate::support::random::Random;
@@ -272,4 +272,12 @@ fn requests_are_taken_even_if_nobody_listens() {
         let _ = all.as_mut().poll(&mut Context::from_waker(Waker::noop()));
     }
     assert_eq!(taken.get(), 50);
+}
+
+#[test]
+fn telnet_ends_a_line_with_a_return_and_a_nul() {
+    let mut reader = LineReader::default();
+    let bytes = b"status\r\0\r\0help\r\0".iter();
+    let lines = Vec::from_iter(bytes.filter_map(|&it| reader.push(it)).map(Result::unwrap));
+    assert_eq!(lines, ["status", "help"]);
 }
