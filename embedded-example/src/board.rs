@@ -18,7 +18,7 @@ pub trait Board {
     #[doc(alias("led", "set_led"))]
     fn lamp(&self, _is_on: bool) {}
 
-    /// Feeds the watchdog. Called at least four times a second, unless the executor is blocked.
+    /// Feeds the watchdog. Called at least every 300 ms, unless the executor is blocked.
     #[doc(alias = "watchdog")]
     fn feed(&self) {}
 
@@ -73,20 +73,30 @@ pub trait Board {
     }
 }
 
-/// The watchdog is fed at least this often.
+/// An event loop wakes up at least this often, to feed the watchdog.
 pub(crate) const FEED_MS: u64 = 250;
 
-/// Feeds the watchdog only while the clock advances. With a stopped clock, a stale state would count as current
-/// forever.
+/// The shortest time between two feeds, each of which costs a wake-up.
+pub(crate) const FEED_GAP_MS: u64 = 50;
+
+/// Feeds the watchdog only while the clock advances and timers fire. Otherwise a stale state could count as current
+/// forever, or the task that drives an output could sleep forever.
 #[derive(Default)]
-pub(crate) struct Feeder(Option<Instant>);
+pub(crate) struct Feeder {
+    next_ms: u64,
+}
 
 impl Feeder {
-    pub(crate) fn feed(&mut self, board: &impl Board) {
-        let now = Instant::now();
-        if self.0.replace(now) != Some(now) {
-            board.feed();
+    pub(crate) async fn feed(&mut self, board: &impl Board) {
+        let now_ms = now_ms();
+        if now_ms < self.next_ms {
+            return;
         }
+        self.next_ms = now_ms + FEED_GAP_MS;
+        // After a lost alarm, frames still wake this task, and its timers look fine because they only read the clock.
+        // A timer that precedes all others makes the time driver wake every overdue task, and set its alarm again.
+        Timer::at(Instant::MIN).await;
+        board.feed();
     }
 }
 

@@ -26,7 +26,7 @@
 //! the output off. The factor allows for clock drift.
 //!
 //! The period can be 1 to 8 s. `take` and `take_all` use 8 s, which needs a delay of 11.25 s. The node feeds the watchdog
-//! every 250 ms, once you poll `run`. With the shortest period, your code must not block the executor for more than 0.5 s,
+//! within 300 ms, once you poll `run`. With the shortest period, your code must not block the executor for more than 0.5 s,
 //! and `apply` for a quarter of that, because a board replays four commands between two feeds.
 //!
 //! # What the rule assumes
@@ -42,6 +42,8 @@
 //! - **Hung tasks.** The watchdog detects only a hang of the node's executor. It misses a task that awaits something
 //!   forever, or that hangs on another core or a lower-priority executor. Drive the output from the node's executor, in a
 //!   task that awaits only its `Watcher` and, concurrently, timers.
+//! - **Timers.** Before each feed, the node makes the time driver fire all overdue timers. So a lost alarm is repaired, or
+//!   ends in a reset.
 //! - **Resets.** A panic or a `HardFault` resets the board at once. A `HardFault` handler of your own must reset the board,
 //!   or leave that to the watchdog. On a Pico or Pico 2, `SCB::sys_reset` resets only the core, and pins stay driven until
 //!   the next boot releases them. A reset of the chip turns pins into inputs, so add a resistor that holds each output in
@@ -56,7 +58,7 @@
 //!
 //! This module imports only constants, from `board` and `service`.
 
-use crate::board::FEED_MS;
+use crate::board::{FEED_GAP_MS, FEED_MS};
 use crate::service::STALE_MS;
 
 /// The period that `take` and `take_all` of the boards use. It is also the longest: an RP2040 cannot count much further.
@@ -68,7 +70,7 @@ pub const MIN_MS: u32 = 1_000;
 /// The longest time for which a working board may block its executor. A sector erase takes up to 400 ms on a Pico.
 pub const MAX_BLOCKING_MS: u64 = 500;
 
-const _: () = assert!(with_drift(FEED_MS + MAX_BLOCKING_MS) < MIN_MS as u64);
+const _: () = assert!(with_drift(FEED_GAP_MS + FEED_MS + MAX_BLOCKING_MS) < MIN_MS as u64);
 
 /// Returns the time after a commit by which every other board has either acted on it, found its state stale, or been reset.
 ///

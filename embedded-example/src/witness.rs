@@ -64,7 +64,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
         loop {
             // A flash that hangs keeps the lock, and the watchdog restarts the board.
             led.set(shared.lock().await.light());
-            feeder.feed(&board);
+            feeder.feed(&board).await;
             Timer::after_millis(100).await;
         }
     });

@@ -99,7 +99,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     pub(super) async fn run(&mut self) {
         let mut feeder = Feeder::default();
         loop {
-            feeder.feed(self.board);
+            feeder.feed(self.board).await;
             let is_opening = matches!(self.driver, Err(OPENING));
             let may_begin = |request: &mut _| match request {
                 // Whether `format` needs a `yes` depends on the content of the flash.

@@ -110,7 +110,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     pub(super) async fn run(&mut self) -> Stop {
         let mut feeder = Feeder::default();
         loop {
-            feeder.feed(self.io.board);
+            feeder.feed(self.io.board).await;
             if let Err(stop) = self.handle_inputs().await {
                 return stop;
             }

@@ -16,7 +16,7 @@ use super::panics::fatal_work;
 use super::start::run_node;
 use super::versions::Versions;
 use super::{Config, Error, Service, Stop, Waiting};
-use crate::board::{Board, FEED_MS, Led, Light};
+use crate::board::{Board, FEED_MS, Feeder, Led, Light};
 use crate::crash::Crash;
 use crate::flash::Jobs;
 use crate::link::{Link, Network};
@@ -141,8 +141,9 @@ impl<M: StateMachine> Service<M> {
 
     /// The event loop of a stopped node.
     async fn refuse_calls(&self, board: &impl Board) -> ! {
+        let mut feeder = Feeder::default();
         loop {
-            board.feed();
+            feeder.feed(board).await;
             let pause = Timer::after_millis(FEED_MS);
             if let Either::First((id, _)) = select(self.calls.next(), pause).await
                 && let Some(stop) = self.stopped()

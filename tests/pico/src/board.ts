@@ -18,6 +18,8 @@ const LINKS = [
 ] as const;
 /** The function of a pin that belongs to a UART. */
 const UART = 2;
+/** The register with one bit for each alarm that is set. Writing a bit disarms its alarm. */
+const TIMER_ARMED = 0x40054020;
 
 export type Port = 0 | 1;
 
@@ -191,6 +193,16 @@ export class Board {
   hang(): void {
     this.isHung = true;
     this.chip?.rom.hang();
+  }
+
+  /** Disarms the alarm of the time driver, as if the chip had missed it. */
+  loseAlarm(): void {
+    this.chip?.rp.writeUint32(TIMER_ARMED, 1);
+  }
+
+  /** Whether the alarm of the time driver is set. */
+  get hasAlarm(): boolean {
+    return ((this.chip?.rp.readUint32(TIMER_ARMED) ?? 0) & 1) === 1;
   }
 
   /** Raises a HardFault, as an invalid memory access does. Returns the address of the instruction. */
