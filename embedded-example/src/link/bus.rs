@@ -54,6 +54,11 @@ const BYTE_US: u32 = 87;
 /// Maximum number of bytes still in the UART when `flush` returns. A Pico has a FIFO of 32 bytes, and a shift register.
 const MAX_UNSENT: u32 = 33;
 
+/// Only a write of more than `MAX_UNSENT` bytes reveals the speed of the UART, and a follower's frames are shorter. So these
+/// delimiters precede the first frames. One would do, unless a flash erase stalls it.
+const PADDING: [u8; 96] = [0; _];
+const PADDED_FRAMES: u8 = 4;
+
 /// See [`Bus::on_use`].
 static PREPARE: CriticalSectionMutex<Cell<fn()>> = CriticalSectionMutex::new(Cell::new(|| {}));
 
@@ -106,6 +111,7 @@ impl Bus {
             byte_us: BYTE_US,
             end: Instant::MIN,
             frames_left: 0,
+            paddings_left: PADDED_FRAMES,
         };
         (reader, writer)
     }
@@ -171,6 +177,7 @@ pub struct BusWriter<'a, W, D> {
     end: Instant,
     /// Number of frames that can follow in the same turn.
     frames_left: u8,
+    paddings_left: u8,
 }
 
 impl<W, D> BusWriter<'_, W, D> {
@@ -202,10 +209,17 @@ impl<W: Write, D: FnMut(bool)> Write for BusWriter<'_, W, D> {
         self.frames_left -= 1;
         (self.set_sending)(true);
         let start = Instant::now();
-        let written = self.writer.write_all(bytes).await;
+        let padding: &[u8] = if self.paddings_left > 0 {
+            &PADDING
+        } else {
+            &[]
+        };
+        self.paddings_left = self.paddings_left.saturating_sub(1);
+        let padded = self.writer.write_all(padding).await;
+        let written = padded.and(self.writer.write_all(bytes).await);
         let flushed = written.and(self.writer.flush().await);
         if flushed.is_ok() {
-            self.end = self.end_of_frame(start, bytes.len());
+            self.end = self.end_of_frame(start, padding.len() + bytes.len());
             Timer::at(self.end).await;
         }
         (self.set_sending)(false);
