@@ -43,6 +43,14 @@ impl<P: Payload> Replica<P> {
             && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
     }
 
+    /// Applies the log up to `index` again after a [restart](Self::restart), without waiting for a leader.
+    ///
+    /// Call this before any input. Precondition: [`applied`](Self::applied) has returned `index` for the same store.
+    pub fn restore_commit_index(&mut self, index: LogIndex) {
+        let last = self.node.log().last_position().index;
+        self.node.record_applied(index.min(last));
+    }
+
     /// Returns the sender and the snapshot, if this envelope has a part of a snapshot.
     ///
     /// If your snapshots only refer to data that is stored elsewhere, hold such an envelope back until this node has that
