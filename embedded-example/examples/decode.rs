@@ -85,7 +85,7 @@ impl Decoder {
         let mut events = Vec::new();
         for frame in frames {
             // Snapshot chunks are not Raft messages.
-            let Ok((message, _)) = decode_envelope(&frame.payload, &Limits::default()) else {
+            let Ok((message, _)) = decode_envelope(frame.message(), &Limits::default()) else {
                 continue;
             };
             let message = message.to_string();

@@ -11,7 +11,7 @@
 //! | `put KEY VALUE`, `del KEY` | changes a setting at the leader, and responds after the commit |
 //! | `get KEY` | linearizable read, at the leader |
 //! | `status` | shows the role, the log, frame counters, free heap and stack, and the reset reason |
-//! | `peers` | shows each link, and the route to each node. `3:none` means no recent message from node 3, which is normal between followers |
+//! | `peers` | shows each link, the cluster ID, and the route to each node. `3:none` means no recent message from node 3, which is normal between followers |
 //! | `add NODE`, `remove NODE` | changes the voters by joint consensus. Start and `format` a new node first: `add` rejects a node that does not respond |
 //! | `snapshot` | takes a snapshot now |
 //! | `format [yes] [NODE...]` | creates an empty store, and with node IDs a cluster, also on a store that is still empty. `yes` erases existing data |
@@ -41,6 +41,7 @@ use embedded_io_async::{Read, Write};
 
 pub use editor::{Line, LineReader};
 pub use output::MAX_ANSWER;
+pub(crate) use request::parse_node_id;
 pub use request::{HELP, MAX_LINE, MAX_VOTERS, Request, Usage};
 pub(crate) use wiring::WiringReporter;
 
@@ -94,15 +95,17 @@ impl Console {
 
     /// Waits until the output buffer has space for a response, then for the next request.
     pub async fn request(&self) -> Result<Request, Usage> {
+        Request::parse(&self.line().await?)
+    }
+
+    /// Like [`request`](Self::request), without parsing.
+    pub(crate) async fn line(&self) -> Result<Line, Usage> {
         self.wait_for_space().await;
         let InputLine { text, fault } = self.typed.receive().await;
         if self.has_echo.get() {
             self.answer(format_args!("{PROMPT}{text}"));
         }
-        match fault {
-            Some(usage) => Err(usage),
-            None => Request::parse(&text),
-        }
+        fault.map_or(Ok(text), Err)
     }
 
     /// Queues an event, truncated to [`MAX_ANSWER`] bytes. The event is dropped if the output buffer is nearly full.
@@ -116,6 +119,15 @@ impl Console {
     pub fn answer(&self, text: fmt::Arguments<'_>) {
         // `request` has waited for space, unless nobody reads the output.
         self.push(text, 0);
+    }
+
+    pub(crate) fn say_cluster_id(&self, id: Option<u32>) {
+        match id {
+            Some(id) => self.say(format_args!("* cluster ID {id}")),
+            None => self.say(format_args!(
+                "* no cluster ID yet: that takes all members, with raftbare 0.1.7 or later"
+            )),
+        }
     }
 
     fn push(&self, text: fmt::Arguments<'_>, reserved: usize) {
@@ -179,7 +191,7 @@ impl Console {
     }
 
     /// Backpressure: waits until the output buffer has space for a response, unless nobody reads the output.
-    async fn wait_for_space(&self) {
+    pub(crate) async fn wait_for_space(&self) {
         while !self.output.has_space() {
             let end = self.last_taken.get().saturating_add(WRITE_TIMEOUT);
             if Instant::now() >= end {

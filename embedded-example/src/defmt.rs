@@ -31,6 +31,7 @@ format_through! {
     [] link::NodeSet,
     [] service::BackgroundError,
     [] service::Error,
+    [] service::Members,
     [] service::Panic,
     [] service::Refused,
     [] service::Status,

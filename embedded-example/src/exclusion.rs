@@ -6,7 +6,7 @@ use raftbare::replica::{Payload, Problem, Replica};
 
 /// The text of the problem. `Display` would bring the texts of all problems into the firmware.
 pub(crate) const TEXT: &str = "this node has lost data and is excluded: remove it at another node. After that has succeeded, \
-                               set a new node ID, erase its store with `format yes`, and add it again";
+                               erase its store with `format yes`, and let it join as a new node";
 
 pub(crate) fn is_excluded<P: Payload>(replica: &Replica<P>) -> bool {
     replica.problems().any(|it| it == Problem::LostData)

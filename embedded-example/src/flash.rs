@@ -6,7 +6,7 @@
 //! A sector erase stalls most chips completely, so the node erases one sector at a time, after it has responded. If an
 //! erase of the leader takes close to the election timeout, another node may be elected, and no data is lost.
 //!
-//! May import `store`, `link`, `options` and `crash`.
+//! May import `store`, `link`, `identity`, `options` and `crash`.
 
 use alloc::vec::Vec;
 use core::cell::Cell;
@@ -19,9 +19,10 @@ use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Payload, Snapshot, Stor
 use raftbare_service::driver;
 
 use crate::crash::{Crash, back_off};
+use crate::identity::Identity;
 use crate::link::{MAX_PAYLOAD, payload};
 use crate::options::OPTIONS;
-use crate::store::{OpenError, Store, StoreError};
+use crate::store::{Metadata, OpenError, Store, StoreError};
 
 /// A job for the flash.
 #[expect(
@@ -31,8 +32,9 @@ use crate::store::{OpenError, Store, StoreError};
 pub(crate) enum Job<P> {
     /// A storage job of the driver.
     Replica(driver::Job<P>),
-    /// Create an empty store, and open it.
-    Format,
+    SaveMetadata(Metadata),
+    /// Create an empty store with this identity, and open it. A power cut can leave an empty store without an identity.
+    Format(Identity),
     /// Leave the area blank.
     Erase,
 }
@@ -43,15 +45,23 @@ pub(crate) enum Job<P> {
     reason = "a box would take memory for each commit"
 )]
 pub(crate) enum Done<P> {
-    /// The result of opening the store, which is always the first result. The `u32` is the store's generation: it
-    /// differs after each boot in which something was written.
-    Opened(Result<(Stored<P>, u32), OpenError>),
+    /// The result of opening the store, which is always the first result.
+    Opened(Result<Opened<P>, OpenError>),
+    MetadataSaved(Identity, Result<(), StoreError>),
     Stored(Batch<P>, Result<(), StoreError>),
     Saved(NewSnapshot, Result<(), StoreError>),
     Loaded(Snapshot, Result<Vec<u8>, StoreError>),
     /// The destination and the envelope of a snapshot chunk. The envelope is empty if encoding failed.
     Chunk(NodeId, Result<heapless::Vec<u8, MAX_PAYLOAD>, StoreError>),
     Erased(Result<(), StoreError>),
+}
+
+/// The content of an open store.
+pub(crate) struct Opened<P> {
+    pub(crate) stored: Stored<P>,
+    pub(crate) metadata: Metadata,
+    /// Differs after each boot in which something was written.
+    pub(crate) incarnation: u32,
 }
 
 /// Passes jobs to the flash, and results back. At most one job is in progress.
@@ -116,10 +126,10 @@ impl<P: Payload> Jobs<P> {
             let done = match self.jobs.receive().await {
                 Job::Replica(job) => perform(&mut store, job).await,
                 Job::Erase => Done::Erased(store.erase().await),
-                Job::Format => Done::Opened(match store.format(id).await {
-                    Ok(()) => open(&mut store, id).await,
-                    Err(error) => Err(error.into()),
-                }),
+                Job::SaveMetadata(metadata) => {
+                    Done::MetadataSaved(metadata.identity, store.save_metadata(metadata).await)
+                }
+                Job::Format(identity) => Done::Opened(format(&mut store, id, identity).await),
             };
             self.done.send(done).await;
             // Erase ahead while the peers process the response, because an erase may halt the whole chip. A sector
@@ -132,10 +142,29 @@ impl<P: Payload> Jobs<P> {
 async fn open<P: Payload, F: NorFlash>(
     store: &mut Store<F>,
     id: NodeId,
-) -> Result<(Stored<P>, u32), OpenError> {
+) -> Result<Opened<P>, OpenError> {
     let stored = store.open(id, OPTIONS.limits).await?;
     store.settle().await?;
-    Ok((stored, store.generation()))
+    let metadata = store.metadata().await?;
+    Ok(Opened {
+        stored,
+        metadata,
+        incarnation: store.generation(),
+    })
+}
+
+async fn format<P: Payload, F: NorFlash>(
+    store: &mut Store<F>,
+    id: NodeId,
+    identity: Identity,
+) -> Result<Opened<P>, OpenError> {
+    store.format(id).await?;
+    let mut opened = open(store, id).await?;
+    if identity != Identity::NONE {
+        opened.metadata = identity.into();
+        store.save_metadata(opened.metadata).await?;
+    }
+    Ok(opened)
 }
 
 async fn perform<P: Payload, F: NorFlash>(store: &mut Store<F>, job: driver::Job<P>) -> Done<P> {

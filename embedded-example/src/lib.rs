@@ -24,6 +24,8 @@ mod crash;
 mod defmt;
 mod exclusion;
 mod flash;
+mod gate;
+mod identity;
 pub mod link;
 mod log;
 pub mod node;

@@ -5,7 +5,7 @@
 //!
 //! Ethernet and Wi-Fi are a [`Network`], too: `Udp`, with the feature `udp`.
 //!
-//! This module imports only `log`.
+//! This module imports only `identity` and `log`.
 
 mod bus;
 mod dedup;
@@ -17,6 +17,7 @@ mod node_set;
 mod port;
 mod queue;
 mod router;
+mod stamp;
 #[cfg(feature = "udp")]
 mod udp;
 mod wiring;
@@ -29,6 +30,7 @@ pub(crate) use network::payload;
 pub use node_set::NodeSet;
 pub use port::Link;
 pub use router::{Counters, Router};
+pub(crate) use stamp::Stamp;
 #[cfg(feature = "udp")]
 pub use udp::{Udp, UdpBuffers};
 pub use wiring::{LinkState, MAX_LINKS, Wiring};

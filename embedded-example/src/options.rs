@@ -7,7 +7,6 @@
 //! follower accepts a few entries more, and the rest after its next snapshot, so its heap is bounded too. At boot, the
 //! replica takes over the log that the store has read without copying it, so that the log fits into the heap again.
 
-use raftbare::NodeId;
 use raftbare::replica::ReplicaOptions;
 
 use crate::link::MAX_PAYLOAD;
@@ -29,8 +28,3 @@ const _: () = assert!(OPTIONS.limits.bytes <= MAX_PAYLOAD && OPTIONS.limits.memb
 
 /// With less free heap than this number of bytes, no new request is accepted.
 pub(crate) const HEAP_RESERVE: usize = 8192;
-
-/// Returns the link address of a node, or the invalid address 0 if its ID exceeds a byte.
-pub(crate) fn address(id: NodeId) -> u8 {
-    u8::try_from(id.get()).unwrap_or(0)
-}

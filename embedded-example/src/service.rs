@@ -79,7 +79,6 @@
 //! This module may import every other module of this crate except `app`, `node` and `witness`.
 
 use alloc::boxed::Box;
-use alloc::string::String;
 use core::cell::{Cell, RefCell};
 use core::fmt;
 use core::sync::atomic::AtomicBool;
@@ -88,14 +87,18 @@ use embassy_sync::blocking_mutex::Mutex;
 use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
 use embassy_time::{Duration, Instant};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, encode_command, read_answer};
+use raftbare_service::engine::{encode_command, read_answer};
 
 use crate::crash::Crash;
 
 mod admission;
 mod background;
+mod blank;
 mod bootstrap;
 mod calls;
+mod changes;
+mod commands;
+mod commit_mark;
 mod config;
 mod console;
 mod control;
@@ -104,10 +107,13 @@ mod error;
 mod event_loop;
 mod freshness;
 mod liveness;
+mod members;
 mod panics;
+mod peers;
 mod presence;
 mod publish;
 mod run;
+mod seat;
 mod start;
 mod status;
 mod versions;
@@ -117,6 +123,7 @@ pub use background::BackgroundError;
 pub use config::Config;
 pub use error::{Error, Refused, Stop};
 pub use freshness::STALE_MS;
+pub use members::Members;
 pub use presence::{Presence, Roll};
 pub use status::{Panic, Status, Usage, Waiting};
 pub use versions::VersionProblem;
@@ -130,9 +137,6 @@ use view::Publisher;
 
 /// The timeout of a call. It also runs while the node waits for the bootstrap of its cluster.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The timeout of a membership change, which has several steps and can send a snapshot to the new node.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A replicated state machine, for the tasks of a board.
 ///
@@ -173,8 +177,8 @@ impl<M> Service<M> {
         }
     }
 
-    /// Returns the role of the node, whom it waits for, the state of its links, the size of its state, the wear of its
-    /// flash, why it has restarted, and failing background work.
+    /// Returns the role of the node, the members, whom it waits for, the state of its links, the size of its state, the
+    /// wear of its flash, why it has restarted, and failing background work.
     pub fn status(&self) -> Status {
         self.status.lock(|it| it.borrow().clone())
     }
@@ -224,6 +228,20 @@ impl<M: StateMachine> Service<M> {
             .await
     }
 
+    /// A stale read: calls `read` with the last state that this board knows to be committed. It needs no quorum, so it gets
+    /// the data out of the last surviving board. **Drive no output from it:** other boards can have a newer state.
+    ///
+    /// After a restart without a quorum, the state can lack the last second before the power failed, or the last minute if
+    /// the cluster wrote more often than once a minute. Without a [cluster ID](Members::cluster_id), it is that of the last
+    /// snapshot.
+    pub async fn read_stale<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&M) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        self.read_as(Call::StaleRead(Box::new(|state: &M| Box::new(read(state)))))
+            .await
+    }
+
     async fn read_as<T: 'static>(&self, read: Call<M>) -> Result<T, Error> {
         match self.call(read).await? {
             Response::Read(part) => part.downcast().map_or(Err(Error::TimedOut), |it| Ok(*it)),
@@ -233,41 +251,6 @@ impl<M: StateMachine> Service<M> {
 
     async fn call(&self, call: Call<M>) -> Result<Response, Error> {
         self.calls.call(call, Instant::now() + TIMEOUT).await
-    }
-
-    /// Adds a node with an ID that was never used. Switch the node on first; it runs the same firmware as the others.
-    ///
-    /// Returns when the node belongs to the cluster. After [`Error::TimedOut`], a second call continues the change.
-    #[doc(alias("add_member", "join"))]
-    pub async fn add_node(&self, id: u8) -> Result<(), Error> {
-        let silent = Err(Error::Refused(Refused::Silent));
-        let end = Instant::now() + TIMEOUT;
-        loop {
-            let added = self.change(Change::Add {
-                id: u64::from(id),
-                address: String::new(),
-                // Boards need no store IDs: a board with an empty flash detects that itself.
-                store: 1,
-            });
-            let added = added.await;
-            // The new node may still be formatting its store.
-            if added != silent || Instant::now() >= end {
-                return added;
-            }
-        }
-    }
-
-    /// Removes a node, whether it is running or not. Its node ID can never be used again.
-    ///
-    /// Returns when the node can be switched off. After [`Error::TimedOut`], a second call continues the change.
-    #[doc(alias = "remove_member")]
-    pub async fn remove_node(&self, id: u8) -> Result<(), Error> {
-        self.change(Change::Remove(u64::from(id))).await
-    }
-
-    async fn change(&self, change: Change) -> Result<(), Error> {
-        let end = Instant::now() + CHANGE_TIMEOUT;
-        self.calls.call(Call::Change(change), end).await.map(drop)
     }
 
     /// Watches the state, to drive outputs. Each [`View`] says whether the state is current.

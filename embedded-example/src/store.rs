@@ -11,7 +11,7 @@
 //!
 //! A store of version 0.1.3 or earlier is converted when it is opened. These versions cannot open it afterwards.
 //!
-//! This module imports no other module of this crate.
+//! This module imports only `identity`.
 
 mod area;
 mod banks;
@@ -19,6 +19,7 @@ mod error;
 mod header;
 mod item;
 mod layout;
+mod metadata;
 mod mount;
 mod ring;
 mod save;
@@ -36,6 +37,7 @@ use raftbare::replica::{Payload, Stored};
 pub(crate) use error::ERASE;
 pub use error::{OpenError, StoreError};
 pub use layout::Layout;
+pub(crate) use metadata::Metadata;
 
 use area::Area;
 use header::{Content, Owner};

@@ -53,11 +53,12 @@
 //! **The npm package with `firstNodes`** asks with packets whose responses expire, calls [`is_due`], and refuses by store
 //! ID. Its members never change, so all of them are initial nodes.
 //!
-//! **Boards** have no store IDs, so a board that has lost its data must keep itself out. They ask in two rounds, and
+//! **Boards** have no store IDs at the bootstrap, so a board that has lost its data must keep itself out. They ask in two rounds, and
 //! keep the responses in a bit set instead of calling [`is_due`]. First, a board with a blank flash formats its store
 //! only when all initial nodes respond and none has a log. It stops if one has a log, or another list. Then the board
 //! with the lowest ID bootstraps once all have a store. A board outside the initial cluster formats its store when a
 //! member confirms that its node ID was never in use. A board that is the whole initial cluster has no protection.
+//! Once a cluster of boards has its cluster ID, it also refuses each empty store that it has not invited.
 //!
 //! Two runtimes do not follow the rule. They bootstrap on the user's order, without asking a peer, so the user must give
 //! that order only once:

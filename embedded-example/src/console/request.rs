@@ -142,7 +142,7 @@ fn is_unclosed_quote(word: &str) -> bool {
     rest.is_some_and(|rest| !rest.ends_with(CLOSING))
 }
 
-fn parse_node_id(word: &str, usage: &'static str) -> Result<u8, Usage> {
+pub(crate) fn parse_node_id(word: &str, usage: &'static str) -> Result<u8, Usage> {
     if word.is_empty() || word.contains(' ') {
         return Err(Usage::Arguments(usage));
     }

@@ -1,14 +1,45 @@
 //! [`NodeSet`]: a set of node IDs in two bytes.
 
+use alloc::collections::BTreeSet;
 use core::fmt;
 
+use raftbare::{ClusterConfig, NodeId};
+
 use super::MAX_ADDRESS;
+use crate::identity::address;
 
 /// A set of node IDs up to [`MAX_ADDRESS`]. It is displayed as `1 2 3`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NodeSet(pub(crate) u16);
 
 impl NodeSet {
+    pub(crate) const EMPTY: Self = Self(0);
+
+    /// Returns the addresses of these Raft IDs.
+    pub(crate) fn of(ids: &BTreeSet<NodeId>) -> Self {
+        ids.iter().copied().map(address).collect()
+    }
+
+    /// Returns the addresses of all voters and learners.
+    pub(crate) fn of_config(config: &ClusterConfig) -> Self {
+        Self::of(&config.voters)
+            .union(Self::of(&config.new_voters))
+            .union(Self::of(&config.non_voters))
+    }
+
+    /// Ignores an ID above [`MAX_ADDRESS`].
+    pub(crate) fn insert(&mut self, id: u8) {
+        self.0 |= 1_u16.checked_shl(id.into()).unwrap_or(0);
+    }
+
+    pub(crate) const fn union(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+
+    pub(crate) const fn without(self, other: Self) -> Self {
+        Self(self.0 & !other.0)
+    }
+
     /// Returns whether a node is in the set.
     #[must_use]
     pub const fn contains(self, id: u8) -> bool {
@@ -30,8 +61,9 @@ impl NodeSet {
 /// Leaves out IDs above [`MAX_ADDRESS`].
 impl FromIterator<u8> for NodeSet {
     fn from_iter<T: IntoIterator<Item = u8>>(ids: T) -> Self {
-        let bit = |id: u8| 1_u16.checked_shl(id.into()).unwrap_or(0);
-        Self(ids.into_iter().fold(0, |bits, id| bits | bit(id)))
+        let mut set = Self::EMPTY;
+        ids.into_iter().for_each(|id| set.insert(id));
+        set
     }
 }
 

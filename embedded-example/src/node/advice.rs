@@ -2,6 +2,7 @@
 
 use core::fmt;
 
+use crate::gate::Stranger;
 use crate::link::NodeSet;
 
 /// A node, and what it announces about its cluster.
@@ -48,6 +49,10 @@ pub(super) enum Advice {
     StartVoters(NodeSet),
     /// The node belongs to another cluster than this member.
     TwoClusters(Member),
+    /// The node with this ID has another cluster ID.
+    Stranger(u8),
+    /// The voter with this ID has lost its store, and is refused.
+    EmptyVoter(u8),
     /// The node leads, and does not hear these voters.
     CheckVoters(NodeSet),
 }
@@ -78,6 +83,12 @@ impl fmt::Display for Advice {
                 f,
                 "node {id} belongs to another cluster, with the voters {voters}: two clusters cannot merge, so one must \
                  be given up"
+            ),
+            Self::Stranger(id) => Stranger(*id).fmt(f),
+            Self::EmptyVoter(id) => write!(
+                f,
+                "node {id} is a voter of an existing cluster, but its store is empty: `remove {id}` at the leader, then add \
+                 the board with an unused node ID"
             ),
             Self::CheckVoters(voters) => write!(
                 f,

@@ -5,17 +5,17 @@
 //!
 //! All nodes that bootstrap must have the same list. So each node announces its voters as the label of its link, and
 //! refuses a list that differs from one that it hears. A board that is off or unwired is not heard, so two clusters can
-//! still arise. Their logs differ in the first entry, which Raft never compares. So a node ignores the messages of a node
-//! that announces another initial cluster. That is best effort: after a compaction or a change of the voters, a node no
-//! longer announces its initial cluster.
+//! still arise. The [`gate`](crate::gate) keeps them apart once either has its cluster ID, which takes all of its voters.
+//! Until then, a node ignores the messages of a node that announces another initial cluster. That is best effort: after a
+//! compaction or a change of the voters, a node no longer announces its initial cluster.
 
-use raftbare::{LogIndex, LogPosition, Node, NodeId, Term};
+use raftbare::{LogIndex, Node, NodeId, Term};
 
 use super::advice::{Advice, Member};
-use super::event_loop::{EventLoop, OPENING};
+use super::event_loop::EventLoop;
 use crate::board::Board;
+use crate::identity::Identity;
 use crate::link::{MAX_ADDRESS, NodeSet};
-use crate::options::address;
 use crate::store::OpenError;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
@@ -37,7 +37,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             ));
         }
         let is_blank = matches!(self.driver, Err(OpenError::Blank));
-        if !is_certain && !is_blank && !self.node().is_some_and(is_empty) {
+        if !is_certain && !is_blank && !self.is_empty() {
             return self.handler.error(format_args!(
                 "this node already has data, which may be the last copy: see `status`. Only after `remove` has succeeded at \
                  another node, or to give up the whole cluster, erase it: `format yes`"
@@ -58,10 +58,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                     false => self.handler.ok(format_args!("the store is empty")),
                 }
             }
-            driver => {
-                // The old replica must not vote any more, and a further `format` must wait for the new store.
-                *driver = Err(OPENING);
-                self.must_format = true;
+            _ => {
+                self.begin_format(Identity::NONE);
                 self.handler.ok(format_args!("formatting"));
             }
         }
@@ -81,8 +79,15 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
 
     /// Prints a second cluster, or voters that are missing, once. A node that seems healthy would not be asked.
     pub(super) fn report_advice(&mut self) {
-        let is_unexpected =
-            |it: &Advice| matches!(it, Advice::TwoClusters(_) | Advice::CheckVoters(_));
+        let is_unexpected = |it: &Advice| {
+            matches!(
+                it,
+                Advice::TwoClusters(_)
+                    | Advice::Stranger(_)
+                    | Advice::EmptyVoter(_)
+                    | Advice::CheckVoters(_)
+            )
+        };
         let advice = self.advice().filter(is_unexpected);
         if core::mem::replace(&mut self.reported_advice, advice) != advice
             && let Some(advice) = advice
@@ -102,16 +107,33 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     pub(super) fn advice(&self) -> Option<Advice> {
         let node = self.node()?;
         let own = self.config.address();
-        if is_empty(node) {
-            let inviter = self.find_member(|it| it.voters.contains(own));
-            return Some(
-                inviter.map_or(Advice::Bootstrap(own), |it| Advice::FormatVoters(it.voters)),
-            );
+        let gate = &self.handler.gate;
+        let strangers = gate.sightings.strangers();
+        if self.is_empty() {
+            return Some(match self.find_member(|it| it.voters.contains(own)) {
+                None => Advice::Bootstrap(own),
+                Some(_) if !strangers.is_empty() => Advice::EmptyVoter(own),
+                Some(member) => Advice::FormatVoters(member.voters),
+            });
         }
         if let Some(stranger) = self.find_stranger(|_| true) {
             return Some(Advice::TwoClusters(stranger));
         }
         let (link, voters) = (self.handler.link, self.voters());
+        if !gate.is_blank(Some(node))
+            && let Some(id) = strangers.iter().next()
+        {
+            return Some(Advice::Stranger(id));
+        }
+        if gate.identity().is_final
+            && let Some(id) = gate
+                .sightings
+                .blanks()
+                .iter()
+                .find(|&id| voters.contains(id))
+        {
+            return Some(Advice::EmptyVoter(id));
+        }
         // Releases up to 0.1.5 send no labels.
         let is_unheard =
             |&id: &u8| id != own && link.label_of(id).is_none() && link.way_to(id).is_none();
@@ -154,9 +176,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     }
 
     fn voters(&self) -> NodeSet {
-        self.node().map_or(NodeSet(0), |node| {
-            node.config().voters.iter().copied().map(address).collect()
-        })
+        self.node()
+            .map_or(NodeSet(0), |node| NodeSet::of(&node.config().voters))
     }
 
     /// Finds a node whose cluster has begun with other voters than this node's, or has no voter in common with it.
@@ -179,9 +200,10 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     fn node(&self) -> Option<&Node> {
         Some(self.driver.as_ref().ok()?.replica().node())
     }
-}
 
-/// Returns whether a node has neither voted nor stored anything.
-fn is_empty(node: &Node) -> bool {
-    node.current_term() == Term::ZERO && node.log().last_position() == LogPosition::ZERO
+    /// Returns whether this node has a store, and has neither voted nor stored anything.
+    fn is_empty(&self) -> bool {
+        let node = self.node();
+        node.is_some_and(|it| it.current_term() == Term::ZERO) && self.handler.gate.is_blank(node)
+    }
 }

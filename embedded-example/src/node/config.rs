@@ -3,7 +3,7 @@
 use raftbare::NodeId;
 use raftbare_service::driver::Options;
 
-use crate::options::{OPTIONS, address};
+use crate::options::OPTIONS;
 
 /// Configuration of a node.
 #[derive(Debug, Clone)]
@@ -22,7 +22,7 @@ impl Config {
     /// The address of the node in frames.
     #[must_use]
     pub fn address(&self) -> u8 {
-        address(self.id)
+        u8::try_from(self.id.get()).unwrap_or(0)
     }
 
     /// Returns the settings of the driver.

@@ -6,7 +6,6 @@ use core::task::Poll;
 use embassy_futures::poll_once;
 use embassy_futures::select::{Either4, select4};
 use embassy_time::{Instant, Timer};
-use raftbare::replica::Stored;
 use raftbare::{NodeId, Role, Term};
 use raftbare_service::driver::{self, Driver, Stop};
 
@@ -17,10 +16,11 @@ use super::pending::PendingRequest;
 use crate::app::{Payload, Settings};
 use crate::board::{Board, FEED_MS, Feeder, Led, Light, now_ms};
 use crate::console::{Console, MAX_VOTERS, Request, Usage, WiringReporter};
-use crate::flash::{Done, Job, Jobs};
+use crate::flash::{Done, Job, Jobs, Opened};
+use crate::gate::{Gate, Received};
+use crate::identity::{Identity, raft_id};
 use crate::link::{Frame, Kind, Link};
 use crate::log::{ChangeLog, log};
-use crate::options::address;
 use crate::store::{OpenError, StoreError};
 
 /// The error that a node reports while its store is being opened. Until then, the content of the flash is unknown.
@@ -46,8 +46,8 @@ pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     flash: &'a Jobs<Payload>,
     /// Whether a flash job is in progress. The first job is to open the store.
     is_busy: bool,
-    /// Whether the store must be formatted.
-    pub(super) must_format: bool,
+    /// The identity with which the store must be formatted.
+    next_format: Option<Identity>,
     /// The cluster to bootstrap after the store is formatted.
     pub(super) initial_cluster: InitialCluster,
     led: &'a Led<'a, B>,
@@ -77,13 +77,14 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             driver: Err(OPENING),
             handler: EventHandler {
                 link,
+                gate: Gate::new(link, config.address(), config.seed, Identity::NONE),
                 console,
                 pending: PendingRequest::default(),
             },
             next_request: None,
             flash,
             is_busy: true,
-            must_format: false,
+            next_format: None,
             initial_cluster: InitialCluster::new(),
             led,
             board,
@@ -158,10 +159,25 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         if self.is_foreign(frame.from) {
             return;
         }
-        if let Ok(driver) = &mut self.driver {
+        let Ok(driver) = &mut self.driver else {
+            return;
+        };
+        let gate = &mut self.handler.gate;
+        let node = driver.replica().node();
+        match gate.receive(Some(node), frame.from, &frame.payload) {
             // Invalid envelopes are dropped.
-            let _ = driver.replica_mut().receive(&frame.payload);
+            Received::Message(_, envelope) => drop(driver.replica_mut().receive(envelope)),
+            Received::Blank(nonce) => gate.invite(node, raft_id(frame.from, 0), nonce),
+            // Only a service has later generations.
+            Received::Invited(identity) if identity.generation == 0 => self.begin_format(identity),
+            Received::Invited(_) | Received::Announced(..) | Received::Nothing => {}
         }
+    }
+
+    pub(super) fn begin_format(&mut self, identity: Identity) {
+        // The old replica must not vote any more, and a further `format` must wait for the new store.
+        self.driver = Err(OPENING);
+        self.next_format = Some(identity);
     }
 
     /// Handles the result of a flash job.
@@ -170,14 +186,20 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     fn on_flash_done(&mut self, done: Done<Payload>) {
         self.is_busy = false;
         let done = match done {
-            Done::Opened(stored) => return self.start(stored.map(|(stored, _)| stored)),
+            Done::Opened(opened) => return self.start(opened),
+            Done::MetadataSaved(identity, Ok(())) => {
+                if let Ok(driver) = &self.driver {
+                    self.handler
+                        .gate
+                        .on_saved(driver.replica().node(), identity);
+                }
+                return;
+            }
+            Done::MetadataSaved(_, Err(error)) => return self.close(error.into()),
             Done::Erased(_) => return,
             Done::Chunk(_, Err(error)) => return self.warn("send", error),
             Done::Chunk(to, Ok(envelope)) => {
-                if !envelope.is_empty() {
-                    self.handler.link.send(address(to), Kind::Bulk, envelope);
-                }
-                return;
+                return self.handler.gate.send(to, Kind::Bulk, &envelope);
             }
             Done::Stored(batch, Ok(())) => driver::Done::Stored(batch),
             Done::Stored(batch, Err(error)) => {
@@ -215,10 +237,17 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     }
 
     /// Starts the driver from the stored data.
-    fn start(&mut self, stored: Result<Stored<Payload>, OpenError>) {
+    fn start(&mut self, opened: Result<Opened<Payload>, OpenError>) {
         let (id, options) = (self.config.id, self.config.driver());
-        self.driver = stored.and_then(|stored| {
-            let restarted = Driver::restart(id, Settings::new(), options, stored, now_ms());
+        self.driver = opened.and_then(|opened| {
+            let identity = opened.metadata.identity;
+            self.handler.gate = Gate::new(
+                self.handler.link,
+                self.config.address(),
+                self.config.seed,
+                identity,
+            );
+            let restarted = Driver::restart(id, Settings::new(), options, opened.stored, now_ms());
             restarted.map_err(OpenError::Stored)
         });
         self.handler.pending.clear();
@@ -243,9 +272,11 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
 
     /// Runs one turn of the driver, and starts the next flash job.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
-        if self.must_format && !self.is_busy {
-            (self.is_busy, self.must_format) = (true, false);
-            self.flash.start(Job::Format);
+        if !self.is_busy
+            && let Some(identity) = self.next_format.take()
+        {
+            self.is_busy = true;
+            self.flash.start(Job::Format(identity));
             return Ok(());
         }
         let Ok(driver) = &mut self.driver else {
@@ -255,6 +286,15 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         driver.outputs(now_ms, |event| self.handler.on_event(event))?;
         if driver.is_current() {
             self.handler.complete_read(driver.state());
+        }
+        let gate = &mut self.handler.gate;
+        gate.sightings.tick(now_ms);
+        gate.agree(driver.replica().node(), now_ms);
+        if !self.is_busy
+            && let Some(identity) = gate.unsaved()
+        {
+            self.is_busy = true;
+            self.flash.start(Job::SaveMetadata(identity.into()));
         }
         if !self.is_busy
             && let Some(job) = driver.next_job()
@@ -269,11 +309,14 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     fn stop(&mut self, stop: Stop) {
         if stop != Stop::StoreFailed {
             // The checksum was correct, so another firmware version has written the snapshot.
-            let error = OpenError::Snapshot;
-            log!(error, "stopped: {}", error);
-            self.handler.console.say(format_args!("* stopped: {error}"));
-            self.driver = Err(error);
+            self.close(OpenError::Snapshot);
         }
+    }
+
+    fn close(&mut self, error: OpenError) {
+        log!(error, "stopped: {}", error);
+        self.handler.console.say(format_args!("* stopped: {error}"));
+        self.driver = Err(error);
     }
 
     /// Announces the voters to the other boards, and reports changes of the wiring and of the advice at the console.

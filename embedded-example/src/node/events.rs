@@ -9,12 +9,13 @@ use raftbare_service::driver::Event;
 use super::pending::{Awaited, PendingRequest};
 use crate::app::{Command, Outcome, Payload, Settings};
 use crate::console::{Console, Request, Usage};
+use crate::gate::Gate;
 use crate::link::{Kind, Link, payload};
-use crate::options::address;
 
 /// The parts of the event loop that stay accessible while the driver is borrowed.
 pub(super) struct EventHandler<'a, const PORTS: usize> {
     pub(super) link: &'a Link<PORTS>,
+    pub(super) gate: Gate<'a, Link<PORTS>>,
     pub(super) console: &'a Console,
     pub(super) pending: PendingRequest,
 }
@@ -24,7 +25,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         match event {
             Event::Send(to, envelope) => {
                 let bytes = payload(|output| envelope.encode(output));
-                self.link.send(address(to), Kind::Raft, bytes);
+                self.gate.send(to, Kind::Raft, &bytes);
             }
             Event::Applied {
                 position,

@@ -11,8 +11,8 @@ use super::events::Ids;
 use crate::app::{MAX_SETTINGS, Payload};
 use crate::board::Board;
 use crate::exclusion::{self, is_excluded};
+use crate::identity::address;
 use crate::link::LinkState;
-use crate::options::address;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     pub(super) fn print_status(&self) {
@@ -65,6 +65,11 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
 
     pub(super) fn print_peers(&self) {
         self.print_wiring(|_| true);
+        if self.driver.is_ok() {
+            self.handler
+                .console
+                .say_cluster_id(self.handler.gate.identity().final_cluster());
+        }
         match &self.driver {
             Err(error) => self.handler.error(format_args!("{error}")),
             Ok(driver) => {

@@ -16,7 +16,7 @@ const TAG: u8 = 0x47;
 const REQUEST: u8 = 0x80;
 
 /// The interval between probes.
-const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How far a node is in the bootstrap. The discriminants are sent in probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

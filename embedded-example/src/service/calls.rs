@@ -28,6 +28,8 @@ pub(super) enum Call<M> {
     Roll(Vec<u8>),
     /// Add or remove a node.
     Change(Change),
+    /// Read the [`Seat`](super::seat::Seat) with this node ID, and ask the boards for fresh sightings.
+    Seat(u8),
     /// A linearizable read.
     Read(Box<Read<M>>),
     /// A stale read of the local state.

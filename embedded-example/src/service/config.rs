@@ -1,5 +1,6 @@
 //! [`Config`]: the ID of a node, its initial cluster, and its timeouts.
 
+use raftbare::NodeId;
 use raftbare_service::engine::Options;
 
 use super::{STALE_MS, Stop};
@@ -15,7 +16,7 @@ const MAX_SESSIONS: usize = 32;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Config {
     pub(super) id: u8,
-    seed: u64,
+    pub(super) seed: u64,
     /// The initial cluster, with one bit per node ID. `None` if the list was empty or had an invalid ID.
     first_nodes: Option<u16>,
     heartbeat_ms: u64,
@@ -26,6 +27,9 @@ pub struct Config {
 impl Config {
     /// Takes the node ID, 1 to 15, and a seed that differs after each boot: from a hardware noise source, if the chip
     /// has one. Read the node ID from pins, so that all boards run the same image.
+    ///
+    /// The seed is the source of the cluster ID, and tells one blank board from another. Without a noise source, mix in the
+    /// serial number of the chip.
     ///
     /// Without [`first_nodes`](Self::first_nodes), this node is a cluster of its own.
     #[must_use]
@@ -43,7 +47,7 @@ impl Config {
     /// Sets the initial cluster: at most seven nodes, and the same list on all boards.
     ///
     /// The cluster bootstraps when all of these nodes are running. After that, a majority is enough. A node that is not
-    /// in the list waits until it is [added](super::Service::add_node).
+    /// in the list, or was not at the bootstrap, waits until it is [added](super::Service::add_node).
     ///
     /// If the cluster will grow, list more than one node. A board that is alone in the list asks nobody, so it
     /// [bootstraps](raftbare_service::bootstrap) a second cluster if its flash is erased.
@@ -111,8 +115,14 @@ impl Config {
     ///
     /// `incarnation` comes from the store. It keeps writes from being mistaken for those of an earlier boot, even if
     /// the seed is always the same.
-    pub(super) fn engine(&self, incarnation: u32, max_requests: usize, timeout_ms: u64) -> Options {
-        let own = u64::from(self.id) << 56 | u64::from(incarnation) << 24;
+    pub(super) fn engine(
+        &self,
+        id: NodeId,
+        incarnation: u32,
+        max_requests: usize,
+        timeout_ms: u64,
+    ) -> Options {
+        let own = id.get() << 56 | u64::from(incarnation) << 24;
         let mut options = Options::new(self.seed ^ own);
         options.driver.replica = OPTIONS;
         options.driver.heartbeat_ms = self.heartbeat_ms;

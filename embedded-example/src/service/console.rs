@@ -1,5 +1,6 @@
-//! The console of a service: prints the status on request and problems as they arise, and erases the store.
+//! The console of a service: prints the status on request and problems as they arise, and reads [commands](super::commands).
 
+use alloc::string::String;
 use core::cell::Cell;
 use core::fmt::Debug;
 
@@ -8,38 +9,59 @@ use embassy_time::{Duration, Instant, with_timeout};
 use embedded_io_async::{Read, Write};
 use raftbare_service::StateMachine;
 
-use super::{Service, Status, Waiting};
+use super::commands::respond;
+use super::{Members, Service, Status};
 use crate::board::Light;
-use crate::console::{Console, Request, WiringReporter};
-use crate::store::ERASE;
+use crate::console::{Console, WiringReporter};
+use crate::gate::Stranger;
 
-const HELP: &str = "status | format yes | echo on|off | help";
+const HELP: &str =
+    "status | add NODE | replace NODE | remove NODE | format yes | echo on|off | help";
 
 /// A normal boot or failover waits for less than this.
 const LONG_WAIT: Duration = Duration::from_secs(3);
 
-/// Prints whom the node waits for, once that has stayed the same for a while.
-#[derive(Default)]
-struct WaitReporter {
-    waiting: Option<Waiting>,
-    /// When to print `waiting`. `None` if that is done.
+/// Holds a report back until its subject has stayed the same for a while.
+struct Debounced<T> {
+    value: T,
+    /// When to report `value`. `None` if that is done.
     due: Option<Instant>,
 }
 
-impl WaitReporter {
-    fn report(&mut self, console: &Console, status: &Status) {
-        let now = Instant::now();
-        if self.waiting != status.waiting {
-            self.waiting = status.waiting;
-            self.due = Some(now + LONG_WAIT);
-        }
-        if self.due.take_if(|due| now >= *due).is_some() {
-            say_waiting(console, status);
-        }
+impl<T: PartialEq> Debounced<T> {
+    fn new(value: T) -> Self {
+        Self { value, due: None }
     }
 
-    fn has_waited_long(&self) -> bool {
-        self.waiting.is_some() && self.due.is_none()
+    /// Returns whether to report the value now.
+    fn update(&mut self, value: T) -> bool {
+        let now = Instant::now();
+        if self.value != value {
+            self.value = value;
+            self.due = Some(now + LONG_WAIT);
+        }
+        self.due.take_if(|due| now >= *due).is_some()
+    }
+}
+
+/// Prints one line for each board that needs attention.
+fn say_members(console: &Console, members: Members) {
+    for id in members.refused.iter() {
+        console.say(format_args!("* {}", Stranger(id)));
+    }
+    // Without a leader, no membership change can succeed.
+    let Some(absent) = members.absent else {
+        return;
+    };
+    for id in members.joining.iter() {
+        console.say(format_args!("* node {id} is new, and has no vote yet: type `replace {id}`, or `add {id}` for an unused node ID"));
+    }
+    let explained = members.refused.union(members.joining);
+    for id in absent.without(explained).iter() {
+        console.say(format_args!(
+            "* node {id} is absent: check its power, wires and console. If it is dead, plug in a blank board, and type \
+             `replace {id}`"
+        ));
     }
 }
 
@@ -50,19 +72,67 @@ fn say_waiting(console: &Console, status: &Status) {
 }
 
 impl<M: StateMachine<Command: Debug>> Service<M> {
-    /// Serves a console forever. It answers `status`, and reports faults of the wiring, whom the node waits for, a crash, a
-    /// state that is nearly full, and why the node has stopped or needs another firmware.
+    /// Serves a console forever. It answers `status`, and reports faults of the wiring, absent and foreign boards, whom the
+    /// node waits for, a crash, a state that is nearly full, and why the node has stopped or needs another firmware.
     ///
-    /// `format yes` stops the node and [erases its store](crate::store::Store::erase), so give only trusted people access.
+    /// `add`, `replace` and `remove` change the members. `format yes` stops the node and
+    /// [erases its store](crate::store::Store::erase). So give only trusted people access.
     pub async fn console(&self, reader: impl Read, writer: impl Write) -> ! {
+        self.serve(reader, writer, "", async |_: &Console, _: &str| None)
+            .await
+    }
+
+    /// Like [`console`](Self::console), with commands of your own, which `help` lists as in `"get | set LEVEL"`.
+    ///
+    /// `execute` gets each line that does not begin with a built-in command, without surrounding spaces. It returns the text
+    /// to print after `ok` or `error`, or `None` for an unknown command. If the text has several lines, all but the last are
+    /// printed first, after `* `. A line can have 300 bytes. The console reports nothing while `execute` runs.
+    pub async fn console_with(
+        &self,
+        reader: impl Read,
+        writer: impl Write,
+        help: &str,
+        mut execute: impl AsyncFnMut(&str) -> Option<Result<String, String>>,
+    ) -> ! {
+        self.serve(
+            reader,
+            writer,
+            help,
+            async |console: &Console, line: &str| {
+                respond(console, &execute(line).await?).await;
+                Some(())
+            },
+        )
+        .await
+    }
+
+    /// `fallback` responds to a line that is no built-in command, or returns `None`.
+    async fn serve(
+        &self,
+        reader: impl Read,
+        writer: impl Write,
+        help: &str,
+        mut fallback: impl AsyncFnMut(&Console, &str) -> Option<()>,
+    ) -> ! {
         let console = Console::new();
+        let separator = if help.is_empty() { "" } else { " | " };
+        let say_help =
+            |start: &str| console.answer(format_args!("{start} {help}{separator}{HELP}"));
         let answers = async {
             let mut reported = None;
-            let (mut wait, mut wiring) = (WaitReporter::default(), WiringReporter::default());
+            let mut waiting = Debounced::new(None);
+            let mut members = Debounced::new(Members::UNKNOWN);
+            let mut wiring = WiringReporter::default();
             loop {
                 let status = self.status();
-                wait.report(&console, &status);
-                wiring.report(&console, status.id, &status.wiring, wait.has_waited_long());
+                if waiting.update(status.waiting) {
+                    say_waiting(&console, &status);
+                }
+                if members.update(status.members) {
+                    say_members(&console, status.members);
+                }
+                let has_waited_long = status.waiting.is_some() && waiting.due.is_none();
+                wiring.report(&console, status.id, &status.wiring, has_waited_long);
                 let problems = Some((
                     self.crash.lock(Cell::get),
                     status.panic,
@@ -76,10 +146,21 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                     reported = problems;
                     self.report(&console);
                 }
-                if let Ok(request) =
-                    with_timeout(Duration::from_millis(500), console.request()).await
-                {
-                    self.answer(&console, request.ok().as_ref()).await;
+                let Ok(line) = with_timeout(Duration::from_millis(500), console.line()).await
+                else {
+                    continue;
+                };
+                match line.as_deref().map(str::trim) {
+                    Err(usage) => console.answer(format_args!("error {usage}")),
+                    Ok("help") => say_help("ok"),
+                    Ok("status") => self.answer_status(&console).await,
+                    Ok(line) => {
+                        if !self.execute(&console, line).await
+                            && fallback(&console, line).await.is_none()
+                        {
+                            say_help("error unknown command: try");
+                        }
+                    }
                 }
             }
         };
@@ -88,46 +169,27 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
             .0
     }
 
-    async fn answer(&self, console: &Console, request: Option<&Request>) {
-        match request {
-            Some(Request::Status) => {
-                self.report(console);
-                // A node that is not running yet would not respond.
-                let reason = self.status().start_reason;
-                if !reason.is_empty() {
-                    let stack = self.control.stack_free.call().await;
-                    self.report_node(console);
-                    console.say(format_args!("* start {reason} stack {stack}"));
-                }
-                console.answer(format_args!("ok {}", self.status()));
-            }
-            Some(Request::Format {
-                is_certain: true,
-                voters,
-            }) if voters.is_empty() => {
-                console.say(format_args!("* erasing: keep the power on until `ok`"));
-                match self.control.erase.call().await {
-                    Ok(()) => console.answer(format_args!("ok erased")),
-                    Err(error) => console.answer(format_args!("error {error}")),
-                }
-            }
-            Some(Request::Format { .. }) => console.answer(format_args!(
-                "error this store may be the last copy: {ERASE}"
-            )),
-            Some(Request::Echo(is_on)) => {
-                console.set_echo(*is_on);
-                console.answer(format_args!("ok echo"));
-            }
-            Some(Request::Help) => console.answer(format_args!("ok {HELP}")),
-            _ => console.answer(format_args!("error unknown command: try {HELP}")),
+    async fn answer_status(&self, console: &Console) {
+        self.report(console);
+        // A node that is not running yet would not respond.
+        let reason = self.status().start_reason;
+        if !reason.is_empty() {
+            let stack = self.control.stack_free.call().await;
+            self.report_node(console);
+            console.say(format_args!("* start {reason} stack {stack}"));
         }
+        console.answer(format_args!("ok {}", self.status()));
     }
 
-    /// Prints the node ID, all links, and whom the node waits for.
+    /// Prints the node ID, all links, the other boards, and whom the node waits for.
     fn report_node(&self, console: &Console) {
         let status = self.status();
         console.say(format_args!("* this is node {}", status.id));
         console.say_wiring(status.id, &status.wiring, |_| true);
+        if !status.members.voters.is_empty() {
+            console.say_cluster_id(status.members.cluster_id);
+        }
+        say_members(console, status.members);
         // A node without a cluster says this in its response.
         if status.light != Light::NoStore {
             say_waiting(console, &status);

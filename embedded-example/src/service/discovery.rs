@@ -5,24 +5,20 @@ use alloc::vec::Vec;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::MemberState;
 
 use super::bootstrap::{BootstrapState, Probe, node_ids};
 use super::config::bit;
 use super::event_loop::EventLoop;
 use super::{STALE_MS, Stop, Waiting};
 use crate::board::{Board, now_ms};
+use crate::identity::address;
 use crate::link::{Network, NodeSet};
-use crate::options::address;
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]
     pub(super) fn on_message(&mut self, from: u8, payload: &[u8]) -> Result<(), Stop> {
         let Some(probe) = Probe::decode(payload) else {
-            self.detector.on_message(from, now_ms());
-            let from = NodeId::new(u64::from(from));
-            self.engine
-                .receive_with(&mut self.admission, from, payload, now_ms());
+            self.on_peer_message(from, payload);
             return Ok(());
         };
         if probe.is_request
@@ -45,16 +41,18 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     /// repeated.
     fn bootstrap_state_for(&mut self, from: u8) -> Option<BootstrapState> {
         let own = self.bootstrap_state();
-        let id = NodeId::new(u64::from(from));
-        // A learner has no vote that it could have forgotten.
-        let config = self.engine.replica().node().config();
-        let member = self.engine.replicated().membership().get(id.get());
-        let is_known = bit(from).is_none_or(|bit| self.initial_cluster & bit != 0)
-            || config.voters.contains(&id)
-            || config.new_voters.contains(&id)
-            || member.is_some_and(|it| it.standing != MemberState::Joining);
-        if own == BootstrapState::New || is_known {
+        let is_final = self.gate.identity().is_final;
+        // The membership can lack the record of a removed initial node.
+        let may_be_initial = bit(from).is_none_or(|bit| self.initial_cluster & bit != 0);
+        if own == BootstrapState::New
+            || self.seat(from).was_taken()
+            || (may_be_initial && !is_final)
+        {
             return Some(own);
+        }
+        // A wrong response does no harm, because an empty store cannot join this cluster without an invitation.
+        if is_final {
+            return Some(BootstrapState::NeverMember);
         }
         // The probing node may have been added since this node last heard from the leader.
         self.probed_ms = Some(now_ms());
@@ -75,10 +73,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     /// Returns this node's bootstrap state. With an empty log, the node counts as new even if it voted for itself
     /// before a power cut: no other node depends on that vote.
     pub(super) fn bootstrap_state(&self) -> BootstrapState {
-        let log = self.engine.replica().node().log();
-        match log.last_position().index.get() {
-            0 => BootstrapState::New,
-            _ => BootstrapState::Member,
+        match self.gate.is_blank(Some(self.engine.replica().node())) {
+            true => BootstrapState::New,
+            false => BootstrapState::Member,
         }
     }
 
@@ -86,8 +83,13 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     pub(super) fn waiting(&self, now_ms: u64) -> Option<Waiting> {
         let node = self.engine.replica().node();
         let (own, first_nodes) = (address(node.id()), NodeSet(self.initial_cluster));
+        if self.is_removed {
+            return Some(Waiting::Removed);
+        }
         if self.bootstrap_state() == BootstrapState::New {
+            let hears_cluster = !self.gate.sightings.strangers().is_empty();
             return match &self.bootstrap {
+                _ if hears_cluster && first_nodes.contains(own) => Some(Waiting::ToJoin),
                 Some(bootstrap) => bootstrap.waiting(),
                 // The node with the lowest ID creates the cluster.
                 None if first_nodes.contains(own) => {
@@ -99,8 +101,13 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         if node.leader_id().is_some() {
             return None;
         }
-        let voters = node.config().voters.iter().copied().map(address);
-        let silent = voters.filter(|&id| id != own && self.detector.is_silent(id, now_ms));
+        let voters = NodeSet::of(&node.config().voters);
+        if !node.config().voters.contains(&node.id()) {
+            return Some(Waiting::ToJoin);
+        }
+        let silent = voters
+            .iter()
+            .filter(|&id| id != own && self.detector.is_silent(id, now_ms));
         Waiting::for_nodes(silent.collect())
     }
 

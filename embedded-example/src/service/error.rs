@@ -33,7 +33,8 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 /// | `StateTooLong` | no | remove data from the state |
 /// | `Panicked` | no | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
-/// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and use a new node ID |
+/// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and call `replace_node` |
+/// | `Removed` | unknown | call at a member |
 /// | `Stopped` | unknown | see [`Stop`] |
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -64,6 +65,8 @@ pub enum Error {
     Outdated,
     /// The command has made a board panic, or this node has no state since a panic.
     Panicked,
+    /// The cluster has removed or replaced this node.
+    Removed,
 }
 
 impl fmt::Display for Error {
@@ -81,6 +84,7 @@ impl fmt::Display for Error {
             Self::NeedsVersion(version) => engine::Error::NeedsVersion(*version).fmt(f),
             Self::Outdated => engine::Error::Outdated.fmt(f),
             Self::Excluded => f.write_str(crate::exclusion::TEXT),
+            Self::Removed => f.write_str("this node was removed from its cluster: try at a member"),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
             Self::StateTooLong => engine::Error::Full.fmt(f),
@@ -111,23 +115,35 @@ impl From<engine::Error> for Error {
     }
 }
 
-/// The reason why a node cannot be added or removed.
+/// The reason why a node cannot be added, replaced or removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Refused {
-    /// The node ID belongs to a node that was removed.
+    /// Another board has had the node ID, so the new board must [replace](super::Service::replace_node) it.
     NumberUsed,
-    /// The new node has not responded, and was removed again.
+    /// The new node does not respond.
     Silent,
     /// No majority would be left, or there would be too many nodes.
     Impossible,
+    /// The member to replace still responds.
+    Answers,
+    /// The new board has the data of another cluster, or of a removed node.
+    NotBlank,
+    /// The cluster has no [ID](super::Members::cluster_id) yet, and another member is off or runs 0.1.6 or earlier.
+    NotUpgraded,
+    /// 15 blank boards have joined under this node ID. An attempt during which the blank board restarts can count too.
+    TooManyReplacements,
 }
 
 impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NumberUsed => "the node ID belongs to a node that was removed: use a new node ID",
-            Self::Silent => "the new node does not answer: check its power and its wires",
+            Self::NumberUsed => "another board has had this node ID: use `replace NODE`, or a new node ID",
+            Self::Silent => "the new node does not answer: check its power, wires, node ID, firmware and console",
+            Self::Answers => "that member still answers: check the node ID, or first swap the board for a blank one",
+            Self::NotBlank => "the new board has other data. Only if no cluster needs that data, type `format yes` there, and restart it",
+            Self::NotUpgraded => "another member is off, or runs raftbare 0.1.6 or earlier: start, upgrade or remove it first",
+            Self::TooManyReplacements => "this node ID was replaced 15 times: remove it, and add a new node ID",
             Self::Impossible => "the cluster would have no majority, or more than seven nodes",
         })
     }
@@ -155,6 +171,7 @@ pub enum Stop {
     /// The node with this ID is configured with a different initial cluster.
     OtherFirstNodes(u8),
     /// The node with this ID belongs to a bootstrapped cluster, but the store of the stopped node is empty.
+    /// [`replace_node`](super::Service::replace_node) at a member ends this stop, without a restart.
     Forgotten(u8),
     /// The store cannot be opened.
     Open(OpenError),
@@ -189,8 +206,8 @@ impl fmt::Display for Stop {
             ),
             Self::Forgotten(id) => write!(
                 f,
-                "node {id} belongs to an existing cluster, and this flash is empty. Has this firmware moved the store? A node \
-                 that lost its votes cannot return: remove it, and add it with a new node ID. To give up the cluster, \
+                "node {id} belongs to an existing cluster, and this flash is empty. Has this firmware moved the store? To \
+                 remove the old board and use this one, type `replace NODE` at a member. To give up the cluster, \
                  restart all boards after erasing them all: `format yes`{OR_TOOL}"
             ),
             Self::Open(error @ (OpenError::Blank | OpenError::Store(_))) => error.fmt(f),
@@ -221,7 +238,7 @@ impl fmt::Display for Stop {
             }
             Self::Erased => f.write_str(
                 "erased by `format yes`. For a new cluster, erase all boards, then restart them. To join a cluster, \
-                 restart this board with a node ID that was never used, and add it",
+                 restart this board, and type `replace NODE` or `add NODE` at a member",
             ),
         }
     }

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::future::pending;
 use core::task::Poll;
 
 use embassy_futures::poll_once;
@@ -14,6 +15,7 @@ use raftbare_service::engine::{self, Engine, Fault, Output, RequestId};
 use super::admission::{AdmissionControl, HEAP_RESERVE, Payload};
 use super::bootstrap::{Bootstrap, BootstrapState, node_ids};
 use super::calls::{Call, CallId, MAX_CALLS, Read, Response};
+use super::commit_mark::CommitMark;
 use super::freshness::Freshness;
 use super::liveness::FailureDetector;
 use super::panics::with_note;
@@ -21,11 +23,12 @@ use super::{BackgroundError, Config, Error, Service, Stop};
 use crate::board::{Board, FEED_MS, Feeder, Led, now_ms};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
-use crate::link::{Kind, Network, payload};
+use crate::gate::Gate;
+use crate::identity::Identity;
+use crate::link::{Kind, Network, NodeSet, payload};
 use crate::log::ChangeLog;
 use crate::note::Note;
-use crate::options::address;
-use crate::store::StoreError;
+use crate::store::{Metadata, StoreError};
 
 /// The delay before the next attempt, after a snapshot was too long for the flash.
 const SNAPSHOT_RETRY_MS: u64 = 1_000;
@@ -55,7 +58,8 @@ struct Request<M> {
 
 /// The state of a node whose store is open.
 pub(super) struct EventLoop<'a, M, N, B> {
-    pub(super) io: NodeIo<'a, M, N, B>,
+    pub(super) io: &'a NodeIo<'a, M, N, B>,
+    pub(super) gate: Gate<'a, N>,
     pub(super) engine: Box<Engine<M, Payload>>,
     /// The initial cluster, with one bit per node ID.
     pub(super) initial_cluster: u16,
@@ -70,8 +74,19 @@ pub(super) struct EventLoop<'a, M, N, B> {
     pub(super) measured: (u64, u64),
     pub(super) detector: FailureDetector,
     pub(super) changes: ChangeLog,
+    /// The voters that the leader misses. `None` without a leader, or without its report.
+    pub(super) absent: Option<NodeSet>,
+    /// When this node, if it leads, next reports `absent` to the others.
+    pub(super) next_report_ms: u64,
+    /// Whether a member has said that the cluster has removed this node.
+    pub(super) is_removed: bool,
+    /// The identity with which this node must start again, on a new store.
+    pub(super) invitation: Option<Identity>,
+    commit_mark: CommitMark,
+    /// The commit index at the start. Calls wait until the state has reached it.
+    restored_index: u64,
     /// Whether a flash job is in progress.
-    is_busy: bool,
+    pub(super) is_busy: bool,
     /// A snapshot that was too long for the flash, and when to discard it and try the next snapshot.
     too_long: Option<(NewSnapshot, u64)>,
 }
@@ -80,17 +95,20 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     // Not inlined, so that the value is built in place and not copied on the stack.
     #[inline(never)]
     pub(super) fn new(
-        io: NodeIo<'a, M, N, B>,
+        io: &'a NodeIo<'a, M, N, B>,
         engine: Box<Engine<M, Payload>>,
+        metadata: Metadata,
         initial_cluster: u16,
         admission: AdmissionControl<'a, B>,
         config: &Config,
     ) -> Self {
-        let id = address(engine.replica().node().id());
+        let id = config.id;
         let creates = node_ids(initial_cluster).next() == Some(id);
         let bootstrap = creates.then(|| Bootstrap::new(id, initial_cluster, BootstrapState::New));
         Self {
             io,
+            gate: Gate::new(io.network, id, config.seed, metadata.identity),
+            restored_index: engine.replica().node().commit_index().get(),
             engine,
             initial_cluster,
             bootstrap,
@@ -101,22 +119,26 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             measured: (0, 0),
             detector: FailureDetector::new(config.silence_ms()),
             changes: ChangeLog::default(),
+            absent: None,
+            next_report_ms: 0,
+            is_removed: false,
+            invitation: None,
+            commit_mark: CommitMark::new(metadata.commit_index),
             is_busy: false,
             too_long: None,
         }
     }
 
-    /// Runs until a fatal error.
-    pub(super) async fn run(&mut self) -> Stop {
+    /// Runs until a fatal error, or until this node accepts an invitation. The flash is then idle.
+    pub(super) async fn run(&mut self) -> Result<Identity, Stop> {
         let mut feeder = Feeder::default();
         loop {
             feeder.feed(self.io.board).await;
-            if let Err(stop) = self.handle_inputs().await {
-                return stop;
+            self.handle_inputs().await?;
+            if let Some(identity) = self.invitation {
+                return Ok(identity);
             }
-            if let Err(stop) = self.turn(now_ms()) {
-                return stop;
-            }
+            self.turn(now_ms())?;
         }
     }
 
@@ -129,15 +151,16 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             network,
             flash,
             ..
-        } = self.io;
-        match select4(
-            flash.done(),
-            network.receive(),
-            service.calls.next(),
-            wake_up,
-        )
-        .await
-        {
+        } = *self.io;
+        let is_restored =
+            self.engine.applied() >= self.restored_index || self.engine.stall().is_some();
+        let call = async {
+            match is_restored {
+                true => service.calls.next().await,
+                false => pending().await,
+            }
+        };
+        match select4(flash.done(), network.receive(), call, wake_up).await {
             Either4::First(done) => self.on_flash_done(done)?,
             Either4::Second((from, payload)) => self.on_message(from, &payload)?,
             Either4::Third((id, call)) => self.begin(id, call),
@@ -169,15 +192,16 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     #[inline(never)]
     fn begin(&mut self, call: CallId, what: Call<M>) {
         let now_ms = now_ms();
+        let calls = &self.io.service.calls;
         let has_capacity = !self.requests.is_full() && self.io.board.heap_free() >= HEAP_RESERVE;
         let (begun, read) = match what {
-            Call::StaleRead(read) => {
+            Call::StaleRead(read) if self.engine.stall().is_none() => {
                 let part = read(self.engine.machine());
-                return self
-                    .io
-                    .service
-                    .calls
-                    .complete(call, Ok(Response::Read(part)));
+                return calls.complete(call, Ok(Response::Read(part)));
+            }
+            _ if self.is_removed => return calls.complete(call, Err(Error::Removed)),
+            Call::Seat(id) => {
+                return calls.complete(call, Ok(Response::Read(Box::new(self.survey(id)))));
             }
             _ if !has_capacity => (Err(engine::Error::Busy), None),
             _ if self.panicked_at().is_some() => (Err(engine::Error::Panics), None),
@@ -189,12 +213,13 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 self.admission.roll.clone_from(&command);
                 (self.engine.write(command, now_ms), None)
             }
+            Call::StaleRead(_) => (Err(engine::Error::Outdated), None),
             Call::Change(change) => (self.engine.change_members(change, now_ms), None),
             Call::Read(read) => (self.engine.read(now_ms), Some(read)),
         };
         match begun {
             Ok(id) => drop(self.requests.push(Request { id, call, read })),
-            Err(error) => self.io.service.calls.complete(call, Err(error.into())),
+            Err(error) => calls.complete(call, Err(error.into())),
         }
     }
 
@@ -205,6 +230,11 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let service = self.io.service;
         let done = match done {
             Done::Opened(_) | Done::Erased(_) => return Ok(()),
+            Done::MetadataSaved(identity, saved) => {
+                saved?;
+                self.gate.on_saved(self.engine.replica().node(), identity);
+                return Ok(());
+            }
             Done::Stored(batch, stored) => {
                 stored?;
                 engine::Done::Stored(batch)
@@ -233,9 +263,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 return Ok(());
             }
             Done::Chunk(to, Ok(envelope)) => {
-                if !envelope.is_empty() {
-                    self.io.network.send(address(to), Kind::Bulk, envelope);
-                }
+                self.gate.send(to, Kind::Bulk, &envelope);
                 return Ok(());
             }
         };
@@ -258,7 +286,6 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         {
             self.freshness.begin(id, now_ms);
         }
-        let network = self.io.network;
         let mut answers = Vec::new();
         self.engine
             .outputs_with(&mut self.admission, now_ms, |output| match output {
@@ -266,9 +293,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                     let bytes = payload(|output| packet.encode(output));
                     // Only the response to a forwarded write can be too long. Its receiver computes the same answer
                     // when it applies the write.
-                    if !bytes.is_empty() {
-                        network.send(address(to), Kind::Raft, bytes);
-                    }
+                    self.gate.send(to, Kind::Raft, &bytes);
                 }
                 Output::Answer(id, answer) => answers.push((id, answer)),
             })?;
@@ -276,6 +301,13 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             if !self.freshness.finish(id, answer.is_ok()) {
                 self.answer(id, answer);
             }
+        }
+        self.gate.agree(self.engine.replica().node(), now_ms);
+        if !self.is_busy
+            && let Some(metadata) = self.due_metadata(now_ms)
+        {
+            self.is_busy = true;
+            self.io.flash.start(Job::SaveMetadata(metadata));
         }
         if !self.is_busy
             && let Some(job) = self.engine.next_job()
@@ -304,6 +336,24 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         self.is_busy = true;
         self.io.flash.start(Job::Replica(job));
         Ok(())
+    }
+
+    fn due_metadata(&mut self, now_ms: u64) -> Option<Metadata> {
+        let replica = self.engine.replica();
+        let has_leader = replica.node().leader_id().is_some();
+        let identity = self.gate.unsaved().or_else(|| {
+            // A store without a cluster ID stays readable for 0.1.6.
+            let stored = Some(self.gate.identity()).filter(|it| it.cluster.is_some());
+            // Unlike the node's commit index, this one covers only entries that are in this flash.
+            stored.filter(|_| {
+                self.commit_mark
+                    .advance(replica.applied().get(), has_leader, now_ms)
+            })
+        })?;
+        Some(Metadata {
+            identity,
+            commit_index: self.commit_mark.index,
+        })
     }
 
     fn answer(&mut self, id: RequestId, answer: Result<Vec<u8>, engine::Error>) {

@@ -3,8 +3,8 @@
 use raftbare::{Node, Term};
 
 use super::config::bit;
+use crate::identity::address;
 use crate::link::MAX_ADDRESS;
-use crate::options::address;
 
 /// A leader's view of the members, with one bit per node ID. A member in neither set has not had time to respond yet.
 #[derive(Clone, Copy)]

@@ -1,6 +1,5 @@
 //! [`Presence`]: which boards are alive, as a part of the replicated state.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use core::sync::atomic::Ordering::Relaxed;
@@ -160,8 +159,9 @@ impl<M: StateMachine> Service<M> {
         let Some(liveness) = self.liveness.lock(Cell::get) else {
             return Ok(());
         };
-        let read = Call::StaleRead(Box::new(move |state| Box::new(presence(state).present)));
-        let before: u16 = self.read_as(read).await?;
+        let before = self
+            .read_stale(move |state| presence(state).present)
+            .await?;
         let (mut after, now_ms) = (before & !liveness.absent, now_ms());
         if after == before && *paid_ms < now_ms + BURST * RETURN_MS {
             after |= liveness.present;

@@ -16,9 +16,9 @@ use super::panics::with_note;
 use super::status::Panic;
 use super::versions::Versions;
 use crate::board::{Board, Light};
+use crate::identity::address;
 use crate::link::Network;
 use crate::note::{Command, Note};
-use crate::options::address;
 
 /// The state is measured at most this often.
 const MEASURE_MS: u64 = 1_000;
@@ -30,6 +30,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             self.freshness.reset();
         }
         let (is_current, liveness) = (self.freshness.is_current(now_ms), self.liveness(now_ms));
+        let members = self.track_members(liveness, now_ms);
         let (engine, service) = (&self.engine, self.io.service);
         let applied = engine.applied();
         self.admission.avoided.take_if(|index| applied >= *index);
@@ -65,6 +66,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             (status.light, status.applied, status.panic) = (light, applied, panic);
             status.leader = engine.replica().node().leader_id().map(address);
             status.usage = usage.and_then(Result::ok).unwrap_or(status.usage);
+            status.members = members;
             status.erases = self.io.flash.laps();
         });
         // Without a console, nothing else shows that a node votes but has no state.
@@ -78,6 +80,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
 
     fn light(&self) -> Light {
         match self.engine.replica().node().role() {
+            _ if self.is_removed => Light::Stopped,
             _ if self.bootstrap_state() == BootstrapState::New => Light::NoStore,
             Role::Follower => Light::Follower,
             Role::Candidate => Light::Candidate,

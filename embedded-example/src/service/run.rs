@@ -15,7 +15,7 @@ use super::event_loop::NodeIo;
 use super::panics::fatal_work;
 use super::start::run_node;
 use super::versions::Versions;
-use super::{Config, Error, Service, Stop, Waiting};
+use super::{Config, Error, Members, Service, Stop, Waiting};
 use crate::board::{Board, FEED_MS, Feeder, Led, Light};
 use crate::crash::Crash;
 use crate::flash::Jobs;
@@ -126,12 +126,15 @@ impl<M: StateMachine> Service<M> {
         join4(flash, blinking, node, stack).await.2
     }
 
-    fn set_stopped(&self, stop: Stop) {
+    pub(super) fn set_stopped(&self, stop: Stop) {
         log!(error, "stopped: {}", stop);
         self.stop.lock(|it| it.set(Some(stop)));
         self.versions.lock(|it| it.set(Versions::UNKNOWN));
-        self.status
-            .lock(|it| it.borrow_mut().light = Light::Stopped);
+        self.status.lock(|status| {
+            let mut status = status.borrow_mut();
+            status.light = Light::Stopped;
+            status.members = Members::UNKNOWN;
+        });
         self.set_waiting(None);
         self.clear_error(|_| true);
         self.liveness.lock(|it| it.set(None));

@@ -4,22 +4,23 @@ use alloc::boxed::Box;
 
 use embassy_futures::select::{Either, select};
 use embassy_time::Timer;
-use raftbare::NodeId;
-use raftbare::replica::{ReplicaOptions, Stored};
+use raftbare::LogIndex;
+use raftbare::replica::ReplicaOptions;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
 use super::admission::{AdmissionControl, Capacity, Payload};
-use super::bootstrap::{Bootstrap, BootstrapState, Probe};
+use super::blank::wait_for_cluster;
 use super::event_loop::{EventLoop, MAX_REQUESTS, NodeIo};
 use super::panics::guard;
 use super::{Config, Stop};
 use crate::board::{Board, FEED_MS, now_ms};
-use crate::flash::{Done, Job};
+use crate::flash::{Done, Job, Opened};
+use crate::identity::raft_id;
 use crate::link::Network;
 use crate::note::Work;
 use crate::options::OPTIONS;
-use crate::store::OpenError;
+use crate::store::{Metadata, OpenError};
 
 /// The engine's timeout. It is a little shorter than that of a call, because the engine's error is more specific.
 const REQUEST_MS: u64 = 9_500;
@@ -37,36 +38,44 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
     config: Config,
     capacity: Capacity,
     heap: usize,
-    fatal: Option<Work>,
+    mut fatal: Option<Work>,
 ) -> Stop {
     let full_log = match heap >= LARGE_HEAP {
         true => OPTIONS.snapshot_after,
         false => ReplicaOptions::small().snapshot_after,
     };
-    let (mut engine, initial_cluster) = match start(&io, &config, full_log).await {
-        Ok(started) => started,
+    let initial_cluster = match config.checked_initial_cluster() {
+        Ok(nodes) => nodes,
         Err(stop) => return stop,
     };
-    let mut admission = AdmissionControl::new(io.board, capacity, full_log);
-    match fatal {
-        Some(Work::State(index)) => admission.avoided = Some(engine.halt_before(index)),
-        Some(Work::DryRun(command)) => admission.banned = Some(command),
-        Some(Work::Copy(len)) => admission.max_copy = len / 2,
-        None => {}
+    loop {
+        let (mut engine, metadata) = match start(&io, &config, initial_cluster, full_log).await {
+            Ok(started) => started,
+            Err(stop) => return stop,
+        };
+        let mut admission = AdmissionControl::new(io.board, capacity, full_log);
+        match fatal.take() {
+            Some(Work::State(index)) => admission.avoided = Some(engine.halt_before(index)),
+            Some(Work::DryRun(command)) => admission.banned = Some(command),
+            Some(Work::Copy(len)) => admission.max_copy = len / 2,
+            None => {}
+        }
+        let mut event_loop =
+            EventLoop::new(&io, engine, metadata, initial_cluster, admission, &config);
+        match event_loop.run().await {
+            Ok(invited) => io.flash.start(Job::Format(invited)),
+            Err(stop) => return stop,
+        }
     }
-    EventLoop::new(io, engine, initial_cluster, admission, &config)
-        .run()
-        .await
 }
 
-/// Opens the store. A blank flash is formatted first, once the bootstrap allows that.
+/// Opens the store. A blank flash is formatted first, once the bootstrap or an invitation allows that.
 async fn start<M: StateMachine, N: Network, B: Board>(
     io: &NodeIo<'_, M, N, B>,
     config: &Config,
+    initial_cluster: u16,
     full_log: u64,
-) -> Result<(Box<Engine<M, Payload>>, u16), Stop> {
-    let initial_cluster = config.checked_initial_cluster()?;
-    let mut bootstrap = Bootstrap::new(config.id, initial_cluster, BootstrapState::Blank);
+) -> Result<(Box<Engine<M, Payload>>, Metadata), Stop> {
     loop {
         // To format or convert a store can take longer than the watchdog period.
         io.board.feed();
@@ -77,19 +86,17 @@ async fn start<M: StateMachine, N: Network, B: Board>(
         io.service
             .status
             .lock(|it| it.borrow_mut().is_opening = false);
-        let (stored, incarnation) = match done {
+        let opened = match done {
             Done::Opened(Err(OpenError::Blank)) => {
-                wait_for_bootstrap(io, &mut bootstrap).await?;
-                io.flash.start(Job::Format);
+                let identity = wait_for_cluster(io, config, initial_cluster).await?;
+                io.flash.start(Job::Format(identity));
                 continue;
             }
-            Done::Opened(stored) => stored?,
+            Done::Opened(opened) => opened?,
             _ => continue,
         };
-        return Ok((
-            restart::<M, B>(config, stored, incarnation, full_log)?,
-            initial_cluster,
-        ));
+        let metadata = opened.metadata;
+        return Ok((restart::<M, B>(config, opened, full_log)?, metadata));
     }
 }
 
@@ -97,37 +104,17 @@ async fn start<M: StateMachine, N: Network, B: Board>(
 #[inline(never)]
 fn restart<M: StateMachine, B: Board>(
     config: &Config,
-    stored: Stored<Payload>,
-    incarnation: u32,
+    opened: Opened<Payload>,
     full_log: u64,
 ) -> Result<Box<Engine<M, Payload>>, OpenError> {
-    let mut options = config.engine(incarnation, MAX_REQUESTS + 1, REQUEST_MS);
+    let id = raft_id(config.id, opened.metadata.identity.generation);
+    let mut options = config.engine(id, opened.incarnation, MAX_REQUESTS + 1, REQUEST_MS);
     options.driver.guard = Some(guard::<B>);
     options.driver.replica.snapshot_after = full_log;
-    let id = NodeId::new(u64::from(config.id));
-    let engine = Engine::restart(id, M::default(), options, stored, now_ms());
+    let engine = Engine::restart(id, M::default(), options, opened.stored, now_ms());
     let mut engine = engine.map(Box::new).map_err(OpenError::Stored)?;
     engine.set_commands_per_turn(COMMANDS_PER_TURN);
+    let commit_index = LogIndex::new(opened.metadata.commit_index);
+    engine.replica_mut().restore_commit_index(commit_index);
     Ok(engine)
-}
-
-/// Probes the initial cluster until this node may format its store.
-async fn wait_for_bootstrap<M, N: Network, B: Board>(
-    io: &NodeIo<'_, M, N, B>,
-    bootstrap: &mut Bootstrap,
-) -> Result<(), Stop> {
-    while !bootstrap.is_complete() {
-        io.board.feed();
-        io.service.set_waiting(bootstrap.waiting());
-        bootstrap.send_probes(io.network);
-        let message = select(io.network.receive(), Timer::at(bootstrap.next)).await;
-        if let Either::First((from, payload)) = message
-            && let Some(probe) = Probe::decode(&payload)
-        {
-            bootstrap.respond(from, probe, io.network);
-            bootstrap.on_probe(from, probe)?;
-        }
-    }
-    io.service.set_waiting(None);
-    Ok(())
 }

@@ -5,7 +5,7 @@ use core::fmt;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::read_command;
 
-use super::BackgroundError;
+use super::{BackgroundError, Members};
 use crate::board::Light;
 use crate::link::{NodeSet, Wiring};
 use crate::note::Command;
@@ -20,6 +20,8 @@ pub struct Status {
     pub light: Light,
     /// The leader, if this node knows one.
     pub leader: Option<u8>,
+    /// The members, and whether they are [healthy](Members::is_healthy).
+    pub members: Members,
     /// Why the node has no cluster, or no leader. This is also set for a moment during a normal boot or failover.
     pub waiting: Option<Waiting>,
     /// What arrives on each link. With [`run_on`](super::Service::run_on), it has no links.
@@ -46,6 +48,7 @@ impl Status {
         id: 0,
         light: Light::NoStore,
         leader: None,
+        members: Members::UNKNOWN,
         waiting: None,
         wiring: Wiring::NONE,
         applied: 0,
@@ -74,6 +77,9 @@ impl fmt::Display for Status {
                     None => f.write_str("formatting its store"),
                 };
             }
+            Light::Stopped if self.waiting == Some(Waiting::Removed) => {
+                return f.write_str("removed");
+            }
             Light::Stopped => return f.write_str("stopped"),
             Light::Follower => "follower",
             Light::Candidate => "candidate",
@@ -81,8 +87,8 @@ impl fmt::Display for Status {
         };
         write!(
             f,
-            "{role} applied {} erases {} {}",
-            self.applied, self.erases, self.usage
+            "{role} applied {} erases {} {} {}",
+            self.applied, self.erases, self.usage, self.members
         )
     }
 }
@@ -95,6 +101,10 @@ pub enum Waiting {
     Nodes(NodeSet),
     /// The node is not in this initial cluster, and has not been [added](super::Service::add_node).
     ToBeAdded(NodeSet),
+    /// The cluster exists, and has not made this node a voter.
+    ToJoin,
+    /// The cluster has removed or replaced this node.
+    Removed,
 }
 
 impl Waiting {
@@ -116,7 +126,11 @@ impl fmt::Display for Waiting {
             }
             Self::ToBeAdded(first) => write!(
                 f,
-                "is not one of the first nodes {first}: check its node ID, or call `add_node` at a member"
+                "is not one of the first nodes {first}: check its node ID, or type `add NODE` at a member (`add_node`)"
+            ),
+            Self::ToJoin => f.write_str("is not a member yet: type `add NODE` or `replace NODE` at a member"),
+            Self::Removed => f.write_str(
+                "was removed from its cluster: unplug it. Only if the members are running, erase it for reuse: `format yes`",
             ),
         }
     }

@@ -14,7 +14,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
 use super::error::advise_erase;
-use crate::options::address;
+use crate::identity::address;
 
 /// A board needs another firmware. The text says what you can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

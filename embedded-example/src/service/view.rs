@@ -30,7 +30,7 @@ impl<M> View<M> {
     }
 
     /// Returns the last state that this node knows: a stale read. It can be as old as the last contact with the
-    /// cluster.
+    /// cluster, or after a restart as [`read_stale`](super::Service::read_stale) says.
     #[doc(alias = "stale")]
     pub fn last_known(&self) -> &M {
         &self.state

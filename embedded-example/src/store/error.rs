@@ -9,7 +9,7 @@ use raftbare::replica::StoredError;
 /// The other nodes can commit a removal only if they hold every committed entry. Until then, this flash may be the last copy.
 const KEEP: &str = "keep this flash until the other nodes have committed the removal of this node";
 
-const REJOIN: &str = "then set a new node ID and erase it: `format yes`";
+const REJOIN: &str = "then erase it to join as a new node: `format yes`";
 
 /// How to erase a store. The condition comes first, so that a truncated line never has the command alone.
 pub(crate) const ERASE: &str = "once its node is removed from the cluster, or to give up the cluster, erase the store: `format yes`";

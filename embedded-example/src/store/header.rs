@@ -3,7 +3,7 @@
 //! | Bytes | Content, in little-endian |
 //! |---|---|
 //! | 8, 1 | `raftbare`, and the format 2 |
-//! | 1, 2, 4 | [`Content`], number of sectors, node ID |
+//! | 1, 2, 4 | [`Content`] plus 2 if the store can have metadata, number of sectors, node ID |
 //! | 4, 4, 4 | sequence, previous, tail |
 //! | 4 | CRC-32 |
 
@@ -41,6 +41,16 @@ impl Owner {
         node: 0,
         content: 0xff,
     };
+
+    /// Releases up to 0.1.6 would take a metadata item for a torn write, and drop it. This bit makes them refuse the store.
+    const HAS_METADATA: u8 = 2;
+
+    pub(super) fn with_metadata(self) -> Self {
+        Self {
+            content: self.content | Self::HAS_METADATA,
+            ..self
+        }
+    }
 
     pub(super) fn new(id: NodeId, content: Content) -> Self {
         Self {

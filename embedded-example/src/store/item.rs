@@ -33,15 +33,18 @@ pub(super) enum Kind {
     State,
     /// Truncates the log: removes the entries whose index is the key or above.
     Truncate,
+    /// Data of the node besides its replica. Only the newest item counts.
+    Metadata,
 }
 
 impl Kind {
-    const ALL: [Self; 5] = [
+    const ALL: [Self; 6] = [
         Self::Slot0,
         Self::Slot1,
         Self::Record,
         Self::State,
         Self::Truncate,
+        Self::Metadata,
     ];
 
     /// Returns the slot that the lowest bit names.

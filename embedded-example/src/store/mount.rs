@@ -83,7 +83,10 @@ impl<F: NorFlash> Ring<F> {
             other if other.node != owner.node => {
                 Err(OpenError::OtherNode(NodeId::new(other.node.into())))
             }
-            other if other != owner || u32::from(self.head.sectors) > self.area.sectors() => {
+            other
+                if other.with_metadata() != owner.with_metadata()
+                    || u32::from(self.head.sectors) > self.area.sectors() =>
+            {
                 Err(OpenError::OtherLayout)
             }
             _ => Ok(()),

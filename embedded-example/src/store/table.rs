@@ -7,8 +7,10 @@ use super::item::{Item, Kind};
 
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    /// One run for each kind except `Truncate`, indexed by the kind.
+    /// One run for each kind before `Truncate`, indexed by the kind.
     runs: [Run; 4],
+    /// The address of the newest [`Kind::Metadata`] item.
+    pub(super) metadata: Option<u32>,
     /// The key of the newest [`Kind::State`] item.
     pub(super) state: u64,
 }
@@ -18,6 +20,7 @@ impl Table {
     pub(super) fn insert(&mut self, item: &Item<'_>, address: u32) {
         match item.kind {
             Kind::Truncate => self.keep(Kind::Record, 0..item.key),
+            Kind::Metadata => self.metadata = Some(address),
             Kind::State => {
                 self.state = item.key;
                 self.runs[Kind::State as usize].put(0, address);
@@ -48,7 +51,7 @@ impl Table {
 
     pub(super) fn addresses(&self) -> impl Iterator<Item = u32> {
         let all = self.runs.iter().flat_map(|it| &it.addresses);
-        all.copied().filter(|&it| it != GAP)
+        all.chain(&self.metadata).copied().filter(|&it| it != GAP)
     }
 
     /// The slot that holds the current snapshot.

@@ -265,3 +265,61 @@ fn the_same_seed_tells_the_same_story() {
     assert_eq!(first, story(7));
     assert_ne!(first, story(8));
 }
+
+#[test]
+fn a_used_spare_is_refused_and_so_is_an_empty_store_under_the_id_of_a_voter() {
+    let mut bench = founded(3, 0xbe_0000);
+    for number in 0..100 {
+        put(&mut bench, "colour", "test");
+        if number % 40 == 39 {
+            (1..=3).for_each(|id| bench.power_off(id));
+            (1..=3).for_each(|id| bench.power_on(id));
+        }
+    }
+    let spare = bench.boards.image(2);
+    drop(bench);
+    let mut cluster = founded(3, 11);
+    put(&mut cluster, "colour", "green");
+    cluster.run(1_000);
+    cluster.power_off(2);
+    cluster.boards.write_image(2, spare);
+    cluster.power_on(2);
+    cluster.run(5_000);
+    assert_eq!(get(&mut cluster, "colour"), "colour = green");
+    assert!(cluster.ask(1, "status").contains(" leader term 1 "));
+    for (id, other) in [(1, 2), (3, 2), (2, 1)] {
+        cluster.wait_from(
+            id,
+            0,
+            &format!("* node {other} belongs to another cluster"),
+            1,
+        );
+    }
+    assert_eq!(cluster.ask(2, "format yes"), "ok formatting");
+    for id in [1, 2] {
+        cluster.wait_from(
+            id,
+            0,
+            "* node 2 is a voter of an existing cluster, but",
+            5_000,
+        );
+    }
+    assert!(cluster.ask(2, "status").contains(" term 0 "));
+}
+
+#[test]
+fn the_cluster_id_outlasts_laps_of_the_ring() {
+    let mut cluster = founded(1, 12);
+    // Each boot begins a new sector, of eleven.
+    let ids = [(); 25].map(|()| {
+        put(&mut cluster, "k", "1");
+        cluster.run(200);
+        let from = cluster.line_count(1);
+        cluster.ask(1, "peers");
+        let id = cluster.wait_from(1, from, "* cluster ID ", 1);
+        cluster.power_off(1);
+        cluster.power_on(1);
+        id
+    });
+    assert!(ids.iter().all(|id| *id == ids[0]), "{ids:?}");
+}

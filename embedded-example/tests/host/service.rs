@@ -1,6 +1,7 @@
 //! A state machine on whole boards: calls, the first start, power cuts, and when a state counts as current.
 
 mod bootstrap_cases;
+mod commands;
 mod crossing;
 mod erase;
 mod json_types;
@@ -9,12 +10,16 @@ mod junction;
 mod limits;
 #[path = "../../examples/locks/locks.rs"]
 mod locks;
+mod operator;
 #[path = "../../examples/pump/pump.rs"]
 mod pump;
 mod pumps;
+mod replace;
 mod sessions;
 pub(crate) mod site;
 mod staleness;
+mod survivor;
+mod terminal;
 mod versions;
 mod watchdog;
 mod wear;
@@ -32,6 +37,7 @@ use serde::{Deserialize, Serialize};
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
 use crate::support::task::Task;
+use crate::support::wire::Wire;
 
 struct Bare;
 
@@ -41,6 +47,8 @@ impl Board for Bare {}
 struct Cluster<M: 'static = Numbers> {
     boards: Boards,
     services: Vec<&'static Service<M>>,
+    /// The input and the output of the console of each board that has one.
+    terminals: Vec<[Wire; 2]>,
     first_nodes: Vec<u8>,
     /// Always the same seed, as on a chip without a source of noise.
     seed: Option<u64>,
@@ -54,6 +62,7 @@ impl<M: StateMachine> Cluster<M> {
         Self {
             boards: Boards::new(count, seed),
             services: (0..count).map(|_| new_service()).collect(),
+            terminals: (0..count).map(|_| Default::default()).collect(),
             first_nodes: (1..).take(count).collect(),
             seed: None,
             configure: |config| config,

@@ -224,3 +224,24 @@ fn a_flood_of_rubbish_does_no_harm() {
         assert_eq!(cluster.write(id, number), Ok(number as usize + 1));
     }
 }
+
+#[test]
+fn a_used_spare_is_refused_and_a_blank_one_replaces_it() {
+    let mut bench = Cluster::started(0xbe_0000);
+    bench.write(2, 999).unwrap();
+    bench.run(2_000);
+    let spare = bench.boards.image(2);
+    drop(bench);
+    let mut cluster = Cluster::started(7);
+    cluster.run(2_000);
+    cluster.boards.power_off(2);
+    cluster.boards.write_image(2, spare);
+    cluster.power_on(2);
+    assert_eq!(cluster.read(2), Err(Error::TimedOut));
+    assert!(cluster.services[0].status().members.refused.contains(2));
+    cluster.boards.power_off(2);
+    cluster.boards.replace_flash(2);
+    cluster.power_on(2);
+    assert_eq!(cluster.wait(cluster.services[2].replace_node(2)), Ok(()));
+    assert_eq!(cluster.read(2), Ok(vec![0]));
+}

@@ -62,7 +62,7 @@ const PICO: Board = Board {
     chip: Some("RP2040"),
     code: (0x1000_0000, 0x2010_0000),
     form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(188_500, 73_800),
+    most: Sizes::new(194_500, 73_800),
 };
 
 const PICO_2: Board = Board {
@@ -71,7 +71,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(180_500, 73_800),
+    most: Sizes::new(186_500, 73_800),
     ..PICO
 };
 
@@ -85,7 +85,7 @@ const QEMU: Board = Board {
     chip: None,
     code: (0, 0x40_0000),
     form: None,
-    most: Sizes::new(165_600, 75_300),
+    most: Sizes::new(171_500, 75_300),
 };
 
 const ESP: Board = Board {
@@ -98,7 +98,7 @@ const ESP: Board = Board {
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
     form: Some(Form::Elf),
-    most: Sizes::new(249_200, 70_800),
+    most: Sizes::new(257_000, 70_800),
 };
 
 const NRF: Board = Board {
@@ -111,7 +111,7 @@ const NRF: Board = Board {
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(180_400, 76_900),
+    most: Sizes::new(186_400, 76_900),
 };
 
 const NUCLEO: Board = Board {
@@ -124,7 +124,7 @@ const NUCLEO: Board = Board {
     chip: Some("STM32G474RETx"),
     code: (0x0800_0000, 0x0808_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(169_200, 71_600),
+    most: Sizes::new(175_200, 71_600),
 };
 
 const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(101_700, 68_800));
@@ -143,21 +143,21 @@ static BOARDS: [Board; 21] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(249_200, 75_800),
+        most: Sizes::new(264_500, 77_000),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(201_700, 67_500),
+        most: Sizes::new(211_500, 68_400),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        most: Sizes::new(200_900, 67_300),
+        most: Sizes::new(209_800, 67_700),
         ..PICO
     },
     Board {
@@ -165,7 +165,7 @@ static BOARDS: [Board; 21] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        most: Sizes::new(217_400, 68_400),
+        most: Sizes::new(228_000, 68_400),
         ..PICO
     },
     Board {
@@ -199,7 +199,7 @@ static BOARDS: [Board; 21] = [
     Board {
         name: "nucleo-pump",
         package: "nucleo-pump",
-        most: Sizes::new(227_200, 74_100),
+        most: Sizes::new(246_000, 75_300),
         ..NUCLEO
     },
 ];

@@ -186,7 +186,7 @@ impl Pico {
         let led = parts.PIN_22;
         let board = Self {
             id,
-            seed: RoscRng.next_u64(),
+            seed: random_seed(),
             ports,
             store: Store::new(
                 BlockingAsync::new(flash),
@@ -204,6 +204,13 @@ impl Pico {
         };
         (board, free_peripherals!(parts))
     }
+}
+
+/// Samples the ring oscillator. Adjacent bits are correlated, so a seed takes many more than 64.
+fn random_seed() -> u64 {
+    (0..32).fold(0, |seed: u64, _| {
+        (seed.rotate_left(32) ^ RoscRng.next_u64()).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+    })
 }
 
 /// Lets the UARTs report received bytes early enough for a [`Bus`]. The driver waits for 28 bytes.

@@ -329,7 +329,11 @@ fn a_member_names_the_neighbours_that_are_off() {
     bench.settle();
     bench.boards.power_off(1);
     bench.settle();
-    bench.assert_reports(2, "* link 0: nothing arrives any more");
+    let said = bench.said(2);
+    assert!(
+        said.contains("* link 0: nothing arrives any more") && said.contains("* node 1 is absent"),
+        "{said}"
+    );
     bench.boards.power_off(3);
     bench.settle();
     assert_eq!(bench.links(2), [Lost, Lost]);

@@ -168,6 +168,14 @@ impl Boards {
         self.boards[id - 1].flash.bytes()
     }
 
+    /// Returns a number that rises with each write and each erase at any board.
+    pub(crate) fn flash_steps(&self) -> usize {
+        self.boards
+            .iter()
+            .map(|it| it.flash.0.borrow().steps.len())
+            .sum()
+    }
+
     pub(crate) fn write_image(&mut self, id: usize, image: Vec<u8>) {
         self.boards[id - 1].flash = Flash::holding(image);
     }

@@ -30,9 +30,9 @@ use locks::{Command, Locks};
 /// About 2 % above what the node takes, so that growth is noticed, and 10 % for the stack, which depends on the
 /// compiler.
 const LIMITS: Limits = Limits {
-    statics: 14_450,
+    statics: 14_950,
     heap: 16_000,
-    stack: 13_600,
+    stack: 14_000,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.

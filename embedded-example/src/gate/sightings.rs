@@ -1,0 +1,93 @@
+//! [`Sightings`]: what kind of board was last heard at each address. They guide the operator, and safety depends on none.
+
+use core::fmt;
+
+use crate::link::{MAX_ADDRESS, NodeSet};
+
+const TICK_MS: u64 = 500;
+
+/// A sighting expires after this many ticks. A board that needs attention speaks at least once a second.
+const LIFE: u8 = 5;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sighting {
+    /// A board that this node admits, and whose firmware knows cluster IDs.
+    Peer { generation: u8 },
+    /// A board without data.
+    Blank { nonce: u32 },
+    /// A board whose messages this node refuses.
+    Stranger,
+}
+
+pub(crate) struct Sightings {
+    last: [Sighting; MAX_ADDRESS as usize + 1],
+    /// An entry of `last` is valid while this is above 0.
+    ticks_left: [u8; MAX_ADDRESS as usize + 1],
+    next_tick_ms: u64,
+}
+
+impl Sightings {
+    pub(super) const NONE: Self = Self {
+        last: [Sighting::Stranger; _],
+        ticks_left: [0; _],
+        next_tick_ms: 0,
+    };
+
+    pub(crate) fn record(&mut self, address: u8, sighting: Sighting) {
+        if address <= MAX_ADDRESS {
+            self.last[usize::from(address)] = sighting;
+            self.ticks_left[usize::from(address)] = LIFE;
+        }
+    }
+
+    /// Lets old sightings expire. Call this in each turn. Returns `true` about twice a second, when it is time to renew the
+    /// sightings of other boards.
+    pub(crate) fn tick(&mut self, now_ms: u64) -> bool {
+        let is_due = now_ms >= self.next_tick_ms;
+        if is_due {
+            self.next_tick_ms = now_ms + TICK_MS;
+            for ticks in &mut self.ticks_left {
+                *ticks = ticks.saturating_sub(1);
+            }
+        }
+        is_due
+    }
+
+    pub(crate) fn get(&self, address: u8) -> Option<Sighting> {
+        let at = usize::from(address);
+        (*self.ticks_left.get(at)? > 0).then(|| self.last[at])
+    }
+
+    pub(crate) fn peers(&self) -> NodeSet {
+        self.matching(|it| matches!(it, Sighting::Peer { .. }))
+    }
+
+    pub(crate) fn blanks(&self) -> NodeSet {
+        self.matching(|it| matches!(it, Sighting::Blank { .. }))
+    }
+
+    pub(crate) fn strangers(&self) -> NodeSet {
+        self.matching(|it| matches!(it, Sighting::Stranger))
+    }
+
+    fn matching(&self, matches: fn(Sighting) -> bool) -> NodeSet {
+        (1..MAX_ADDRESS + 1)
+            .filter(|&it| self.get(it).is_some_and(matches))
+            .collect()
+    }
+}
+
+/// The report on a [`Sighting::Stranger`] at this address. Neither side can know whose data matters: the single board can
+/// be the last survivor among two spares.
+pub(crate) struct Stranger(pub(crate) u8);
+
+impl fmt::Display for Stranger {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "node {} belongs to another cluster or was removed, and is ignored: find the board that does not belong here. \
+             Only if no cluster needs its data, erase it there: `format yes`",
+            self.0
+        )
+    }
+}

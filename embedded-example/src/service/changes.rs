@@ -1,0 +1,114 @@
+//! The calls that add, replace and remove boards. They run in the caller's task, and take the steps that a [`Seat`] names.
+
+use embassy_time::{Duration, Instant, Timer};
+use raftbare_service::StateMachine;
+use raftbare_service::engine::Change;
+
+use super::calls::Call;
+use super::config::bit;
+use super::seat::Seat;
+use super::{Error, Refused, Service};
+
+/// The timeout of a membership change, which has several steps and can send a snapshot to the new node.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How long a new board may take to start, and to format its store.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Any other refusal is returned when it has outlasted the sightings from before the call.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(3);
+
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+impl<M: StateMachine> Service<M> {
+    /// Adds a blank board with a node ID that was never used. Switch the board on first; it runs the same firmware as the
+    /// others.
+    ///
+    /// Returns when the node belongs to the cluster. After [`Error::TimedOut`], a second call continues the change.
+    #[doc(alias("add_member", "join"))]
+    pub async fn add_node(&self, id: u8) -> Result<(), Error> {
+        self.fill_seat(id, Seat::step_to_add).await
+    }
+
+    /// Gives the node ID of a dead or removed member to a blank board. Switch that board on first, with the same firmware
+    /// and node ID. Call this at any other member, while a majority runs.
+    ///
+    /// Returns when the new board votes and has the data. The old board is refused if it returns. After a power cut or
+    /// [`Error::TimedOut`], call this again. [`Refused`] has the limits.
+    #[doc(alias("replace_member", "spare"))]
+    pub async fn replace_node(&self, id: u8) -> Result<(), Error> {
+        self.fill_seat(id, Seat::step_to_replace).await
+    }
+
+    /// Removes a node, whether it is running or not. Only [`replace_node`](Self::replace_node) can use its node ID again.
+    ///
+    /// Returns when the node can be switched off. After [`Error::TimedOut`], a second call continues the change.
+    #[doc(alias = "remove_member")]
+    pub async fn remove_node(&self, id: u8) -> Result<(), Error> {
+        // No member has such an ID, but it could be taken for a later generation of one.
+        if bit(id).is_none() {
+            return Ok(());
+        }
+        let removed = match self.seat(id).await {
+            Ok(seat) => {
+                self.change(Change::Remove(seat.id.get()), Instant::now())
+                    .await
+            }
+            Err(error) => Err(error),
+        };
+        match removed {
+            Err(Error::Removed) if id == self.status().id => Ok(()),
+            removed => removed,
+        }
+    }
+
+    async fn fill_seat(
+        &self,
+        id: u8,
+        mut next_step: fn(&Seat) -> Result<Change, Refused>,
+    ) -> Result<(), Error> {
+        bit(id).ok_or(Error::Refused(Refused::Silent))?;
+        let start = Instant::now();
+        let mut refused_since = None;
+        loop {
+            let refused = match next_step(&self.seat(id).await?) {
+                Ok(removal @ Change::Remove(_)) => {
+                    self.change(removal, start).await?;
+                    // An addition gets here if an earlier attempt has left a learner behind.
+                    next_step = Seat::step_to_replace;
+                    refused_since = None;
+                    continue;
+                }
+                Ok(addition) => match self.change(addition, start).await {
+                    Err(Error::Refused(Refused::Silent)) => Refused::Silent,
+                    added => return added,
+                },
+                Err(refused) => refused,
+            };
+            let is_lasting = match refused {
+                Refused::Silent => start.elapsed() >= START_TIMEOUT,
+                _ => refused_since.get_or_insert_with(Instant::now).elapsed() >= REFUSAL_TIMEOUT,
+            };
+            if is_lasting {
+                return Err(Error::Refused(refused));
+            }
+            Timer::after(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Returns a seat after all changes that are committed so far.
+    pub(super) async fn seat(&self, id: u8) -> Result<Seat, Error> {
+        match self.read(|_| ()).await {
+            // An outdated node still has the configuration, and the leader refuses a Raft ID that was used.
+            Ok(()) | Err(Error::Outdated) => self.read_as(Call::Seat(id)).await,
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn change(&self, change: Change, start: Instant) -> Result<(), Error> {
+        self.calls
+            .call(Call::Change(change), start + CHANGE_TIMEOUT)
+            .await
+            .map(drop)
+    }
+}

@@ -1,0 +1,90 @@
+//! The console commands that change something, and the responses to the commands of an application.
+
+use alloc::string::String;
+
+use raftbare_service::StateMachine;
+
+use super::Service;
+use crate::console::{Console, MAX_ANSWER, parse_node_id};
+use crate::store::ERASE;
+
+/// Maximum length of a line in the response of an application.
+const MAX_TEXT: usize = 300;
+
+const _: () = assert!("error ".len() + MAX_TEXT <= MAX_ANSWER);
+
+impl<M: StateMachine> Service<M> {
+    /// Executes a line and responds. Returns `false` if the line is no built-in command.
+    pub(super) async fn execute(&self, console: &Console, line: &str) -> bool {
+        let (command, rest) = line.split_once(' ').unwrap_or((line, ""));
+        match (command, rest.trim()) {
+            ("add" | "replace" | "remove", node) => {
+                match parse_node_id(node, "add NODE, replace NODE or remove NODE") {
+                    Ok(id) => self.change_members(console, command, id).await,
+                    Err(usage) => console.answer(format_args!("error {usage}")),
+                }
+            }
+            ("format", "yes") => {
+                console.say(format_args!("* erasing: keep the power on until `ok`"));
+                match self.control.erase.call().await {
+                    Ok(()) => console.answer(format_args!("ok erased")),
+                    Err(error) => console.answer(format_args!("error {error}")),
+                }
+            }
+            ("format", _) => console.answer(format_args!(
+                "error this store may be the last copy: {ERASE}"
+            )),
+            ("echo", state @ ("on" | "off")) => {
+                console.set_echo(state == "on");
+                console.answer(format_args!("ok echo"));
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    async fn change_members(&self, console: &Console, command: &str, id: u8) {
+        let (result, outcome) = match command {
+            "add" => (self.add_node(id).await, "added"),
+            "replace" => (self.replace_node(id).await, "replaced"),
+            _ => match self.seat(id).await {
+                Ok(seat) if seat.is_occupied() => (self.remove_node(id).await, "removed"),
+                // `remove_node` would succeed, and hide the typo.
+                Ok(_) => {
+                    return console.answer(format_args!(
+                        "error node {id} is not a member: see `status`"
+                    ));
+                }
+                Err(error) => (Err(error), ""),
+            },
+        };
+        match result {
+            Ok(()) => console.answer(format_args!("ok node {id} is {outcome}")),
+            Err(error) => console.answer(format_args!("error {error}")),
+        }
+    }
+}
+
+/// Prints the response of an application. It can be a backup, so no line is truncated, or dropped while somebody reads.
+pub(super) async fn respond(console: &Console, response: &Result<String, String>) {
+    let (verdict, text) = match response {
+        Ok(text) => ("ok", text),
+        Err(text) => ("error", text),
+    };
+    let mut rest = text.as_str();
+    loop {
+        let split = rest.split_once('\n');
+        let line = split.map_or(rest, |(line, _)| line);
+        console.wait_for_space().await;
+        if line.len() > MAX_TEXT {
+            return console.answer(format_args!(
+                "error a line of the response exceeds {MAX_TEXT} bytes: split it in the firmware"
+            ));
+        }
+        let Some((_, after)) = split else {
+            return console.answer(format_args!("{verdict} {line}"));
+        };
+        console.answer(format_args!("* {line}"));
+        rest = after;
+    }
+}

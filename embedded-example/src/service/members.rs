@@ -1,0 +1,50 @@
+//! [`Members`]: the boards of a cluster and around it, as one node sees them.
+
+use core::fmt;
+
+use crate::link::NodeSet;
+
+/// The members, and the boards that need attention. A change shows within about three seconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Members {
+    /// The random ID of the cluster, once all members have stored it. From then on, boards with other data are refused.
+    pub cluster_id: Option<u32>,
+    /// The voters. Empty at a node that is new, removed or stopped.
+    pub voters: NodeSet,
+    /// The voters that do not respond to the leader, or have no state. `None` without a leader, or if the leader runs 0.1.6
+    /// or earlier.
+    pub absent: Option<NodeSet>,
+    /// The boards that are blank or have not finished joining. They wait for [`add_node`](super::Service::add_node) or
+    /// [`replace_node`](super::Service::replace_node).
+    pub joining: NodeSet,
+    /// The boards that are ignored, because they have the data of another cluster or of a removed node.
+    pub refused: NodeSet,
+}
+
+impl Members {
+    pub(super) const UNKNOWN: Self = Self {
+        cluster_id: None,
+        voters: NodeSet::EMPTY,
+        absent: None,
+        joining: NodeSet::EMPTY,
+        refused: NodeSet::EMPTY,
+    };
+
+    /// Returns whether all voters are known to work, and no other board is heard.
+    #[must_use]
+    pub fn is_healthy(&self) -> bool {
+        self.absent == Some(NodeSet::EMPTY) && self.joining.union(self.refused).is_empty()
+    }
+}
+
+impl fmt::Display for Members {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let health = match self.absent {
+            None => "unconfirmed",
+            Some(_) if self.is_healthy() => "healthy",
+            Some(_) => "degraded",
+        };
+        write!(f, "members {} {health}", self.voters)
+    }
+}

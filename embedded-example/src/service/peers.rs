@@ -1,0 +1,179 @@
+//! What a running node does about the other boards: it invites new ones, refuses removed ones, and tracks who is missing.
+
+use raftbare::NodeId;
+use raftbare_service::StateMachine;
+use raftbare_service::engine::MemberState;
+
+use super::event_loop::EventLoop;
+use super::liveness::Liveness;
+use super::seat::Seat;
+use super::{Error, Members};
+use crate::board::{Board, now_ms};
+use crate::gate::{Received, Sighting, Subject};
+use crate::identity::{address, generation, raft_id};
+use crate::link::{Network, NodeSet};
+
+/// A leader reports the absent voters this long after a change, and then repeats that. The responses to a new leader come
+/// one by one, and a report for each would crowd a bus during a failover.
+const REPORT_DELAY_MS: u64 = 100;
+const REPORT_INTERVAL_MS: u64 = 2_000;
+
+impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
+    /// Handles any payload but a probe.
+    pub(super) fn on_peer_message(&mut self, from: u8, payload: &[u8]) {
+        // The store is about to be replaced, so it must stay empty.
+        if self.invitation.is_some() {
+            return;
+        }
+        let node = self.engine.replica().node();
+        match self.gate.receive(Some(node), from, payload) {
+            Received::Announced(_, Subject::Removed { generation }) => self.on_removed(generation),
+            Received::Message(id, message) => {
+                // Release 0.1.6 learns that it has removed itself only from the response to its request.
+                if self.notify_if_removed(id) && self.gate.identity().is_final {
+                    return;
+                }
+                self.detector.on_message(from, now_ms());
+                self.engine
+                    .receive_with(&mut self.admission, id, message, now_ms());
+            }
+            Received::Announced(id, Subject::Absent(nodes)) if node.leader_id() == Some(id) => {
+                self.absent = Some(nodes);
+            }
+            Received::Announced(id, _) => {
+                // The sender may have missed the last report.
+                self.next_report_ms = self.next_report_ms.min(now_ms() + REPORT_DELAY_MS);
+                self.notify_if_removed(id);
+            }
+            Received::Blank(nonce) => {
+                let seat = self.seat(from);
+                if seat.is_reserved_for(nonce) {
+                    self.gate.invite(node, seat.id, nonce);
+                }
+            }
+            // The leader repeats its invitation.
+            Received::Invited(identity) if !self.is_busy => self.invitation = Some(identity),
+            _ => {}
+        }
+    }
+
+    /// Tells a sender if it was removed, and returns whether it was.
+    fn notify_if_removed(&mut self, id: NodeId) -> bool {
+        let is_removed = self.has_removed(id);
+        if is_removed {
+            let generation = generation(id);
+            self.gate.sightings.record(address(id), Sighting::Stranger);
+            self.gate.tell(address(id), Subject::Removed { generation });
+        }
+        is_removed
+    }
+
+    fn on_removed(&mut self, generation: u8) {
+        if !self.is_removed && generation == self.gate.identity().generation {
+            self.is_removed = true;
+            self.io.service.calls.fail_all(Error::Removed);
+        }
+    }
+
+    /// Returns whether the removal of a node is known to be committed.
+    fn has_removed(&self, id: NodeId) -> bool {
+        let node = self.engine.replica().node();
+        if node.config().contains(id) {
+            return false;
+        }
+        if let Some(member) = self.engine.replicated().membership().get(id.get()) {
+            return member.standing == MemberState::Removed;
+        }
+        // A removal can end before an initial node has a record. Any other node gets its record before it joins.
+        generation(id) == 0
+            && self.gate.identity().is_final
+            && node.role().is_leader()
+            && self.engine.applied() == node.log().last_position().index.get()
+    }
+
+    #[inline(never)]
+    pub(super) fn seat(&self, at: u8) -> Seat {
+        let node = self.engine.replica().node();
+        let config = node.config();
+        let membership = self.engine.replicated().membership();
+        // The records are sorted, so the last one has the newest generation.
+        let mut recorded = membership.members().iter().map(|it| NodeId::new(it.id));
+        let id = config
+            .unique_nodes()
+            .find(|&it| address(it) == at)
+            .or_else(|| recorded.rfind(|&it| address(it) == at))
+            .unwrap_or(raft_id(at, 0));
+        let record = membership.get(id.get());
+        let mut upgraded = self.gate.sightings.peers();
+        upgraded.insert(address(node.id()));
+        upgraded.insert(at);
+        Seat {
+            id,
+            state: record.map(|it| it.standing),
+            store: record.map(|it| it.store),
+            is_voter: config.voters.contains(&id) || config.new_voters.contains(&id),
+            is_absent: self.absent.is_some_and(|it| it.contains(at)),
+            sighting: self.gate.sightings.get(at),
+            observer: self.gate.identity(),
+            are_others_upgraded: NodeSet::of_config(config).without(upgraded).is_empty(),
+        }
+    }
+
+    /// Returns a seat, and asks for the sightings that the next call needs.
+    pub(super) fn survey(&self, at: u8) -> Seat {
+        let node = self.engine.replica().node();
+        let mut boards = NodeSet::of_config(node.config());
+        boards.insert(at);
+        self.gate.ask(Some(node), boards);
+        self.seat(at)
+    }
+
+    /// Sends the announcements that are due, and returns this node's view of the boards. Call this in each turn.
+    #[inline(never)]
+    pub(super) fn track_members(&mut self, liveness: Option<Liveness>, now_ms: u64) -> Members {
+        let node = self.engine.replica().node();
+        let voters = NodeSet::of(&node.config().voters);
+        let all = NodeSet::of_config(node.config());
+        let is_due = self.gate.sightings.tick(now_ms);
+        if let Some(liveness) = liveness {
+            let absent = voters.without(NodeSet(liveness.present));
+            if self.absent.replace(absent) != Some(absent) {
+                self.next_report_ms = self.next_report_ms.min(now_ms + REPORT_DELAY_MS);
+            }
+            if now_ms >= self.next_report_ms {
+                self.next_report_ms = now_ms + REPORT_INTERVAL_MS;
+                for to in all.iter() {
+                    self.gate.tell(to, Subject::Absent(absent));
+                }
+            }
+        } else if let Some(leader) = node.leader_id().filter(|&it| it != node.id()) {
+            if is_due && self.absent.is_none() {
+                self.gate.introduce(Some(node), address(leader));
+            }
+        } else {
+            self.absent = None;
+            self.next_report_ms = now_ms + REPORT_INTERVAL_MS;
+            // A voter is heard anyway, by its requests for votes.
+            if is_due && !node.config().voters.contains(&node.id()) {
+                self.gate
+                    .ask(Some(node), all.union(NodeSet(self.initial_cluster)));
+            }
+        }
+        if self.is_removed || self.gate.is_blank(Some(node)) {
+            return Members::UNKNOWN;
+        }
+        let sightings = &self.gate.sightings;
+        // Followers do not hear each other, so a board that has just joined was blank at its last sighting.
+        let working = voters.without(self.absent.unwrap_or(voters));
+        Members {
+            cluster_id: self.gate.identity().final_cluster(),
+            voters,
+            absent: self.absent,
+            joining: all
+                .union(sightings.peers())
+                .without(voters)
+                .union(sightings.blanks().without(working)),
+            refused: sightings.strangers(),
+        }
+    }
+}

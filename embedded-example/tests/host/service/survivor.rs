@@ -1,0 +1,43 @@
+//! The last surviving board gives its application the committed state, and never as a current one.
+
+use raftbare_embedded::service::Error;
+
+use super::Cluster;
+
+#[test]
+fn the_last_survivor_has_its_committed_state_after_a_restart() {
+    // Without a snapshot, and with entries after one.
+    for (survivor, count) in [(1, 5), (2, 5), (3, 110)] {
+        let mut cluster = Cluster::started(3, 1);
+        for number in 1..count {
+            cluster.write(1, number).unwrap();
+        }
+        cluster.boards.run(1_500);
+        (1..=3).for_each(|id| cluster.boards.power_off(id));
+        cluster.power_on(survivor);
+        let numbers = Vec::from_iter(0..count);
+        let read = cluster.services[survivor - 1].read_stale(|it| it.0.clone());
+        assert_eq!(cluster.wait(read), Ok(numbers.clone()));
+        assert_eq!(cluster.read(survivor), Err(Error::TimedOut));
+        let view = cluster.view(survivor, |_| true);
+        assert_eq!((view.is_current(), &view.last_known().0), (false, &numbers));
+    }
+}
+
+#[test]
+fn a_busy_leader_that_loses_its_quorum_keeps_all_commits_and_shows_no_other_entry() {
+    let mut cluster = Cluster::started(3, 2);
+    for number in 1..40 {
+        cluster.boards.run(1_000);
+        cluster.write(1, number).unwrap();
+    }
+    assert_eq!(cluster.services[0].status().leader, Some(1));
+    cluster.isolate(1, true);
+    assert_eq!(cluster.write(1, 999), Err(Error::TimedOut));
+    cluster.power_on(1);
+    cluster.boards.run(1_000);
+    assert_eq!(
+        cluster.view(1, |_| true).last_known().0,
+        Vec::from_iter(0..40)
+    );
+}
