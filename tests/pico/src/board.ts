@@ -49,8 +49,9 @@ export class Board {
     if (!this.isHung) throw new Error(`node ${this.id} has restarted unexpectedly: ${restart}`);
   };
 
-  /** There was another program on it before. */
-  private flash = new Uint8Array(FLASH_LENGTH).fill(0xff).fill(0, 0, FLASH_LENGTH / 2);
+  private flash: Uint8Array;
+  /** The flashes of the boards that `swap` has taken out. */
+  private readonly shelves = new Map<string, Uint8Array>();
   private chip: Chip | undefined;
   private console: Console | undefined;
   /** When this life began. */
@@ -62,9 +63,9 @@ export class Board {
   constructor(
     readonly id: number,
     private readonly random: Random,
-    image: Page[],
+    private image: Page[],
   ) {
-    write(image, this.flash);
+    this.flash = newFlash(image);
     STRAPS.forEach((pin, bit) => this.press((((id - 1) >> bit) & 1) === 1, pin));
   }
 
@@ -73,6 +74,15 @@ export class Board {
     this.powerOff();
     write(image, this.flash);
     this.isNew = true;
+    if (this.hasFirmware) this.image = image;
+  }
+
+  /** Switches the board off and exchanges it for the one on a shelf. At first, that is a blank one with the same firmware. */
+  swap(shelf: string): void {
+    this.powerOff();
+    const spare = this.shelves.get(shelf) ?? newFlash(this.image);
+    this.shelves.set(shelf, this.flash);
+    this.flash = spare;
   }
 
   /** Switches the board off and overwrites a part of its flash. */
@@ -249,6 +259,13 @@ export class Board {
     if (lamp.isOn) lamp.total += now - lamp.since;
     this.lamp = { ...lamp, isOn, since: now };
   }
+}
+
+/** A flash with this firmware and no store. There was another program on it before. */
+function newFlash(image: Page[]): Uint8Array {
+  const flash = new Uint8Array(FLASH_LENGTH).fill(0xff).fill(0, 0, FLASH_LENGTH / 2);
+  write(image, flash);
+  return flash;
 }
 
 function isConnected(chip: Chip, pin: number): boolean {

@@ -40,6 +40,12 @@ export class Witness {
     this.applied.delete(board);
   }
 
+  /** Forgets all leaders and entries, because boards of another cluster have the same terms and indexes. */
+  forgetHistory(): void {
+    this.leaders.clear();
+    this.entries.clear();
+  }
+
   /** The leader of the newest term, and the start of its leadership; undefined if no board has shown that it leads. */
   get leader(): { board: Board; since: number } | undefined {
     const terms = [...this.states.values()].map(({ term }) => term);

@@ -89,6 +89,13 @@ export class Desk {
     this.start(who);
   }
 
+  swap(who: Who, shelf: string): void {
+    this.kill(who);
+    for (const board of this.boards(who)) board.swap(shelf);
+    this.cluster.witness.forgetHistory();
+    this.start(who);
+  }
+
   forget(who: Who = "all"): void {
     for (const board of this.boards(who)) this.lines.set(board, board.lines.length);
   }

@@ -8,7 +8,7 @@ import { Words } from "./words.js";
 const [PATIENCE, PRESS] = [20_000, 100];
 const COMMANDS = [
   ...(["wait", "press", "set", "type", "expect", "forget", "kill", "start", "cycle"] as const),
-  ...(["cut", "loop", "noise", "mend", "install", "measure", "repeat", "end"] as const),
+  ...(["cut", "loop", "noise", "mend", "install", "swap", "measure", "repeat", "end"] as const),
 ];
 
 type Command = (typeof COMMANDS)[number];
@@ -97,6 +97,11 @@ class Parser {
         const [who, file] = [this.who(words), words.text("a .uf2 or ELF file")];
         const image = readProgram(isAbsolute(file) ? file : join(this.folder, file));
         return (desk) => desk.install(who, image);
+      }
+      case "swap": {
+        const who = this.who(words);
+        const shelf = words.text("the name of a shelf, such as `drawer`").toLowerCase();
+        return (desk) => desk.swap(who, shelf);
       }
       case "measure":
         words.need("flash");
