@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::hint::black_box;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use board_usb::{Said, Typed};
+use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use embassy_futures::join::join5;
 use embassy_rp::gpio::{Input, Level, Output, Pull};
@@ -107,5 +107,5 @@ async fn main(_spawner: Spawner) {
         }
     };
     let usb = board_usb::serve(pico.usb, pico.id.into());
-    join5(node, write, show, usb, NOTES.console(Typed, Said)).await;
+    join5(node, write, show, usb, NOTES.console(UsbRx, UsbTx)).await;
 }

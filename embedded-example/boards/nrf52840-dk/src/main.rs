@@ -3,7 +3,7 @@
 #![no_std]
 #![no_main]
 
-use board_usb::{Said, Typed};
+use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use nrf52840_dk::{Dk, ELECTION_MS, UsbDriver};
 use raftbare::NodeId;
@@ -29,5 +29,5 @@ async fn main(spawner: Spawner) {
             ..Timing::default()
         },
     };
-    node::run(config, dk.ports, (Typed, Said), dk.store, dk.rest).await;
+    node::run(config, dk.ports, (UsbRx, UsbTx), dk.store, dk.rest).await;
 }

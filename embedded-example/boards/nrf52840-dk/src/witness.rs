@@ -2,7 +2,7 @@
 #![no_std]
 #![no_main]
 
-use board_usb::{Said, Typed};
+use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use nrf52840_dk::{Dk, UsbDriver};
 use raftbare_embedded::witness;
@@ -22,5 +22,5 @@ async fn main(spawner: Spawner) {
         spawner.spawn(task);
     }
     let store = dk.store.for_witness(ERASE_CYCLES);
-    witness::run(dk.ports, (Typed, Said), store, dk.rest).await;
+    witness::run(dk.ports, (UsbRx, UsbTx), store, dk.rest).await;
 }

@@ -7,7 +7,7 @@ extern crate alloc;
 #[path = "../../../examples/pump/pump.rs"]
 mod pump;
 
-use board_usb::{Said, Typed};
+use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use embassy_futures::join::join4;
 use embassy_rp::gpio::{Level, Output};
@@ -25,5 +25,5 @@ async fn main(_spawner: Spawner) {
     let mut pin = Output::new(pico.pins.gp15, Level::Low);
     let pump = pump::run(&PUMP, pico.id, |is_on| pin.set_level(is_on.into()));
     let usb = board_usb::serve(pico.usb, pico.id.into());
-    join4(node, pump, usb, PUMP.console(Typed, Said)).await;
+    join4(node, pump, usb, PUMP.console(UsbRx, UsbTx)).await;
 }

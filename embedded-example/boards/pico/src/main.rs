@@ -3,7 +3,7 @@
 #![no_std]
 #![no_main]
 
-use board_usb::{Said, Typed};
+use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use embassy_rp::peripherals::USB;
 use embassy_rp::usb::Driver;
@@ -28,5 +28,5 @@ async fn main(spawner: Spawner) {
         seed: pico.seed,
         timing: Timing::default(),
     };
-    node::run(config, pico.ports, (Typed, Said), pico.store, pico.rest).await;
+    node::run(config, pico.ports, (UsbRx, UsbTx), pico.store, pico.rest).await;
 }

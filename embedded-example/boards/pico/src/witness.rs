@@ -2,7 +2,7 @@
 #![no_std]
 #![no_main]
 
-use board_usb::{Said, Typed};
+use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use embassy_rp::peripherals::USB;
 use embassy_rp::usb::Driver;
@@ -24,5 +24,5 @@ async fn main(spawner: Spawner) {
         spawner.spawn(task);
     }
     let store = pico.store.for_witness(ERASE_CYCLES);
-    witness::run(pico.ports, (Typed, Said), store, pico.rest).await;
+    witness::run(pico.ports, (UsbRx, UsbTx), store, pico.rest).await;
 }

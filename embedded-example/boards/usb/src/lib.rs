@@ -23,27 +23,30 @@ static OUTPUT: Pipe<CriticalSectionRawMutex, 1024> = Pipe::new();
 
 /// The input of the console.
 #[doc(alias("input", "reader"))]
-pub struct Typed;
+pub struct UsbRx;
 
 /// The output of the console.
 #[doc(alias("output", "writer"))]
-pub struct Said;
+pub struct UsbTx;
 
-impl ErrorType for Typed {
+/// The earlier names.
+pub use {UsbRx as Typed, UsbTx as Said};
+
+impl ErrorType for UsbRx {
     type Error = Infallible;
 }
 
-impl ErrorType for Said {
+impl ErrorType for UsbTx {
     type Error = Infallible;
 }
 
-impl Read for Typed {
+impl Read for UsbRx {
     async fn read(&mut self, bytes: &mut [u8]) -> Result<usize, Infallible> {
         Ok(INPUT.read(bytes).await)
     }
 }
 
-impl Write for Said {
+impl Write for UsbTx {
     async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
         Ok(OUTPUT.write(bytes).await)
     }
