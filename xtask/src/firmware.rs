@@ -21,9 +21,11 @@ mod sizes;
 mod uf2;
 
 use anyhow::{Context, Result};
-pub(crate) use applications::{TUTORIAL, images as applications, tutorial_cargo};
+pub(crate) use applications::{
+    TUTORIAL, image as application, image_on, images as applications, tutorial_cargo,
+};
 pub(crate) use boards::package_targets;
-pub(crate) use build::{MANIFEST, board_build, cargo_like_boards, convert, fmt, image, images};
+pub(crate) use build::{MANIFEST, board_build, cargo_like_boards, convert, image, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use emulate::emulator as pico_emulator;
 use std::{
@@ -163,6 +165,12 @@ pub(crate) fn build_emulated() -> Result<()> {
 /// Builds all other firmware, and checks its sizes.
 pub(crate) fn build_others() -> Result<()> {
     build::build_within_limits(|board| !board.is_emulated())
+}
+
+/// Checks the formatting of all firmware.
+pub(crate) fn fmt() -> Result<()> {
+    build::fmt()?;
+    applications::fmt()
 }
 
 /// The commands that lint all firmware.

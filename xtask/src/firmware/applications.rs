@@ -1,10 +1,7 @@
 //! Applications in packages of their own, outside of this repository: made and built as the tutorial says.
 
 use super::{boards::find, build};
-use crate::util::{
-    process::{root, run},
-    readme::blocks,
-};
+use crate::util::process::{cargo, root, run};
 use anyhow::{Context, Result, ensure};
 use std::{
     env,
@@ -15,14 +12,14 @@ use std::{
     process::Command,
 };
 
-/// The page with the application, and with the manifest that all packages here use.
+/// The page with the application.
 pub(crate) const TUTORIAL: &str = "docs/tutorials/boards.md";
 /// The board for which the tutorial makes its package.
 const BOARD: &str = "pico";
-/// The board package whose files a new package begins with.
-const MODEL: &str = "pico-pump";
-/// The application of the tutorial. It is only linted here: `cargo xtask tutorials` builds and runs it.
+/// The application of the tutorial. The other packages here begin with its manifest and its files.
 const LIGHTS: &str = "lights";
+/// The packages in `embedded-example` that users copy. `cargo xtask tutorials` builds and runs such copies.
+const STANDALONE: [&str; 2] = [LIGHTS, "uart"];
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 /// The programs in `tests/pico/firmware`. A `.toml` file of the same name is appended to the manifest.
@@ -46,18 +43,37 @@ struct Program {
 
 /// Builds the examples and the test firmware, within their size limits. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
-    let names = [&EXAMPLES[..], &TEST_FIRMWARE].concat();
-    let build = |name| {
-        let (mut cargo, binaries) = cargo_for("build", name)?;
-        run(&mut cargo)?;
-        let built = binaries.join(name);
-        if let Ok(board) = find(&board_name(name)) {
-            build::show_sizes(board, &built)?;
-            build::check_limits(board, &built)?;
-        }
-        Ok((name, build::convert(BOARD, &built)?))
+    let names = [&EXAMPLES[..], &[LIGHTS], &TEST_FIRMWARE].concat();
+    names
+        .into_iter()
+        .map(|name| Ok((name, image(name)?)))
+        .collect()
+}
+
+/// Builds one of these applications.
+pub(crate) fn image(name: &str) -> Result<PathBuf> {
+    let (mut cargo, binaries) = cargo_for("build", name)?;
+    run(&mut cargo)?;
+    let built = binaries.join(name);
+    if let Ok(board) = find(&board_name(name)) {
+        build::show_sizes(board, &built)?;
+        build::check_limits(board, &built)?;
+    }
+    build::convert(BOARD, &built)
+}
+
+/// Builds a program for the Pico on the libraries of another source tree, such as that of a release.
+pub(crate) fn image_on(tree: &Path, name: &str, main: String) -> Result<PathBuf> {
+    let program = Program {
+        main,
+        modules: Vec::new(),
     };
-    names.into_iter().map(build).collect()
+    let manifest = fs::read_to_string(standalone(LIGHTS).join("Cargo.toml"))?
+        + "\n[dependencies.raftbare]\npath = \"../../core\"\n";
+    let manifest = write_package(tree, name, &program, &manifest)?;
+    let (mut cargo, binaries) = build::cargo_for("build", find(BOARD)?.target)?;
+    run(cargo.arg("--manifest-path").arg(manifest))?;
+    build::convert(BOARD, &binaries.join(name))
 }
 
 /// Checks that the linker rejects a heap that leaves too little stack.
@@ -71,16 +87,25 @@ pub(super) fn check_heap_limit() -> Result<()> {
     Ok(())
 }
 
+/// Checks the formatting of the standalone packages.
+pub(super) fn fmt() -> Result<()> {
+    STANDALONE.into_iter().try_for_each(|name| {
+        let manifest = standalone(name).join("Cargo.toml");
+        run(cargo()
+            .args(["fmt", "--check", "--manifest-path"])
+            .arg(manifest))
+    })
+}
+
 /// The commands that lint the applications which are not in the workspace of the boards.
 pub(super) fn clippy_commands() -> Result<Vec<Command>> {
-    let names = [LIGHTS].into_iter().chain(TEST_FIRMWARE);
+    let names = STANDALONE.into_iter().chain(TEST_FIRMWARE);
     names.map(|name| Ok(cargo_for("clippy", name)?.0)).collect()
 }
 
 /// A bash function that gives the tutorial's `cargo build --release` the toolchain and the cache of all other firmware.
 ///
-/// The reader adds the target with rustup, which this machine may lack. Cargo identifies a dependency by its path, so the
-/// function also resolves the link to the checkout.
+/// The reader adds the target with rustup, which this machine may lack.
 pub(crate) fn tutorial_cargo() -> Result<String> {
     let quote = |word: &OsStr| format!("'{}'", word.to_string_lossy().replace('\'', r"'\''"));
     let (cargo, binaries) = build::cargo_for("build", find(BOARD)?.target)?;
@@ -96,7 +121,6 @@ pub(crate) fn tutorial_cargo() -> Result<String> {
     Ok(format!(
         r#"cargo() {{
     if [ "$*" != "build --release" ]; then command cargo "$@"; return; fi
-    sed -i.relative "s|\.\./raftbare|$(cd ../raftbare && pwd -P)|" Cargo.toml
     ln -s {target} target
     ({variables}{build})
 }}
@@ -106,25 +130,20 @@ pub(crate) fn tutorial_cargo() -> Result<String> {
 
 /// Makes the package of an application. Returns a cargo command for the package, and the directory of its binary.
 fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
-    let page = fs::read_to_string(root().join(TUTORIAL))?;
-    let block = |language| blocks(&page, language).next();
-    let program = if name == LIGHTS {
-        Program {
-            main: block("rust").context("the tutorial has no program")?.into(),
-            modules: Vec::new(),
-        }
+    let program = if STANDALONE.contains(&name) {
+        example(&standalone(name).join("src/main.rs"))?
     } else if EXAMPLES.contains(&name) {
         example(&boards().join(board_name(name)).join("src/main.rs"))?
     } else {
         example(&root().join(format!("tests/pico/firmware/{name}.rs")))?
     };
-    let manifest = block("toml").context("the tutorial has no manifest")?;
+    let manifest = fs::read_to_string(standalone(name).join("Cargo.toml"))?;
     let additions = root().join(format!("tests/pico/firmware/{name}.toml"));
     let manifest = match additions.exists() {
         true => format!("{manifest}\n{}", fs::read_to_string(additions)?),
-        false => manifest.to_owned(),
+        false => manifest,
     };
-    let manifest = write_package(name, &program, &manifest)?;
+    let manifest = write_package(&root(), name, &program, &manifest)?;
     let (mut cargo, binaries) = build::cargo_for(subcommand, find(BOARD)?.target)?;
     cargo.arg("--manifest-path").arg(manifest);
     Ok((cargo, binaries))
@@ -147,19 +166,27 @@ fn example(source: &Path) -> Result<Program> {
     })
 }
 
-/// Returns the path of the manifest.
-fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
+/// Writes a package that depends on the libraries in `tree`. Returns the path of its manifest.
+fn write_package(tree: &Path, name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
     let package = directory().join(name);
     let has_defmt = manifest.contains("[dependencies.defmt]");
-    let model = boards().join(if has_defmt { DEFMT_MODEL } else { MODEL });
-    for file in ["build.rs", ".cargo/config.toml"] {
+    let model = if has_defmt {
+        boards().join(DEFMT_MODEL)
+    } else {
+        standalone(name)
+    };
+    let files = ["build.rs", ".cargo/config.toml", "memory.x"];
+    for file in files.into_iter().filter(|it| model.join(it).exists()) {
         write(&package.join(file), &fs::read_to_string(model.join(file))?)?;
     }
     fs::copy(boards().join("Cargo.lock"), package.join("Cargo.lock"))?;
-    let repository = root().display().to_string().replace('\\', "/");
+    let repository = tree.display().to_string().replace('\\', "/");
     let manifest = manifest
         .replace(&format!("\"{LIGHTS}\""), &format!("\"{name}\""))
-        .replace("../raftbare", &repository);
+        .replace(
+            "path = \"..",
+            &format!("path = \"{repository}/embedded-example"),
+        );
     write(&package.join("Cargo.toml"), &manifest)?;
     write(&package.join("src/main.rs"), &program.main)?;
     for module in &program.modules {
@@ -172,6 +199,16 @@ fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBu
         )?;
     }
     Ok(package.join("Cargo.toml"))
+}
+
+/// The standalone package with this name, or else the one that the application begins with.
+fn standalone(name: &str) -> PathBuf {
+    let name = if STANDALONE.contains(&name) {
+        name
+    } else {
+        LIGHTS
+    };
+    root().join("embedded-example").join(name)
 }
 
 fn boards() -> PathBuf {
@@ -192,4 +229,20 @@ fn write(path: &Path, text: &str) -> Result<()> {
     }
     fs::create_dir_all(path.parent().context("the path has no parent directory")?)?;
     fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::util::readme::blocks;
+
+    #[test]
+    fn the_pages_show_the_lights_as_they_are() {
+        let read = |path| fs::read_to_string(root().join(path)).unwrap();
+        let main = read("embedded-example/lights/src/main.rs");
+        assert_eq!(blocks(&read(TUTORIAL), "rust").next(), Some(&*main));
+        let readme = read("embedded-example/README.md");
+        let excerpt = blocks(&readme, "rust").next().unwrap();
+        assert_eq!(excerpt.lines().find(|it| !main.contains(it)), None);
+    }
 }

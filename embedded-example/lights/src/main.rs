@@ -1,0 +1,82 @@
+//! Three Raspberry Pi Picos in a ring of UARTs. A button at GP14 of any board toggles the LEDs at GP15 of all three.
+#![no_std]
+#![no_main]
+
+extern crate alloc;
+
+use alloc::format;
+use alloc::string::{String, ToString};
+
+use board_usb::{UsbRx, UsbTx};
+use embassy_executor::Spawner;
+use embassy_futures::join::join5;
+use embassy_rp::gpio::{Input, Level, Output, Pull};
+use embassy_time::Timer;
+use pico::Pico;
+use raftbare_embedded::service::{Config, Service};
+use raftbare_embedded::{Context, StateMachine};
+use serde::{Deserialize, Serialize};
+
+/// Whether the lights are on.
+#[derive(Default, Clone, Serialize, Deserialize)]
+struct Lights(bool);
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Press;
+
+impl StateMachine for Lights {
+    type Command = Press;
+    type Answer = ();
+
+    fn apply(&mut self, Press: Press, _context: &Context) {
+        self.0 = !self.0;
+    }
+}
+
+static LIGHTS: Service<Lights> = Service::new();
+
+/// Executes a line from the console. Returns `None` for an unknown command.
+async fn execute(line: &str) -> Option<Result<String, String>> {
+    let describe = |lights: &Lights| if lights.0 { "on" } else { "off" };
+    let response = match line {
+        "toggle" => LIGHTS.write(Press).await.map(|()| "toggled".into()),
+        "get" => LIGHTS.read(describe).await.map(String::from),
+        "get stale" => {
+            let state = LIGHTS.read_stale(describe).await;
+            state.map(|state| format!("{state} (stale)"))
+        }
+        _ => return None,
+    };
+    Some(response.map_err(|error| error.to_string()))
+}
+
+#[embassy_executor::main]
+async fn main(_spawner: Spawner) {
+    let pico = Pico::take().await;
+    let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
+    let node = LIGHTS.run(config, pico.ports, pico.store, pico.rest);
+
+    let mut button = Input::new(pico.pins.gp14, Pull::Up);
+    let press = async {
+        loop {
+            button.wait_for_falling_edge().await;
+            // Do not retry after an error: a write that timed out may still be applied.
+            let _ = LIGHTS.write(Press).await;
+            // Debounce the button.
+            Timer::after_millis(200).await;
+        }
+    };
+
+    let mut led = Output::new(pico.pins.gp15, Level::Low);
+    let mut watcher = LIGHTS.watch();
+    let show = async {
+        loop {
+            let view = watcher.changed().await;
+            led.set_level(view.current().is_some_and(|lights| lights.0).into());
+        }
+    };
+
+    let usb = board_usb::serve(pico.usb, pico.id.into());
+    let console = LIGHTS.console_with(UsbRx, UsbTx, "toggle | get [stale]", execute);
+    join5(node, press, show, usb, console).await;
+}
