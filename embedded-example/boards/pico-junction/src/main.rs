@@ -1,5 +1,5 @@
 //! The traffic lights where two roads cross, on three Picos. Boards 1 and 3 stand at one road, board 2 at the other. They are
-//! never green for both roads.
+//! never green for both roads. A board with any other node ID does not know its road, and blinks.
 //!
 //! | Pin | Light |
 //! |---|---|
@@ -34,12 +34,19 @@ async fn main(_spawner: Spawner) {
     let mut yellow = Output::new(pico.pins.gp14, Level::Low);
     let mut green = Output::new(pico.pins.gp15, Level::Low);
     let is_blinking = Cell::new(true);
-    let road = u32::from(pico.id == 2);
-    let lights = junction::run(&JUNCTION, pico.id, road, |light| {
-        green.set_level((light == Light::Green).into());
-        red.set_level((light == Light::Red).into());
-        is_blinking.set(light == Light::Blinking);
-    });
+    let lights = async {
+        let road = match pico.id {
+            1 | 3 => 0,
+            2 => 1,
+            _ => return,
+        };
+        junction::run(&JUNCTION, pico.id, road, |light| {
+            green.set_level((light == Light::Green).into());
+            red.set_level((light == Light::Red).into());
+            is_blinking.set(light == Light::Blinking);
+        })
+        .await;
+    };
     let blink = async {
         loop {
             yellow.set_level((is_blinking.get() && yellow.is_set_low()).into());

@@ -3,7 +3,7 @@
 //! | Pin | Use |
 //! |---|---|
 //! | GP26 | sensor: 0 V for an empty tank, 3.3 V for a full one |
-//! | GP15 | alarm: also on while this board has no contact to the others |
+//! | GP15 | alarm: also on while this board has no contact to the others, or the members are not nodes 1, 2 and 3 |
 //!
 //! To try it, connect a potentiometer of 10 kΩ between 3V3 (pin 36) and AGND (pin 33) of each board, with the wiper at GP26
 //! (pin 31). Never apply more than 3.3 V. The last reading of a failed board stays in the state.
@@ -94,7 +94,9 @@ async fn main(_spawner: Spawner) {
     let alarm = async {
         loop {
             let view = watcher.changed().await;
-            let is_fine = view.current().is_some_and(Tanks::are_filled);
+            // With other members, a tank has no board, or a board measures a tank that the state lacks.
+            let are_all_measured = TANKS.status().members.voters.iter().eq(1..=3);
+            let is_fine = are_all_measured && view.current().is_some_and(Tanks::are_filled);
             pin.set_level((!is_fine).into());
         }
     };
