@@ -199,7 +199,7 @@ static BOARDS: [Board; 21] = [
     Board {
         name: "nucleo-pump",
         package: "nucleo-pump",
-        most: Sizes::new(246_000, 75_300),
+        most: Sizes::new(242_000, 75_000),
         ..NUCLEO
     },
 ];
