@@ -6,6 +6,25 @@ use super::Cluster;
 
 const BOARDS: [usize; 3] = [1, 2, 3];
 
+/// Types the first command in a message, and obeys the error that may follow.
+fn obey(cluster: &mut Cluster, survivor: usize, spare: usize, message: &str, story: &mut String) {
+    match message.split('`').nth(1) {
+        Some(command @ "format yes") => {
+            *story += &cluster.ask(spare, command);
+            cluster.attach(spare);
+        }
+        Some(command) => {
+            let output = cluster.ask(survivor, command);
+            *story += &output;
+            if let Some((_, error)) = output.split_once("\nerror ") {
+                assert_ne!(error, message, "the advice leads in a circle: {story}");
+                obey(cluster, survivor, spare, error, story);
+            }
+        }
+        None => {}
+    }
+}
+
 /// Follows the advice of a survivor until all boards are healthy. The operator knows which board is the spare.
 fn repair(cluster: &mut Cluster, spare: usize, story: &mut String) {
     for _ in 0..6 {
@@ -23,14 +42,7 @@ fn repair(cluster: &mut Cluster, spare: usize, story: &mut String) {
         let advice = status
             .lines()
             .find(|it| it.starts_with(&format!("* node {spare} ")));
-        match advice.and_then(|it| it.split('`').nth(1)) {
-            Some(command @ "format yes") => {
-                *story += &cluster.ask(spare, command);
-                cluster.attach(spare);
-            }
-            Some(command) => *story += &cluster.ask(survivor, command),
-            None => {}
-        }
+        obey(cluster, survivor, spare, advice.unwrap_or(""), story);
     }
     panic!("the operator is stuck: {story}");
 }
