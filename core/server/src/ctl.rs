@@ -21,6 +21,7 @@
 
 // May import `backend` and the modules before it in `lib.rs`.
 
+mod application;
 mod backup;
 mod changes;
 #[cfg(feature = "sqlite")]
@@ -40,10 +41,7 @@ use std::process::ExitCode;
 use raftbare_service::StateMachine;
 
 use crate::Stop;
-use crate::admin::verify;
-use crate::backend;
-#[cfg(feature = "sqlite")]
-use crate::backend::sqlite::Schema;
+use application::Application;
 pub use backup::{Backup, Verify};
 pub use changes::{Remove, Resync, Skip, Transfer};
 #[cfg(feature = "sqlite")]
@@ -104,30 +102,11 @@ pub enum Command {
     Vacuum(Vacuum),
 }
 
-/// What this binary knows about the service.
-#[derive(Clone, Copy)]
-struct Application {
-    service: &'static str,
-    /// The oldest and the newest version. `None` for the generic tool.
-    versions: Option<(u32, u32)>,
-    /// `None` for the generic tool, and for a database.
-    decode: Option<verify::Decode>,
-    /// `None` for a state in memory.
-    #[cfg(feature = "sqlite")]
-    schema: Option<Schema>,
-}
-
 impl Command {
     /// Runs the command for any service, and prints its result. Do not call this within a tokio runtime.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        self.run_as(Application {
-            service: "",
-            versions: None,
-            decode: None,
-            #[cfg(feature = "sqlite")]
-            schema: Some(Schema::UNKNOWN),
-        })
+        self.run_as(Application::UNKNOWN)
     }
 
     /// Like [`run`](Self::run), but refuses nodes, data and backups with another
@@ -135,14 +114,7 @@ impl Command {
     /// functions of `M`, and `verify` and `restore` refuse a backup that `M` cannot decode.
     #[must_use]
     pub fn run_for<M: StateMachine + Send>(self) -> ExitCode {
-        let is_in_memory = !backend::of::<M>().properties.has_database;
-        self.run_as(Application {
-            service: M::SERVICE_NAME,
-            versions: Some((M::OLDEST_VERSION, M::VERSION)),
-            decode: is_in_memory.then_some(verify::decode::<M>),
-            #[cfg(feature = "sqlite")]
-            schema: backend::of::<M>().schema,
-        })
+        self.run_as(Application::of::<M>())
     }
 
     fn run_as(self, application: Application) -> ExitCode {

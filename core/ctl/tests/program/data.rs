@@ -27,7 +27,7 @@ async fn a_backup_is_verified_and_restored() {
     let empty = Cluster::<Sum>::running(1).await;
     let replace = format!("backup {} --replace", cluster.path("b").display());
     expect(&empty.path(1), &replace, 1, "is further ahead");
-    expect(&dir, "verify b", 0, "valid");
+    expect(&dir, "verify b", 0, "Only its checksum was checked");
     expect(&dir, "verify b --service other", 3, "\"sum\"");
     let bytes = fs::read(cluster.path("b")).unwrap();
     for len in [0, 15, 16, bytes.len() - 1] {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use tokio::time::timeout;
 
-use super::Application;
+use super::application::Application;
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
 use super::target::Target;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::Application;
+use super::application::Application;
 use super::backup::{describe, is_readable, restorable};
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
