@@ -132,6 +132,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     /// Runs until a fatal error, or until this node accepts an invitation. The flash is then idle.
     pub(super) async fn run(&mut self) -> Result<Identity, Stop> {
         let mut feeder = Feeder::default();
+        // Before its first turn, the engine counts a snapshot as applied that it has yet to load.
+        self.turn(now_ms())?;
         loop {
             feeder.feed(self.io.board).await;
             self.handle_inputs().await?;

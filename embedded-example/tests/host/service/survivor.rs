@@ -41,3 +41,19 @@ fn a_busy_leader_that_loses_its_quorum_keeps_all_commits_and_shows_no_other_entr
         Vec::from_iter(0..40)
     );
 }
+
+#[test]
+fn a_stale_read_at_boot_waits_for_the_snapshot() {
+    // One of these ends right after a snapshot, which is then newer than the stored commit index.
+    for count in 76..88 {
+        let mut cluster = Cluster::started(3, 7);
+        cluster.boards.run(2_000);
+        for number in 1..count {
+            cluster.write(1, number).unwrap();
+        }
+        (1..=3).for_each(|id| cluster.boards.power_off(id));
+        cluster.power_on(1);
+        let read = cluster.services[0].read_stale(|it| it.0.len());
+        assert!(cluster.wait(read).unwrap() > 0, "{count}");
+    }
+}
