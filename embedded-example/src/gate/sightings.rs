@@ -85,8 +85,8 @@ impl fmt::Display for Stranger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "node {} belongs to another cluster or was removed, and is ignored: find the board that does not belong here. \
-             Only if no cluster needs its data, erase it there: `format yes`",
+            "node {} belongs to another cluster or was removed, and is ignored: either side can have the last copy, so read \
+             the data at both. Only at a board whose data you do not need: `format yes`",
             self.0
         )
     }

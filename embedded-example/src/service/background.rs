@@ -50,7 +50,7 @@ impl fmt::Display for BackgroundError {
                 "cannot compact the log: the snapshot is too long. Remove data from the state, or extend the store",
             ),
             Self::StateUnreadable => {
-                f.write_str("cannot compact the log: the state cannot be decoded")?;
+                f.write_str("cannot compact the log, so writes will stop: the state cannot be decoded")?;
                 f.write_str(JSON_ATTRIBUTES)
             }
             Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),

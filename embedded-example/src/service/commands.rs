@@ -65,6 +65,17 @@ impl<M: StateMachine> Service<M> {
     }
 }
 
+/// Returns the first line and the rest, if there are several lines. Only prose may be wrapped: data would change its meaning.
+fn split_line(text: &str, wraps: bool) -> Option<(&str, &str)> {
+    let split = text.split_once('\n');
+    match wraps && split.map_or(text, |it| it.0).len() > MAX_TEXT {
+        true => (0..=MAX_TEXT)
+            .rev()
+            .find_map(|at| text.split_at_checked(at)),
+        false => split,
+    }
+}
+
 /// Prints the response of an application. It can be a backup, so no line is truncated, or dropped while somebody reads.
 pub(super) async fn respond(console: &Console, response: &Result<String, String>) {
     let (verdict, text) = match response {
@@ -73,7 +84,7 @@ pub(super) async fn respond(console: &Console, response: &Result<String, String>
     };
     let mut rest = text.as_str();
     loop {
-        let split = rest.split_once('\n');
+        let split = split_line(rest, response.is_err());
         let line = split.map_or(rest, |(line, _)| line);
         console.wait_for_space().await;
         if line.len() > MAX_TEXT {

@@ -10,7 +10,7 @@ use embedded_io_async::{Read, Write};
 use raftbare_service::StateMachine;
 
 use super::commands::respond;
-use super::{Members, Service, Status};
+use super::{Members, Service, Status, VersionProblem};
 use crate::board::Light;
 use crate::console::{Console, WiringReporter};
 use crate::gate::Stranger;
@@ -45,7 +45,8 @@ impl<T: PartialEq> Debounced<T> {
 }
 
 /// Prints one line for each board that needs attention.
-fn say_members(console: &Console, members: Members) {
+fn say_members(console: &Console, status: &Status, versions: Option<VersionProblem>) {
+    let members = status.members;
     for id in members.refused.iter() {
         console.say(format_args!("* {}", Stranger(id)));
     }
@@ -56,7 +57,12 @@ fn say_members(console: &Console, members: Members) {
     for id in members.joining.iter() {
         console.say(format_args!("* node {id} is new, and has no vote yet: type `replace {id}`, or `add {id}` for an unused node ID"));
     }
-    let explained = members.refused.union(members.joining);
+    let mut explained = members.refused.union(members.joining);
+    // A board without a state counts as absent, but needs other firmware and no replacement.
+    explained.insert(status.id);
+    if let Some(VersionProblem::OtherOutdated(id)) = versions {
+        explained.insert(id);
+    }
     for id in absent.without(explained).iter() {
         console.say(format_args!(
             "* node {id} is absent: check its power, wires and console. If it is dead, plug in a blank board, and type \
@@ -86,7 +92,8 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
     ///
     /// `execute` gets each line that does not begin with a built-in command, without surrounding spaces. It returns the text
     /// to print after `ok` or `error`, or `None` for an unknown command. If the text has several lines, all but the last are
-    /// printed first, after `* `. A line can have 300 bytes. The console reports nothing while `execute` runs.
+    /// printed first, after `* `. A line can have 300 bytes, and a longer error is wrapped.
+    /// The console reports nothing while `execute` runs.
     pub async fn console_with(
         &self,
         reader: impl Read,
@@ -129,7 +136,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                     say_waiting(&console, &status);
                 }
                 if members.update(status.members) {
-                    say_members(&console, status.members);
+                    say_members(&console, &status, self.version_problem());
                 }
                 let has_waited_long = status.waiting.is_some() && waiting.due.is_none();
                 wiring.report(&console, status.id, &status.wiring, has_waited_long);
@@ -189,7 +196,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
         if !status.members.voters.is_empty() {
             console.say_cluster_id(status.members.cluster_id);
         }
-        say_members(console, status.members);
+        say_members(console, &status, self.version_problem());
         // A node without a cluster says this in its response.
         if status.light != Light::NoStore {
             say_waiting(console, &status);

@@ -140,8 +140,8 @@ impl fmt::Display for Refused {
         f.write_str(match self {
             Self::NumberUsed => "another board has had this node ID: use `replace NODE`, or a new node ID",
             Self::Silent => "the new node does not answer: check its power, wires, node ID, firmware and console",
-            Self::Answers => "that member still answers: check the node ID, or first swap the board for a blank one",
-            Self::NotBlank => "the new board has other data. Only if no cluster needs that data, type `format yes` there, and restart it",
+            Self::Answers => "that member still answers: see `status`, which shows whether it needs a blank board",
+            Self::NotBlank => "that board has other data, perhaps the last copy: read it. Only if you do not need it, type `format yes` there, and restart it",
             Self::NotUpgraded => "another member is off, or runs raftbare 0.1.6 or earlier: start, upgrade or remove it first",
             Self::TooManyReplacements => "this node ID was replaced 15 times: remove it, and add a new node ID",
             Self::Impossible => "the cluster would have no majority, or more than seven nodes",
@@ -206,9 +206,9 @@ impl fmt::Display for Stop {
             ),
             Self::Forgotten(id) => write!(
                 f,
-                "node {id} belongs to an existing cluster, and this flash is empty. Has this firmware moved the store? To \
-                 remove the old board and use this one, type `replace NODE` at a member. To give up the cluster, \
-                 restart all boards after erasing them all: `format yes`{OR_TOOL}"
+                "this flash is empty, and node {id} belongs to an existing cluster. Has this firmware moved the store? To \
+                 remove the old board, type `replace` and this node's ID at a member. To give up the cluster, read its \
+                 data, then erase and restart all boards: `format yes`{OR_TOOL}"
             ),
             Self::Open(error @ (OpenError::Blank | OpenError::Store(_))) => error.fmt(f),
             Self::Open(error) => write!(f, "{error}{OR_TOOL}"),

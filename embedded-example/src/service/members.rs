@@ -36,15 +36,20 @@ impl Members {
     pub fn is_healthy(&self) -> bool {
         self.absent == Some(NodeSet::EMPTY) && self.joining.union(self.refused).is_empty()
     }
+
+    /// Writes the voters and a verdict, which also covers the reporting node's own `has_error`.
+    pub(super) fn write(&self, has_error: bool, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let health = match self.absent {
+            None => "unconfirmed",
+            Some(_) if self.is_healthy() && !has_error => "healthy",
+            Some(_) => "degraded",
+        };
+        write!(f, "members {} {health}", self.voters)
+    }
 }
 
 impl fmt::Display for Members {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let health = match self.absent {
-            None => "unconfirmed",
-            Some(_) if self.is_healthy() => "healthy",
-            Some(_) => "degraded",
-        };
-        write!(f, "members {} {health}", self.voters)
+        self.write(false, f)
     }
 }

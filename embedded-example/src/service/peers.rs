@@ -165,15 +165,22 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let sightings = &self.gate.sightings;
         // Followers do not hear each other, so a board that has just joined was blank at its last sighting.
         let working = voters.without(self.absent.unwrap_or(voters));
+        // A board with data that is outside of a working leader's configuration was removed, even if it has no record.
+        let has_leader = node
+            .leader_id()
+            .is_some_and(|it| node.config().contains(it));
+        let removed = match has_leader && node.config().voters.contains(&node.id()) {
+            true => sightings.peers().without(all),
+            false => NodeSet::EMPTY,
+        };
         Members {
             cluster_id: self.gate.identity().final_cluster(),
             voters,
             absent: self.absent,
             joining: all
-                .union(sightings.peers())
                 .without(voters)
                 .union(sightings.blanks().without(working)),
-            refused: sightings.strangers(),
+            refused: sightings.strangers().union(removed),
         }
     }
 }

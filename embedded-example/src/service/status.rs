@@ -87,9 +87,10 @@ impl fmt::Display for Status {
         };
         write!(
             f,
-            "{role} applied {} erases {} {} {}",
-            self.applied, self.erases, self.usage, self.members
-        )
+            "{role} applied {} erases {} {} ",
+            self.applied, self.erases, self.usage
+        )?;
+        self.members.write(self.background_error.is_some(), f)
     }
 }
 

@@ -14,6 +14,7 @@ fn an_application_adds_commands_with_responses_of_any_length() {
         "put 7" => Some(Ok(format!("{:?}", service.write(7).await))),
         "dump" => Some(Ok("0123456789\n".repeat(1_000) + "end")),
         "wide" => Some(Ok("x".repeat(301))),
+        "long" => Some(Err("é".repeat(150) + "end")),
         "fail" | "status" => Some(Err("as asked".into())),
         _ => None,
     };
@@ -26,6 +27,7 @@ fn an_application_adds_commands_with_responses_of_any_length() {
         (" put 7 ", "\nok Ok(1)"),
         ("fail", "\nerror as asked"),
         ("wide", "\nerror a line of the response exceeds 300 bytes"),
+        ("long", "é\r\nerror end"),
         ("status", "\nok leader"),
         ("help", "\nok put 7 | dump | status | add NODE"),
         ("jump", "\nerror unknown command: try put 7 | dump | status"),

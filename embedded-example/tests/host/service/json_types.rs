@@ -70,6 +70,7 @@ fn a_state_that_could_never_be_decoded_keeps_its_log_for_the_corrected_firmware(
     cluster.boards.run(2_000);
     let error = service.status().background_error.unwrap().to_string();
     assert!(error.contains("skip_serializing_if"), "{error}");
+    assert!(service.status().to_string().ends_with(" degraded"));
     while let Ok(next) = cluster.wait(service.write(false)) {
         assert!(next < 200, "the log was compacted");
         count = next;

@@ -31,7 +31,7 @@ fn a_used_spare_changes_nothing_and_both_sides_say_so() {
                 "{output}"
             );
         }
-        cluster.assert_says(3, "replace 2", "error the new board has other data");
+        cluster.assert_says(3, "replace 2", "error that board has other data");
         assert!(flashes == [1, 2, 3].map(|id| cluster.boards.image(id)));
     }
 }
@@ -123,6 +123,9 @@ fn a_removed_board_says_so_also_after_a_restart() {
         for _ in 0..2 {
             cluster.boards.run(3_000);
             cluster.assert_says(gone, "status", "\nok removed");
+            for id in (1..=3).filter(|&id| id != gone) {
+                cluster.assert_says(id, "status", "or was removed");
+            }
             assert!(
                 cluster
                     .write(gone, 1)
