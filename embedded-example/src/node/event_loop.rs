@@ -48,6 +48,8 @@ pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     is_busy: bool,
     /// The identity with which the store must be formatted.
     next_format: Option<Identity>,
+    /// Whether the last format was for a leader's invitation.
+    is_invited: bool,
     /// The cluster to bootstrap after the store is formatted.
     pub(super) initial_cluster: InitialCluster,
     led: &'a Led<'a, B>,
@@ -85,6 +87,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             flash,
             is_busy: true,
             next_format: None,
+            is_invited: false,
             initial_cluster: InitialCluster::new(),
             led,
             board,
@@ -178,6 +181,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         // The old replica must not vote any more, and a further `format` must wait for the new store.
         self.driver = Err(OPENING);
         self.next_format = Some(identity);
+        self.is_invited = identity.is_final;
     }
 
     /// Handles the result of a flash job.
@@ -253,6 +257,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         self.handler.pending.clear();
         let console = self.handler.console;
         match &mut self.driver {
+            // Programs at the console take the line below for a reset of the board.
+            Ok(_) if self.is_invited => {}
             Ok(driver) => {
                 let node = driver.replica().node();
                 let (term, last) = (node.current_term(), node.log().last_position());

@@ -323,3 +323,18 @@ fn the_cluster_id_outlasts_laps_of_the_ring() {
     });
     assert!(ids.iter().all(|id| *id == ids[0]), "{ids:?}");
 }
+
+#[test]
+fn an_invited_board_reports_no_restart() {
+    let mut cluster = Cluster::new(2, 13);
+    (1..=2).for_each(|id| cluster.power_on(id));
+    cluster.ask(1, "format 1");
+    cluster.ask(2, "format");
+    put(&mut cluster, "k", "1");
+    cluster.run(2_000);
+    let from = cluster.line_count(2);
+    cluster.ask(1, "add 2");
+    cluster.wait_from(2, from, "put k 1", 5_000);
+    let lines = &cluster.lines()[1][from..];
+    assert!(lines.iter().all(|it| !it.contains("starts")), "{lines:?}");
+}
