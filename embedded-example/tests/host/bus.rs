@@ -174,7 +174,7 @@ fn three_esp32_c3_share_one_pair_of_wires() {
 
 #[test]
 fn five_different_boards_share_one_pair_of_wires() {
-    assert_rate(&[PICO, NRF52840, NUCLEO, ESP32_C3, PICO], 850);
+    assert_rate(&[PICO, NRF52840, NUCLEO, ESP32_C3, PICO], 950);
 }
 
 #[test]
