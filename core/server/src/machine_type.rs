@@ -36,7 +36,9 @@ impl MachineType {
             service_name: M::SERVICE_NAME,
             version: M::VERSION,
             backend: &backend::of::<M>().properties,
-            command_order: || CommandOrder(variants_of::<M::Command>()),
+            command_order: || CommandOrder {
+                variants: variants_of::<M::Command>(),
+            },
             describe_command: describe_command::<M>,
             encode_state: format::encode_state::<M>,
             find: format::find_nothing,

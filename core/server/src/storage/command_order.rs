@@ -17,7 +17,10 @@ const FILE: &str = "commands";
 
 /// The name and the aliases of each top-level variant, by index. It is empty if the command is no enum.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CommandOrder(pub(crate) Vec<Vec<String>>);
+#[serde(transparent)]
+pub(crate) struct CommandOrder {
+    pub(crate) variants: Vec<Vec<String>>,
+}
 
 impl CommandOrder {
     /// Fails if this order would misread the log of a store, unless it is the `accepted` one. Returns the record to
@@ -30,9 +33,12 @@ impl CommandOrder {
         let stored = Self::read(store)?;
         match stored.moved_in(&self) {
             // After a rollback, the log can still have the newer variants.
-            None => self
-                .0
-                .extend_from_slice(stored.0.get(self.0.len()..).unwrap_or_default()),
+            None => self.variants.extend_from_slice(
+                stored
+                    .variants
+                    .get(self.variants.len()..)
+                    .unwrap_or_default(),
+            ),
             Some(_) if accepted.is_some_and(|it| self.is_named_by(it)) => {
                 warn!(old = %stored, new = %self, "accepting another order of the command's variants");
             }
@@ -72,14 +78,14 @@ impl CommandOrder {
 
     /// Returns the name of the first variant that `new` has only at another index.
     fn moved_in(&self, new: &Self) -> Option<&String> {
-        self.0.iter().enumerate().find_map(|(index, names)| {
+        self.variants.iter().enumerate().find_map(|(index, names)| {
             let shared = |others: &Vec<String>| {
                 names
                     .iter()
                     .find(|name| others.iter().any(|it| fold(it) == fold(name)))
             };
-            let has_stayed = new.0.get(index).and_then(shared).is_some();
-            new.0.iter().find_map(shared).filter(|_| !has_stayed)
+            let has_stayed = new.variants.get(index).and_then(shared).is_some();
+            new.variants.iter().find_map(shared).filter(|_| !has_stayed)
         })
     }
 
@@ -100,7 +106,7 @@ fn cannot_use(path: &Path, stop: Stop) -> Stop {
 
 impl fmt::Display for CommandOrder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let variants = Vec::from_iter(self.0.iter().map(|names| names.join("/")));
+        let variants = Vec::from_iter(self.variants.iter().map(|names| names.join("/")));
         f.write_str(&variants.join(","))
     }
 }
@@ -114,7 +120,9 @@ mod tests {
         let store = tempfile::tempdir().unwrap();
         orders.split(' ').all(|order| {
             let names = |it: &str| it.split('/').map(String::from).collect();
-            let order = CommandOrder(order.split_terminator(',').map(names).collect());
+            let order = CommandOrder {
+                variants: order.split_terminator(',').map(names).collect(),
+            };
             let record = order.check(store.path(), None);
             record
                 .map(|it| it.map(|it| it.write(store.path()).unwrap()))

@@ -17,7 +17,9 @@ const MEMORY_DIVISOR: u64 = 4;
 
 /// Holds the snapshots while the state has a defect, and limits the log meanwhile.
 #[derive(Debug, Default)]
-pub(super) struct KeptLog(Option<Hold>);
+pub(super) struct KeptLog {
+    hold: Option<Hold>,
+}
 
 #[derive(Debug, Clone, Copy)]
 struct Hold {
@@ -38,14 +40,14 @@ impl KeptLog {
             let memory = free_space::memory().saturating_add(engine.unsaved_bytes());
             MAX_BYTES.min(memory / MEMORY_DIVISOR)
         };
-        self.0 = defect.map(|defect| Hold {
+        self.hold = defect.map(|defect| Hold {
             defect,
-            max_bytes: self.0.map_or_else(limit, |it| it.max_bytes),
+            max_bytes: self.hold.map_or_else(limit, |it| it.max_bytes),
         });
     }
 
     pub(super) fn problem<M: StateMachine>(&self, engine: &Engine<M, Payload>) -> Option<Problem> {
-        let Hold { defect, max_bytes } = self.0?;
+        let Hold { defect, max_bytes } = self.hold?;
         let row = match engine.unsaved_bytes() < max_bytes {
             true => STATE_UNREADABLE,
             false => LOG_FULL,
