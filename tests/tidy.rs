@@ -79,14 +79,21 @@ const LAYERS: &[&[&str]] = &[
     &["codec"],
     // On top: the node with everything around it, first the values.
     &[
-        "replica::flow",
+        "replica::contacts",
+        "replica::exclusion",
         "replica::options",
         "replica::payloads",
         "replica::problem",
         "replica::snapshot",
         "replica::tickets",
+        "replica::window",
     ],
-    &["replica::envelope", "replica::progress", "replica::stored"],
+    &[
+        "replica::envelope",
+        "replica::flow",
+        "replica::member_change",
+        "replica::stored",
+    ],
     &["replica::chunks", "replica::send_snapshot"],
     &["replica::batch"],
     &["replica::outputs"],

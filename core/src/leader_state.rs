@@ -1,10 +1,43 @@
-//! The state of a leader about its followers: which entries each has acknowledged, and which it still needs (§5.3).
+//! What a leader knows about its followers (§5.3). This module holds the state, and `node/leader.rs` sends the messages.
 //!
-//! This module only holds values. The module `leader` reads them and sends the messages.
+//! # The five records about a follower
 //!
-//! Every call but a probe reaches to the end of the leader's log, and the next one starts where it ended. So a follower
-//! has lost nothing as long as its reply reaches the end of the call that it answers. There is no need to remember this
-//! per follower and call: a common list of calls contains where each ended.
+//! etcd/raft has one `Progress` for each follower. Here, what decides commits is apart from what only paces messages. A
+//! `Node` has the first record, and a `Replica` has all five. None of them is persistent.
+//!
+//! | Record | File | Decides | Does safety depend on it? | Closest in etcd/raft |
+//! |---|---|---|---|---|
+//! | `Follower` | `leader_state/follower.rs` | commits (`matchIndex`), reads, and where a repair starts | **yes** | `Match` |
+//! | `Flow` | `replica/flow.rs` | how many entries of a call are sent, and when | no: it acts like message loss | `Next`, `Inflights` |
+//! | `Transfer` | `replica/send_snapshot.rs` | the next chunk of the snapshot | no: the follower verifies the snapshot | `StateSnapshot` |
+//! | `Contact` | `replica/contacts.rs` | whether the follower counts as down or stuck | no: no commit or read relies on time | `RecentActive` |
+//! | `Row` | `witness/row.rs` | what a witness is sent, and what its grant commits | **yes** | |
+//!
+//! # What replaces `nextIndex`
+//!
+//! Each call (an AppendEntries RPC) has a sequence number. The reply repeats that number, and names a position in the
+//! follower's log in place of `success`. So a `Node` needs no cursor for each follower:
+//!
+//! | The paper | Here |
+//! |---|---|
+//! | sends the entries from `nextIndex` on | one broadcast for all followers starts where the previous one ended, and reaches the end of the log |
+//! | advances `nextIndex` after a success | a reply that reaches the end of its call needs no action. [`Calls`] has these ends, once for all followers |
+//! | decrements `nextIndex` after a failure | any other reply starts a [`Repair`], from the position that it names |
+//!
+//! A `Replica` can send less than the node asks for. It continues after `Flow::sent_index`, which is an optimistic
+//! `nextIndex - 1`. Each repair overwrites that index.
+//!
+//! # How a leader measures silence
+//!
+//! All counters count the leader's own timeouts, which are its heartbeat intervals.
+//!
+//! | Counter | Reset by | At its limit, the leader |
+//! |---|---|---|
+//! | [`LeaderState::timeouts_without_voter`] | a reply of any voter | stops ignoring vote requests (§6) |
+//! | [`LeaderState::timeouts_without_quorum`] | replies of a majority | steps down, with stable leadership (thesis §6.2) |
+//! | `Contact::silent_timeouts` | a sign of life from the follower | reports it, and does not count on it in a membership change |
+//! | `Flow::silent_timeouts` | the same | assumes a restart, and ends the backoff at the next reply |
+//! | `ResendTimer::since_reply` | a reply to a chunk | abandons the snapshot transfer |
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -16,36 +49,48 @@ mod calls;
 mod follower;
 
 use calls::Calls;
-use follower::Follower;
 pub(crate) use follower::Repair;
+use follower::{Follower, SentRepair};
 
-/// State that only leaders have (figure 2, "volatile state on leaders").
+/// State that only leaders have (figure 2, "volatile state on leaders"). It lasts for one term.
+///
+/// Invariants:
+///
+/// - `followers` has exactly the other members of the latest configuration, sorted by node ID.
+/// - `voters` and `new_voters` have the match indexes of the followers in these sets, so each change of a match index updates
+///   them too. `new_voters` exists only during joint consensus.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct LeaderState {
     id: NodeId,
     /// The index of this leader's own `Term` entry.
     term_start: LogIndex,
-    /// All other members, by ascending node ID.
     followers: Vec<Follower>,
     voters: MatchIndexes,
     new_voters: Option<MatchIndexes>,
-    /// Whether the commit of the configuration in force has no consequences.
+    /// See [`is_settled`](Self::is_settled).
     is_settled: bool,
     calls: Calls,
     /// The leader's own timeouts since a voter last answered, up to [`LeaderState::CONTACT_TIMEOUTS`].
-    timeouts_without_answer: u8,
+    timeouts_without_voter: u8,
     /// Whether a voter has answered since the timer was last requested.
     answered_since_timer: bool,
-    /// thesis §6.2: the newest number when a majority was last known to answer, and the number of own timeouts since
-    /// then.
-    heard_at: MessageSeqNo,
-    silent_timeouts: u8,
-    /// thesis §3.10: the target of a leadership transfer, and the number of own timeouts until it is abandoned.
-    transfer: Option<(NodeId, u8)>,
+    /// thesis §6.2: the latest sequence number at the last successful quorum check. The next check needs replies to later calls.
+    quorum_seqno: MessageSeqNo,
+    /// The leader's own timeouts since that check.
+    timeouts_without_quorum: u8,
+    transfer: Option<LeadershipTransfer>,
+}
+
+/// thesis §3.10: a leadership transfer in progress. The leader accepts no proposals meanwhile.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct LeadershipTransfer {
+    target: NodeId,
+    /// The leader abandons the transfer when this reaches zero.
+    timeouts_left: u8,
 }
 
 impl LeaderState {
-    /// Number of its own timeouts without an answer of a voter after which a leader accepts vote requests again.
+    /// Number of its own timeouts without a reply of a voter after which a leader accepts vote requests again.
     const CONTACT_TIMEOUTS: u8 = 10;
 
     /// The state of a new leader, whose `Term` entry will be at `term_start`.
@@ -63,36 +108,39 @@ impl LeaderState {
             new_voters: None,
             is_settled: false,
             calls: Calls::default(),
-            timeouts_without_answer: 0,
+            timeouts_without_voter: 0,
             answered_since_timer: false,
-            heard_at: last_seqno,
-            silent_timeouts: 0,
+            quorum_seqno: last_seqno,
+            timeouts_without_quorum: 0,
             transfer: None,
         };
         leader.set_config(config, last_seqno);
         leader
     }
 
-    /// §6: adapts the table to a new configuration in force. A new row only counts replies to calls after `last_seqno`,
+    /// §6: adopts a new configuration. For a new follower, only replies to calls after `last_seqno` count,
     /// so a node that was removed and added again starts from zero.
     pub(crate) fn set_config(&mut self, config: &ClusterConfig, last_seqno: MessageSeqNo) {
         let members = || config.unique_nodes().filter(|&id| id != self.id);
         let mut followers = Vec::with_capacity(members().count());
         for id in members() {
-            let row = self.row(id).copied();
-            let mut row = row.unwrap_or(Follower::new(id, last_seqno));
-            row.is_voter = config.voters.contains(&id);
-            row.is_new_voter = config.new_voters.contains(&id);
-            followers.push(row);
+            let follower = self.follower(id).copied();
+            let mut follower = follower.unwrap_or(Follower::new(id, last_seqno));
+            follower.is_voter = config.voters.contains(&id);
+            follower.is_new_voter = config.new_voters.contains(&id);
+            followers.push(follower);
         }
         let indexes_of = |voters: &BTreeSet<NodeId>, is_voter: fn(&Follower) -> bool| {
-            let rows = followers.iter().filter(|row| is_voter(row));
-            MatchIndexes::new(voters.contains(&self.id), rows.map(|row| row.match_index))
+            let members = followers.iter().filter(|follower| is_voter(follower));
+            MatchIndexes::new(
+                voters.contains(&self.id),
+                members.map(|follower| follower.match_index),
+            )
         };
-        self.voters = indexes_of(&config.voters, |row| row.is_voter);
+        self.voters = indexes_of(&config.voters, |follower| follower.is_voter);
         self.new_voters = config
             .is_joint_consensus()
-            .then(|| indexes_of(&config.new_voters, |row| row.is_new_voter));
+            .then(|| indexes_of(&config.new_voters, |follower| follower.is_new_voter));
         self.is_settled = !config.is_joint_consensus() && config.voters.contains(&self.id);
         self.followers = followers;
     }
@@ -105,7 +153,7 @@ impl LeaderState {
 
     /// All other members, by ascending node ID.
     pub(crate) fn peers(&self) -> impl Iterator<Item = NodeId> {
-        self.followers.iter().map(|row| row.id)
+        self.followers.iter().map(|follower| follower.id)
     }
 
     /// The index of this leader's own `Term` entry.
@@ -120,13 +168,13 @@ impl LeaderState {
 
     /// The highest index known to be the same in the log of the follower `id`.
     pub(crate) fn match_index(&self, id: NodeId) -> Option<LogIndex> {
-        self.row(id).map(|row| row.match_index)
+        self.follower(id).map(|follower| follower.match_index)
     }
 
-    /// Returns the highest number that the follower `id` has answered since its row was made.
+    /// Returns the highest sequence number that the follower `id` has answered since it became a member.
     pub(crate) fn last_answer(&self, id: NodeId) -> Option<MessageSeqNo> {
-        let row = self.row(id).filter(|row| row.has_answered)?;
-        Some(row.answered)
+        let follower = self.follower(id).filter(|follower| follower.has_answered)?;
+        Some(follower.answered_seqno)
     }
 
     /// §5.3, §6: the highest index on a majority, or in a joint configuration on both majorities. The leader itself has
@@ -139,8 +187,8 @@ impl LeaderState {
         }
     }
 
-    /// §8: returns whether a majority, including the leader itself, has answered a call with this number or a later
-    /// one.
+    /// §8: returns whether a majority, including the leader itself, has answered a call with this sequence number or a
+    /// higher one.
     pub(crate) fn is_answered_by_majority(
         &self,
         config: &ClusterConfig,
@@ -148,23 +196,23 @@ impl LeaderState {
     ) -> bool {
         is_majority(config, &|id| {
             id == self.id
-                || self
-                    .row(id)
-                    .is_some_and(|row| row.has_answered && row.answered >= seqno)
+                || self.follower(id).is_some_and(|follower| {
+                    follower.has_answered && follower.answered_seqno >= seqno
+                })
         })
     }
 
     /// §6: returns whether this leader can assume that it still leads, so that a vote request is disruptive: a voter
     /// answered during its last timeouts, or the leader alone is a majority.
     pub(crate) fn is_in_contact(&self, config: &ClusterConfig) -> bool {
-        self.timeouts_without_answer < Self::CONTACT_TIMEOUTS
+        self.timeouts_without_voter < Self::CONTACT_TIMEOUTS
             || is_majority(config, &|id| id == self.id)
     }
 
     /// Records a timeout of the leader, which requests its next timer itself.
     pub(crate) fn on_timeout(&mut self) {
-        let timeouts = self.timeouts_without_answer.saturating_add(1);
-        self.timeouts_without_answer = timeouts.min(Self::CONTACT_TIMEOUTS);
+        let timeouts = self.timeouts_without_voter.saturating_add(1);
+        self.timeouts_without_voter = timeouts.min(Self::CONTACT_TIMEOUTS);
         self.answered_since_timer = false;
     }
 
@@ -176,38 +224,42 @@ impl LeaderState {
         last_seqno: MessageSeqNo,
         has_sent: bool,
     ) -> u8 {
-        if self.is_answered_by_majority(config, self.heard_at.next()) {
-            self.heard_at = last_seqno;
-            self.silent_timeouts = 0;
+        if self.is_answered_by_majority(config, self.quorum_seqno.next()) {
+            self.quorum_seqno = last_seqno;
+            self.timeouts_without_quorum = 0;
         } else if has_sent {
-            self.silent_timeouts = self.silent_timeouts.saturating_add(1);
+            self.timeouts_without_quorum = self.timeouts_without_quorum.saturating_add(1);
         }
-        self.silent_timeouts
+        self.timeouts_without_quorum
     }
 
-    /// thesis §6.2: lowers the count of [`check_quorum`](Self::check_quorum) to the silence of a majority.
+    /// thesis §6.2: lowers the count of [`check_quorum`](Self::check_quorum) to the silence of a majority, because a
+    /// replica also sees signs of life that are not replies.
     pub(crate) fn shorten_silence(
         &mut self,
         config: &ClusterConfig,
         silence_of: impl Fn(NodeId) -> u32,
     ) {
-        while let Some(fewer) = self.silent_timeouts.checked_sub(1)
+        while let Some(fewer) = self.timeouts_without_quorum.checked_sub(1)
             && is_majority(config, &|id| {
                 id == self.id || silence_of(id) <= u32::from(fewer)
             })
         {
-            self.silent_timeouts = fewer;
+            self.timeouts_without_quorum = fewer;
         }
     }
 
     /// thesis §3.10: the target of the current leadership transfer.
     pub(crate) fn transfer_target(&self) -> Option<NodeId> {
-        self.transfer.map(|(target, _)| target)
+        self.transfer.map(|transfer| transfer.target)
     }
 
     /// Begins a leadership transfer, which may take this number of the leader's timeouts.
     pub(crate) fn begin_transfer(&mut self, target: NodeId, timeouts: u8) {
-        self.transfer = Some((target, timeouts));
+        self.transfer = Some(LeadershipTransfer {
+            target,
+            timeouts_left: timeouts,
+        });
     }
 
     /// Ends a leadership transfer.
@@ -217,14 +269,14 @@ impl LeaderState {
 
     /// Records a timeout of the leader. Returns the target of a transfer that has taken too long.
     pub(crate) fn on_transfer_timeout(&mut self) -> Option<NodeId> {
-        let (target, timeouts) = self.transfer.as_mut()?;
-        *timeouts = timeouts.saturating_sub(1);
-        (*timeouts == 0).then_some(*target)
+        let transfer = self.transfer.as_mut()?;
+        transfer.timeouts_left = transfer.timeouts_left.saturating_sub(1);
+        (transfer.timeouts_left == 0).then_some(transfer.target)
     }
 
     /// Returns whether a call that is sent now may delay the next timeout. It may not if no voter has answered since
     /// the last one: a busy leader that nobody hears would never reach its timeouts.
-    pub(crate) fn takes_timer(&mut self) -> bool {
+    pub(crate) fn take_timer_reset(&mut self) -> bool {
         core::mem::take(&mut self.answered_since_timer)
     }
 
@@ -235,21 +287,24 @@ impl LeaderState {
 
     /// Records a call to this follower alone.
     pub(crate) fn record_repair(&mut self, id: NodeId, seqno: MessageSeqNo, repair: Repair) {
-        if let Some(row) = self.row_mut(id) {
-            row.repair = Some((seqno, repair));
+        if let Some(follower) = self.follower_mut(id) {
+            follower.last_repair = Some(SentRepair { seqno, repair });
         }
     }
 
     /// Records that a call to this follower alone, not sent yet, has a new sequence number.
     pub(crate) fn renumber_repair(&mut self, id: NodeId, new_seqno: MessageSeqNo) {
-        if let Some((seqno, _)) = self.row_mut(id).and_then(|row| row.repair.as_mut()) {
-            *seqno = new_seqno;
+        if let Some(sent) = self
+            .follower_mut(id)
+            .and_then(|follower| follower.last_repair.as_mut())
+        {
+            sent.seqno = new_seqno;
         }
     }
 
     /// §5.3: records the reply of a follower with `position`. Returns whether it may lack entries.
     ///
-    /// A reply counts once: not if its number was already answered, or was never used.
+    /// Ignores a reply that is duplicated or overtaken, or whose sequence number no call has had yet.
     pub(crate) fn handle_reply(
         &mut self,
         from: NodeId,
@@ -258,26 +313,29 @@ impl LeaderState {
         last_seqno: MessageSeqNo,
         log: &Log,
     ) -> bool {
-        let index = self.followers.binary_search_by_key(&from, |row| row.id);
-        let Some(row) = index.ok().and_then(|index| self.followers.get_mut(index)) else {
+        let index = self
+            .followers
+            .binary_search_by_key(&from, |follower| follower.id);
+        let Some(follower) = index.ok().and_then(|index| self.followers.get_mut(index)) else {
             return false;
         };
-        if seqno <= row.answered || last_seqno < seqno {
+        if seqno <= follower.answered_seqno || last_seqno < seqno {
             return false;
         }
-        row.answered = seqno;
-        row.has_answered = true;
-        if row.is_voter || row.is_new_voter {
-            self.timeouts_without_answer = 0;
+        follower.answered_seqno = seqno;
+        follower.has_answered = true;
+        if follower.is_voter || follower.is_new_voter {
+            self.timeouts_without_voter = 0;
             self.answered_since_timer = true;
         }
+        // Log Matching: if both logs have this position, they are equal up to there.
         if log.entries().contains(position) {
-            row.matched_at = last_seqno;
-            let old = core::mem::replace(&mut row.match_index, position.index);
-            if row.is_voter {
+            follower.seqno_at_match = last_seqno;
+            let old = core::mem::replace(&mut follower.match_index, position.index);
+            if follower.is_voter {
                 self.voters.replace(old, position.index);
             }
-            if let Some(new_voters) = self.new_voters.as_mut().filter(|_| row.is_new_voter) {
+            if let Some(new_voters) = self.new_voters.as_mut().filter(|_| follower.is_new_voter) {
                 new_voters.replace(old, position.index);
             }
         }
@@ -293,7 +351,7 @@ impl LeaderState {
         position: LogPosition,
         entries: &LogEntries,
     ) -> Option<Repair> {
-        self.row(from)?
+        self.follower(from)?
             .needed_repair(seqno, position, entries, &self.calls)
     }
 
@@ -306,25 +364,25 @@ impl LeaderState {
         last_seqno: MessageSeqNo,
         position: LogPosition,
     ) -> bool {
-        let Some(row) = self.row_mut(from) else {
+        let Some(follower) = self.follower_mut(from) else {
             return false;
         };
-        if last_seqno < seqno || !row.has_lost(seqno, position) {
+        if last_seqno < seqno || !follower.has_lost(seqno, position) {
             return false;
         }
-        row.has_lost_data = true;
+        follower.has_lost_data = true;
         self.set_match_index(from, LogIndex::ZERO);
         true
     }
 
     /// Counts a follower for the entries up to `index`, without a reply that says so.
-    pub(crate) fn set_match_index(&mut self, id: NodeId, index: LogIndex) {
-        let Some(row) = self.row_mut(id) else {
+    fn set_match_index(&mut self, id: NodeId, index: LogIndex) {
+        let Some(follower) = self.follower_mut(id) else {
             return;
         };
-        let old = core::mem::replace(&mut row.match_index, index);
-        let (is_voter, is_new_voter) = (row.is_voter, row.is_new_voter);
-        if is_voter {
+        let old = core::mem::replace(&mut follower.match_index, index);
+        let is_new_voter = follower.is_new_voter;
+        if follower.is_voter {
             self.voters.replace(old, index);
         }
         if let Some(new_voters) = self.new_voters.as_mut().filter(|_| is_new_voter) {
@@ -334,21 +392,22 @@ impl LeaderState {
 
     /// Returns whether this follower is excluded, because it has lost entries that it had acknowledged.
     pub(crate) fn has_lost_data(&self, id: NodeId) -> bool {
-        self.row(id).is_some_and(|row| row.has_lost_data)
+        self.follower(id)
+            .is_some_and(|follower| follower.has_lost_data)
     }
 
-    fn row(&self, id: NodeId) -> Option<&Follower> {
+    fn follower(&self, id: NodeId) -> Option<&Follower> {
         let index = self
             .followers
-            .binary_search_by_key(&id, |row| row.id)
+            .binary_search_by_key(&id, |follower| follower.id)
             .ok()?;
         self.followers.get(index)
     }
 
-    fn row_mut(&mut self, id: NodeId) -> Option<&mut Follower> {
+    fn follower_mut(&mut self, id: NodeId) -> Option<&mut Follower> {
         let index = self
             .followers
-            .binary_search_by_key(&id, |row| row.id)
+            .binary_search_by_key(&id, |follower| follower.id)
             .ok()?;
         self.followers.get_mut(index)
     }

@@ -64,6 +64,8 @@
 //!
 //! - The reply to AppendEntries names a position in place of `success` (§5.3). So a log that differs costs a round trip
 //!   per term and not per entry.
+//! - A leader has no `nextIndex` (§5.3). It broadcasts new entries, and repairs a log from the position in the reply.
+//!   [`leader_state.rs`](../src/raftbare/leader_state.rs.html) has a table of what it keeps about each follower.
 //! - A node does not answer if it refuses its vote, unless the candidate must learn of a newer term (§5.1).
 //! - `voted_for` names the leader as soon as it is known. A second vote is not possible in that term anyway.
 //! - A follower knows by its own timeouts whether there is a leader (§6), and then ignores vote requests of non-voters.

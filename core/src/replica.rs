@@ -153,12 +153,12 @@
 //! | Subject | Methods of `Replica` | Their values |
 //! |---|---|---|
 //! | start, restart, recovery | `start.rs` | `options.rs`, `stored.rs` |
-//! | envelopes and timeouts | `inputs.rs` | `envelope.rs` |
+//! | envelopes and timeouts | `inputs.rs` | `envelope.rs`, `contacts.rs`, `exclusion.rs` |
 //! | commands, transfers of leadership | `propose.rs` | `payloads.rs`, `tickets.rs` |
 //! | linearizable reads | `read.rs` | `tickets.rs` |
-//! | storing, then sending, applying and answering | `store.rs` | `batch.rs`, `outputs.rs`, `flow.rs` |
+//! | storing, then sending, applying and answering | `store.rs` | `batch.rs`, `outputs.rs`, `flow.rs`, `window.rs` |
 //! | snapshots | `compaction.rs` | `snapshot.rs`, `chunks.rs`, `send_snapshot.rs` |
-//! | adding and removing members | `members.rs` | `progress.rs` |
+//! | adding and removing members | `members.rs` | `member_change.rs` |
 //! | voters without the data | `witnesses.rs` | [`witness`](crate::witness) |
 //! | getters and problems | `queries.rs` | `problem.rs` |
 //! | for the runtimes of this project | `runtime_support.rs` | |
@@ -195,17 +195,20 @@ mod runtime_support;
 // The values that these methods work on. They do not know `Replica`.
 mod batch;
 mod chunks;
+mod contacts;
 mod envelope;
+mod exclusion;
 mod flow;
+mod member_change;
 mod options;
 mod outputs;
 mod payloads;
 mod problem;
-mod progress;
 mod send_snapshot;
 mod snapshot;
 mod stored;
 mod tickets;
+mod window;
 
 pub use batch::{Batch, Change, Record, Value};
 pub use chunks::{ChunkToSend, ChunkToStore};
@@ -221,10 +224,11 @@ pub use tickets::{ReadTicket, Refusal, Refused, Ticket};
 
 use batch::{Stall, Store};
 use chunks::Incoming;
+use contacts::Contacts;
 use envelope::ChunkReply;
+use exclusion::Exclusion;
 use outputs::OutputState;
 use payloads::PayloadLog;
-use progress::{Contacts, Exclusion};
 use snapshot::OwnSnapshot;
 
 /// A [`Node`] with the commands of its log, its waiting clients and its snapshots. It performs no I/O. Its messages,

@@ -50,10 +50,10 @@
 //! server is back, a plain position ends the grant.
 //!
 //! Under a grant, the witness counts for an entry when it has answered a call that was sent with that entry on the leader's
-//! disk. The witness stores nothing for these calls, and up to four are in flight. An answer also covers all earlier calls, so
+//! disk. The witness stores nothing for these calls, and up to four are in flight. A reply also covers all earlier calls, so
 //! the next call or heartbeat makes up for a lost one.
 //!
-//! Raft alone would be safe without these answers. They fence the leader when an operator recovers the cluster on another
+//! Raft alone would be safe without these replies. They fence the leader when an operator recovers the cluster on another
 //! server: once the witness has stopped answering, the leader commits no entry that is proposed afterwards, however long it
 //! was paused.
 //!
@@ -65,7 +65,8 @@
 //!
 //! Meanwhile the witness does not know where the leader's log ends. So it votes for two kinds of candidates only, and both
 //! have every entry for which it was counted: that leader itself, and a server with an entry of a later term (§5.4.3). Calls can
-//! arrive in any order. Each request has a higher position than all calls before it, so no late call can end its grant.
+//! arrive in any order. Each request has a higher position than all calls before it, so no late call can end its grant. The source
+//! file `witness/row.rs` has the leader's states and invariants.
 //!
 //! # What it costs
 //!
@@ -78,7 +79,7 @@
 //! |---|---|
 //! | It learns no uncommitted position while a majority of servers keeps up | it could be ahead of the server that must take over |
 //! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
-//! | One position is in flight, and heartbeats only repeat it | a slow line or store would build a queue |
+//! | One position is in flight, and heartbeats only repeat it | a slow link or store would build a queue |
 //! | A leader goes on alone only while no other server keeps up | that server could not take over |
 //! | While a leader is being removed, it learns only positions that a remaining server has | it could elect none of them |
 //! | It gets every heartbeat | it would help a server that is cut off to replace the leader |

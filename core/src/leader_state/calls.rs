@@ -2,27 +2,37 @@
 
 use crate::{LogIndex, MessageSeqNo};
 
-/// Maps call numbers to the index at which each call of this leader ended: a step function, both ascending.
+/// Maps the sequence number of each broadcast to the index at which it ended, as a step function.
+///
+/// Invariant: both the sequence numbers and the indexes of the steps ascend.
 ///
 /// The size is bounded: when the list is full, every other step is dropped. A coarser list detects a loss a few calls
 /// later, when a call whose step remains is answered, but it never reports a false loss.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
-pub(super) struct Calls(heapless::Vec<(MessageSeqNo, LogIndex), 32>);
+pub(super) struct Calls(heapless::Vec<Step, 32>);
+
+/// The call `seqno`, and all later broadcasts, reach at least to `last_index`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct Step {
+    seqno: MessageSeqNo,
+    last_index: LogIndex,
+}
 
 impl Calls {
     /// The call `seqno`, and those after it until the next record, end at `last_index`.
     pub(super) fn record(&mut self, seqno: MessageSeqNo, last_index: LogIndex) {
-        if let Some((newest, end)) = self.0.last_mut() {
-            if *end == last_index {
+        if let Some(newest) = self.0.last_mut() {
+            if newest.last_index == last_index {
                 return;
             }
-            if *newest >= seqno {
-                *end = last_index;
+            // A pending call grows with each proposal.
+            if newest.seqno >= seqno {
+                newest.last_index = last_index;
                 return;
             }
         }
         if self.0.is_full() {
-            // The oldest stays, so that every number has a step; and so does the newest, an odd one.
+            // The oldest stays, so that every call has a step. So does the newest, whose position is odd.
             let mut position = 0_usize;
             self.0.retain(|_| {
                 let keep = position == 0 || position % 2 == 1;
@@ -31,13 +41,13 @@ impl Calls {
             });
         }
         // There is room now.
-        let _ = self.0.push((seqno, last_index));
+        let _ = self.0.push(Step { seqno, last_index });
     }
 
-    /// An index at or below which the call `seqno` ended.
+    /// A lower bound for the index at which the call `seqno` ended.
     pub(super) fn end_of(&self, seqno: MessageSeqNo) -> Option<LogIndex> {
-        let later = self.0.partition_point(|&(number, _)| number <= seqno);
-        self.0.get(..later)?.last().map(|&(_, end)| end)
+        let later = self.0.partition_point(|step| step.seqno <= seqno);
+        self.0.get(..later)?.last().map(|step| step.last_index)
     }
 }
 

@@ -3,7 +3,15 @@
 use super::calls::Calls;
 use crate::{LogEntries, LogIndex, LogPosition, MessageSeqNo, NodeId};
 
-/// One row of a leader's table.
+/// What one follower has acknowledged in this term. Commits and linearizable reads rely on it.
+///
+/// Invariants:
+///
+/// - `answered_seqno` only rises, and never exceeds the leader's latest sequence number. So no reply counts twice, after a
+///   newer reply, or from an earlier membership of the same node.
+/// - `match_index` is zero, or the index of an acknowledged position of the leader's log. Unlike the paper's `matchIndex`, it
+///   follows the latest such reply, and so can decrease. The commit index never does.
+/// - `has_lost_data` is never reset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Follower {
     pub(super) id: NodeId,
@@ -11,19 +19,32 @@ pub(super) struct Follower {
     pub(super) is_new_voter: bool,
     /// The highest index known to be the same in the follower's log.
     pub(super) match_index: LogIndex,
-    /// The highest number that it has answered; at first the newest number when this row was created.
-    pub(super) answered: MessageSeqNo,
-    /// Whether it has answered since this row was created.
+    /// The highest sequence number that the follower has answered. Until `has_answered`, the leader's latest one when it
+    /// created this record.
+    pub(super) answered_seqno: MessageSeqNo,
     pub(super) has_answered: bool,
-    /// The newest number when `match_index` was learned.
-    pub(super) matched_at: MessageSeqNo,
-    /// It has lost entries that it had acknowledged, and is excluded.
+    /// The leader's latest sequence number when it learned `match_index`. Later calls find those entries stored.
+    pub(super) seqno_at_match: MessageSeqNo,
+    /// Whether the follower is excluded, because it has lost entries that it had acknowledged.
     pub(super) has_lost_data: bool,
-    /// The newest call that was sent to it alone.
-    pub(super) repair: Option<(MessageSeqNo, Repair)>,
+    pub(super) last_repair: Option<SentRepair>,
 }
 
-/// Entries or snapshot that a follower needs and that the calls in flight do not contain.
+/// A call to one follower alone. Replies to earlier calls start no further repair.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct SentRepair {
+    pub(super) seqno: MessageSeqNo,
+    pub(super) repair: Repair,
+}
+
+/// What a follower needs beyond the calls in flight. The leader derives it anew from each reply:
+///
+/// | The position in the reply | Repair | State in etcd/raft |
+/// |---|---|---|
+/// | is in the leader's log, and reaches the end of the call | none | `StateReplicate` |
+/// | is in the leader's log, before the end of the call | `Entries` | back to `StateReplicate` |
+/// | is not in the leader's log, but an earlier position can match | `Probe` | `StateProbe` |
+/// | rules out all positions that the leader still has | `Snapshot` | `StateSnapshot` |
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Repair {
     /// All entries after this position.
@@ -51,11 +72,11 @@ impl Follower {
             is_voter: false,
             is_new_voter: false,
             match_index: LogIndex::ZERO,
-            answered: last_seqno,
+            answered_seqno: last_seqno,
             has_answered: false,
-            matched_at: last_seqno,
+            seqno_at_match: last_seqno,
             has_lost_data: false,
-            repair: None,
+            last_repair: None,
         }
     }
 
@@ -64,10 +85,14 @@ impl Follower {
     /// It is a proof only if the call was made after the acknowledgement had arrived, and started at the acknowledged
     /// position or later: the follower must then answer with that position or a later one.
     pub(super) fn has_lost(&self, seqno: MessageSeqNo, position: LogPosition) -> bool {
-        let begins_below = self.repair.is_some_and(|(number, repair)| {
-            number == seqno && repair.start().is_none_or(|start| start < self.match_index)
+        let begins_below = self.last_repair.is_some_and(|sent| {
+            sent.seqno == seqno
+                && sent
+                    .repair
+                    .start()
+                    .is_none_or(|start| start < self.match_index)
         });
-        seqno > self.matched_at && position.index < self.match_index && !begins_below
+        seqno > self.seqno_at_match && position.index < self.match_index && !begins_below
     }
 
     /// §5.3: the repair for this follower, which is not at the end of the log, after its reply to the call `seqno`.
@@ -80,14 +105,11 @@ impl Follower {
         calls: &Calls,
     ) -> Option<Repair> {
         // One repair at a time: its entries had not arrived when this call was answered.
-        if self
-            .repair
-            .is_some_and(|(repair_seqno, _)| repair_seqno > seqno)
-        {
+        if self.last_repair.is_some_and(|sent| sent.seqno > seqno) {
             return None;
         }
         let needed = if entries.contains(position) {
-            // It has everything from this call: the rest is in later calls.
+            // The follower has everything from this call: the rest is in later calls.
             if calls.end_of(seqno).is_some_and(|end| position.index >= end) {
                 return None;
             }
@@ -99,6 +121,10 @@ impl Follower {
             }
         };
         // The same repair would get the same reply: the next heartbeat is soon enough.
-        (self.repair != Some((seqno, needed))).then_some(needed)
+        let same = SentRepair {
+            seqno,
+            repair: needed,
+        };
+        (self.last_repair != Some(same)).then_some(needed)
     }
 }

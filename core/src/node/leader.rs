@@ -1,4 +1,12 @@
 //! Leaders: proposing and replicating (§5.3), committing (§5.3, §5.4.2), changing the configuration (§6).
+//!
+//! [`leader_state`](crate::leader_state) explains what a leader knows about its followers, and what replaces `nextIndex`.
+//!
+//! A call is *pending* until the user takes it from the actions, and grows with each proposal meanwhile. Two invariants hold:
+//!
+//! - The pending broadcast reaches the end of the log.
+//! - It has a lower sequence number than the pending repairs, because it is sent first. Otherwise the reply to a repair
+//!   would look overtaken, and be ignored.
 
 use super::{Node, RoleState};
 use crate::entries::EntryRef;
@@ -27,7 +35,7 @@ impl Node {
     /// assert_eq!(second.index, first.index + LogIndex::new(1));
     /// ```
     pub fn propose_command(&mut self) -> LogPosition {
-        // The pending batch was begun after counting, and replies are counted when they arrive: there is nothing new.
+        // The fast path skips `begin_input`: the commit index was updated when the batch began, and at each reply since.
         if let Some(position) = self.extend_batch() {
             return position;
         }
@@ -92,7 +100,7 @@ impl Node {
         let is_leader = self.role().is_leader();
         if is_leader {
             self.send_heartbeat();
-            self.take_timer();
+            self.postpone_timeout();
         }
         is_leader
     }
@@ -180,7 +188,7 @@ impl Node {
         entries.push_ref(EntryRef::Command);
         *commit_index = self.commit_index;
         leader.record_call(header.seqno, entries.last_index());
-        self.take_timer();
+        self.postpone_timeout();
         Some(self.log.last_position())
     }
 
@@ -195,12 +203,12 @@ impl Node {
         if let (EntryRef::ClusterConfig(config), RoleState::Leader(leader)) =
             (entry, &mut self.role)
         {
-            // Before the broadcast takes its number, because the replies of new followers must count.
+            // Before the broadcast takes its sequence number, because the replies of new followers must count.
             leader.set_config(config, self.seqno);
         }
         self.prepare_broadcast(prev);
         self.extend_calls(prev, entry);
-        self.take_timer();
+        self.postpone_timeout();
         position
     }
 
@@ -244,7 +252,7 @@ impl Node {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };
-        // Replies were counted when they arrived. New are only the leader's own part, or a smaller majority.
+        // Replies were counted when they arrived. Only the leader's durable index or the configuration can have changed.
         if self.commit_index < self.log.last_position().index || !leader.is_settled() {
             self.count_commits();
         }
@@ -295,7 +303,8 @@ impl Node {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };
-        let (to, log) = (reply.from, self.log.entries());
+        let to = reply.from;
+        let log = self.log.entries();
         let available = match &self.kept {
             Some(kept) if log.last_position_within(last_position).is_none() => kept,
             _ => log,
@@ -376,14 +385,14 @@ impl Node {
         if leader.is_alone() {
             return;
         }
-        let present = self.commit_index;
+        let current_commit = self.commit_index;
         match &mut self.actions.broadcast_message {
             Some(Message::AppendEntriesCall {
                 commit_index,
                 entries,
                 ..
             }) if entries.last_index() == prev.index => {
-                *commit_index = present;
+                *commit_index = current_commit;
             }
             slot => {
                 *slot = Some(Message::AppendEntriesCall {
@@ -392,7 +401,7 @@ impl Node {
                         term: self.current_term,
                         seqno: self.seqno,
                     },
-                    commit_index: present,
+                    commit_index: current_commit,
                     entries: LogEntries::new(prev),
                 });
                 self.renumber_calls();
@@ -400,7 +409,7 @@ impl Node {
         }
     }
 
-    /// Gives new numbers to the pending calls: first to the broadcast, because it is sent first.
+    /// Gives new sequence numbers to the pending calls: first to the broadcast, because it is sent first.
     pub(super) fn renumber_calls(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
@@ -443,16 +452,16 @@ impl Node {
         }
     }
 
-    /// Requests a new timer, as after every call to the followers, if that may delay the next timeout.
+    /// Restarts the timer after a broadcast, which serves as a heartbeat, if a voter has answered since the last restart.
     ///
     /// Not with stable leadership: there the leader measures silence in its own timeouts, so it needs them under load
     /// too, and while only a minority answers.
-    fn take_timer(&mut self) {
+    fn postpone_timeout(&mut self) {
         if self.options.stable_leadership.is_some() {
             return;
         }
         if let RoleState::Leader(leader) = &mut self.role {
-            self.actions.set_election_timeout |= leader.takes_timer();
+            self.actions.set_election_timeout |= leader.take_timer_reset();
         }
     }
 }

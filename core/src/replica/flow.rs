@@ -6,55 +6,75 @@
 
 use alloc::vec::Vec;
 
+use super::window::Window;
 use crate::{LogEntries, LogIndex, MessageSeqNo, NodeId, Term};
 
-/// The followers of one term of leadership.
+/// Flow control for the followers of one term of leadership.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Flows {
     term: Option<Term>,
-    /// Ids rising.
-    rows: Vec<Flow>,
+    /// Sorted by node ID.
+    flows: Vec<Flow>,
 }
 
+/// Flow control for one follower. Its state follows from the fields:
+///
+/// | State | Condition | Ends when |
+/// |---|---|---|
+/// | replicating | `sent_index` reaches the start of the broadcast, or is unknown | entries are withheld, or a repair lowers `sent_index` |
+/// | paused | `in_flight` is at its limit | a reply arrives |
+/// | catching up | `sent_index` is before the start of the broadcast | repairs have closed the gap |
+/// | awaiting a snapshot | the same, with `sent_index` forced to zero | the snapshot is stored, or a repair begins |
+///
+/// Only a replicating follower gets the entries of a broadcast. Invariant: heartbeats and probes pass in every state, so the
+/// node always gets the reply that starts a repair.
 #[derive(Debug, Clone)]
 struct Flow {
     id: NodeId,
-    /// Up to here entries were sent without a gap. Behind it a follower can use none. `None`: not known yet.
-    sent: Option<LogIndex>,
-    /// The numbers of the calls with entries that are not answered.
-    calls: heapless::Deque<MessageSeqNo, 16>,
-    /// Calls left out since the last one that was sent.
-    left_out: u8,
-    /// How many calls were answered lately.
+    /// The last entry that was sent without a gap. The follower would reject a call that starts later. `None`: not known yet.
+    sent_index: Option<LogIndex>,
+    /// The sequence numbers of the unanswered calls with entries, oldest first.
+    in_flight: heapless::Deque<MessageSeqNo, 16>,
+    /// Number of consecutive broadcasts whose entries were withheld, modulo [`Flows::PROBE_EVERY`].
+    withheld: u8,
+    /// Limits `in_flight` further while the follower catches up.
     window: Window,
-    repair: Repair,
-    /// Number of heartbeats since the last answer.
-    silence: u8,
+    last_repair: LastRepair,
+    /// Number of heartbeats since the last reply or other sign of life.
+    silent_timeouts: u8,
 }
 
-/// The last call that the node has sent to this follower alone, because it lacked something.
+/// The latest call to this follower alone. The node decides what to repair; this state only paces the repairs.
+///
+/// | Event | New state |
+/// |---|---|
+/// | a call without entries | `Probe` |
+/// | entries after the same index as before, during the backoff | unchanged, and the call is dropped |
+/// | the same, after the backoff | `Entries`, with one more retry and a longer backoff |
+/// | any other entries | `Entries`, without retries |
+/// | the follower has stored a snapshot, or replies after [`Flows::RESTART_SILENCE`] | `None` |
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Repair {
+enum LastRepair {
     None,
     /// A call without entries, to find the last common position.
     Probe,
     /// The entries after an index.
     Entries {
         after: LogIndex,
-        /// How often they were sent again, up to 3.
-        repeats: u8,
-        /// Number of heartbeats before which they are not sent once more.
-        wait: u8,
+        /// Number of retransmissions, up to 3.
+        retries: u8,
+        /// Number of heartbeats until the next retransmission is allowed.
+        backoff: u8,
     },
 }
 
-/// How much of a call to send.
+/// How much of a broadcast one follower gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Share {
-    /// This number of its entries.
-    Entries(usize),
-    /// Not even the call.
-    Nothing,
+pub(crate) enum Admission {
+    /// Send the call, truncated to this number of entries.
+    Send(usize),
+    /// Send no message.
+    Skip,
 }
 
 impl Flows {
@@ -62,76 +82,78 @@ impl Flows {
     /// whether the follower is back.
     const PROBE_EVERY: u8 = 16;
 
-    /// Number of heartbeats without an answer after which a follower counts as restarted.
-    const SILENCE: u8 = 4;
+    /// Number of heartbeats without a reply after which a follower counts as restarted.
+    const RESTART_SILENCE: u8 = 4;
 
-    /// Goes on to the followers `peers` of a leader of `term`.
-    pub(crate) fn follow(&mut self, term: Term, peers: impl Iterator<Item = NodeId>) {
+    /// Adds a flow for each of `peers` that has none. A new term first discards all flows.
+    pub(crate) fn add_followers(&mut self, term: Term, peers: impl Iterator<Item = NodeId>) {
         if self.term.replace(term) != Some(term) {
-            self.rows.clear();
+            self.flows.clear();
         }
         for id in peers {
-            if let Err(place) = self.rows.binary_search_by_key(&id, |row| row.id) {
-                self.rows.insert(place, Flow::new(id));
+            if let Err(slot) = self.flows.binary_search_by_key(&id, |flow| flow.id) {
+                self.flows.insert(slot, Flow::new(id));
             }
         }
     }
 
     /// Removes nodes that are no longer followers.
     pub(crate) fn retain(&mut self, is_peer: impl Fn(NodeId) -> bool) {
-        self.rows.retain(|row| is_peer(row.id));
+        self.flows.retain(|flow| is_peer(flow.id));
     }
 
-    /// The follower after `id`, in the order of ids.
+    /// The follower after `id`, in the order of node IDs.
     pub(crate) fn next_after(&self, id: Option<NodeId>) -> Option<NodeId> {
-        let place = self.rows.partition_point(|row| Some(row.id) <= id);
-        self.rows.get(place).map(|row| row.id)
+        let slot = self.flows.partition_point(|flow| Some(flow.id) <= id);
+        self.flows.get(slot).map(|flow| flow.id)
     }
 
-    /// How much to send of a call that is for all followers, if at most `fitting` of its entries fit.
-    pub(crate) fn share_of_broadcast(
+    /// Decides and records how much of a broadcast this follower gets, if `fitting` of its entries fit into a message.
+    pub(crate) fn admit_broadcast(
         &mut self,
         to: NodeId,
         seqno: MessageSeqNo,
         entries: &LogEntries,
         fitting: usize,
-        window: usize,
-    ) -> Share {
-        let Some(row) = self.row_mut(to) else {
-            return Share::Entries(fitting);
+        max_in_flight: usize,
+    ) -> Admission {
+        let Some(flow) = self.flow_mut(to) else {
+            return Admission::Send(fitting);
         };
         if entries.is_empty() {
-            return Share::Entries(0);
+            return Admission::Send(0);
         }
         let prev = entries.prev_position().index;
-        let is_gap = row.sent.is_some_and(|sent| sent < prev);
-        if is_gap || row.calls.len() >= window.clamp(1, row.calls.capacity()) {
-            let is_left_out = row.left_out > 0;
-            row.left_out = row.left_out.wrapping_add(1) % Self::PROBE_EVERY;
-            return match is_left_out {
-                true => Share::Nothing,
-                false => Share::Entries(0),
+        let is_gap = flow.sent_index.is_some_and(|sent| sent < prev);
+        if is_gap || flow.in_flight.len() >= max_in_flight.clamp(1, flow.in_flight.capacity()) {
+            let is_probe_due = flow.withheld == 0;
+            flow.withheld = flow.withheld.wrapping_add(1) % Self::PROBE_EVERY;
+            return if is_probe_due {
+                Admission::Send(0)
+            } else {
+                Admission::Skip
             };
         }
-        row.record_entries(seqno, entries, fitting);
-        Share::Entries(fitting)
+        flow.record_entries(seqno, entries, fitting);
+        Admission::Send(fitting)
     }
 
     /// Records a call to one follower, the first `len` of its entries. Returns whether to send it.
-    pub(crate) fn record_repair(
+    pub(crate) fn admit_repair(
         &mut self,
         to: NodeId,
         seqno: MessageSeqNo,
         entries: &LogEntries,
         len: usize,
     ) -> bool {
-        let Some(row) = self.row_mut(to) else {
+        let Some(flow) = self.flow_mut(to) else {
             return true;
         };
-        let is_sent = row.may_repair(entries, len);
-        match is_sent {
-            true => row.record_entries(seqno, entries, len),
-            false => row.sent = Some(entries.prev_position().index),
+        let is_sent = flow.begin_repair(entries, len);
+        if is_sent {
+            flow.record_entries(seqno, entries, len);
+        } else {
+            flow.sent_index = Some(entries.prev_position().index);
         }
         is_sent
     }
@@ -142,22 +164,22 @@ impl Flows {
         &self,
         term: Term,
         end: LogIndex,
-        window: usize,
+        max_in_flight: usize,
     ) -> impl Iterator<Item = (NodeId, LogIndex)> {
         let is_current = self.term == Some(term);
-        self.rows.iter().filter_map(move |row| {
-            let sent = row.sent.filter(|&sent| is_current && sent < end)?;
-            row.has_room(window).then_some((row.id, sent))
+        self.flows.iter().filter_map(move |flow| {
+            let sent = flow.sent_index.filter(|&sent| is_current && sent < end)?;
+            flow.may_pipeline(max_in_flight).then_some((flow.id, sent))
         })
     }
 
     /// Records a timeout of the leader.
     pub(crate) fn on_timeout(&mut self) {
-        for row in &mut self.rows {
-            row.window.on_timeout();
-            row.silence = row.silence.saturating_add(1);
-            if let Repair::Entries { wait, .. } = &mut row.repair {
-                *wait = wait.saturating_sub(1);
+        for flow in &mut self.flows {
+            flow.window.on_timeout();
+            flow.silent_timeouts = flow.silent_timeouts.saturating_add(1);
+            if let LastRepair::Entries { backoff, .. } = &mut flow.last_repair {
+                *backoff = backoff.saturating_sub(1);
             }
         }
     }
@@ -167,22 +189,23 @@ impl Flows {
         if self.term != Some(term) {
             return;
         }
-        if let Some(row) = self.row_mut(from) {
-            // It may have restarted, and be able to take what it could not take before.
-            if core::mem::take(&mut row.silence) >= Self::SILENCE {
-                row.repair = Repair::None;
+        if let Some(flow) = self.flow_mut(from) {
+            // The follower may have restarted with higher limits, and accept the entries now.
+            if flow.silent_timeouts >= Self::RESTART_SILENCE {
+                flow.last_repair = LastRepair::None;
             }
-            while row.calls.front().is_some_and(|&number| number <= seqno) {
-                row.calls.pop_front();
-                row.window.record_acknowledged(1);
+            flow.silent_timeouts = 0;
+            while flow.in_flight.front().is_some_and(|&call| call <= seqno) {
+                flow.in_flight.pop_front();
+                flow.window.record_acknowledged(1);
             }
         }
     }
 
     /// §7: sends no entries to a follower that needs the snapshot. It would reject them, and they would delay the chunks.
     pub(crate) fn pause_for_snapshot(&mut self, id: NodeId) {
-        if let Some(row) = self.row_mut(id) {
-            row.sent = Some(LogIndex::ZERO);
+        if let Some(flow) = self.flow_mut(id) {
+            flow.sent_index = Some(LogIndex::ZERO);
         }
     }
 
@@ -190,133 +213,102 @@ impl Flows {
     ///
     /// The next periodic probe could come after the next compaction, and the follower would need another snapshot.
     pub(crate) fn resume_after_snapshot(&mut self, id: NodeId, index: LogIndex) {
-        if let Some(row) = self.row_mut(id)
-            && let Some(sent) = row.sent.as_mut().filter(|sent| **sent < index)
+        if let Some(flow) = self.flow_mut(id)
+            && let Some(sent) = flow.sent_index.as_mut().filter(|sent| **sent < index)
         {
             *sent = index;
-            row.repair = Repair::None;
-            row.left_out = 0;
+            flow.last_repair = LastRepair::None;
+            flow.withheld = 0;
         }
     }
 
     /// Records that a follower is up, although it does not answer.
     pub(crate) fn record_alive(&mut self, id: NodeId) {
-        if let Some(row) = self.row_mut(id) {
-            row.silence = 0;
+        if let Some(flow) = self.flow_mut(id) {
+            flow.silent_timeouts = 0;
         }
     }
 
-    fn row_mut(&mut self, id: NodeId) -> Option<&mut Flow> {
-        let place = self.rows.binary_search_by_key(&id, |row| row.id).ok()?;
-        self.rows.get_mut(place)
+    fn flow_mut(&mut self, id: NodeId) -> Option<&mut Flow> {
+        let slot = self.flows.binary_search_by_key(&id, |flow| flow.id).ok()?;
+        self.flows.get_mut(slot)
     }
 }
 
 impl Flow {
-    /// Number of heartbeats between later repetitions: just under two seconds with heartbeats of 50 ms. A follower waits
+    /// Number of heartbeats between later retransmissions: just under two seconds with heartbeats of 50 ms. A follower waits
     /// this long at most if it restarts with higher limits too quickly for the leader to notice.
-    const LONGEST_WAIT: u8 = 38;
+    const MAX_BACKOFF: u8 = 38;
 
     fn new(id: NodeId) -> Self {
         Self {
             id,
-            sent: None,
-            calls: heapless::Deque::new(),
-            left_out: 0,
+            sent_index: None,
+            in_flight: heapless::Deque::new(),
+            withheld: 0,
             window: Window::default(),
-            repair: Repair::None,
-            silence: 0,
+            last_repair: LastRepair::None,
+            silent_timeouts: 0,
         }
     }
 
-    /// Returns whether one more call may follow those in flight, before the node finds out that something is lacking.
-    fn has_room(&self, window: usize) -> bool {
-        let follows = match self.repair {
-            Repair::None => true,
-            Repair::Probe => false,
-            Repair::Entries { after, repeats, .. } => repeats == 0 && self.sent > Some(after),
+    /// Returns whether one more call may follow those in flight. A probe or a retransmission needs its reply first.
+    fn may_pipeline(&self, max_in_flight: usize) -> bool {
+        let is_advancing = match self.last_repair {
+            LastRepair::None => true,
+            LastRepair::Probe => false,
+            LastRepair::Entries { after, retries, .. } => {
+                retries == 0 && self.sent_index > Some(after)
+            }
         };
-        let in_flight = self.calls.len();
-        let is_answered = u64::try_from(in_flight).is_ok_and(|it| it <= self.window.size());
-        follows && is_answered && in_flight < window.clamp(1, self.calls.capacity())
+        let in_flight = self.in_flight.len();
+        let is_in_window = u64::try_from(in_flight).is_ok_and(|it| it <= self.window.size());
+        is_advancing
+            && is_in_window
+            && in_flight < max_in_flight.clamp(1, self.in_flight.capacity())
     }
 
-    /// Returns whether to send this follower the first `len` of these entries, which it turns out to lack.
+    /// Takes the transition of [`LastRepair`] for the first `len` of these entries. Returns whether to send them.
     ///
-    /// If it has answered and still lacks the same entries, perhaps it can never take them: they are sent again after
-    /// 2, 4 and 8 heartbeats, and then after [`LONGEST_WAIT`](Self::LONGEST_WAIT).
-    fn may_repair(&mut self, entries: &LogEntries, len: usize) -> bool {
+    /// A follower that replies and still lacks the same entries may be unable to accept them. So they are sent again after
+    /// 2, 4 and 8 heartbeats, and then after [`MAX_BACKOFF`](Self::MAX_BACKOFF).
+    fn begin_repair(&mut self, entries: &LogEntries, len: usize) -> bool {
         let after = entries.prev_position().index;
-        if self.sent.is_none_or(|sent| sent > after) {
+        if self.sent_index.is_none_or(|sent| sent > after) {
             self.window.record_loss();
         }
         if len == 0 {
-            self.repair = Repair::Probe;
+            self.last_repair = LastRepair::Probe;
             return true;
         }
-        let repeats = match self.repair {
-            Repair::Entries { after: last, .. } if last != after => 0,
-            Repair::Entries { wait, .. } if wait > 0 => return false,
-            Repair::Entries { repeats, .. } => repeats.saturating_add(1).min(3),
-            Repair::None | Repair::Probe => 0,
+        let retries = match self.last_repair {
+            LastRepair::Entries { after: last, .. } if last != after => 0,
+            LastRepair::Entries { backoff, .. } if backoff > 0 => return false,
+            LastRepair::Entries { retries, .. } => retries.saturating_add(1).min(3),
+            LastRepair::None | LastRepair::Probe => 0,
         };
-        self.repair = Repair::Entries {
+        self.last_repair = LastRepair::Entries {
             after,
-            repeats,
-            wait: if repeats < 3 {
-                2 << repeats
+            retries,
+            backoff: if retries < 3 {
+                2 << retries
             } else {
-                Self::LONGEST_WAIT
+                Self::MAX_BACKOFF
             },
         };
         true
     }
 
     fn record_entries(&mut self, seqno: MessageSeqNo, entries: &LogEntries, len: usize) {
-        self.sent = Some(entries.prev_position().index.plus(len));
-        self.left_out = 0;
+        self.sent_index = Some(entries.prev_position().index.plus(len));
+        self.withheld = 0;
         if len > 0 {
-            if self.calls.is_full() {
-                self.calls.pop_front();
+            if self.in_flight.is_full() {
+                self.in_flight.pop_front();
             }
             // There is room now.
-            let _ = self.calls.push_back(seqno);
+            let _ = self.in_flight.push_back(seqno);
         }
-    }
-}
-
-/// The amount of data that a follower has acknowledged during the last four heartbeats of the leader.
-///
-/// The leader may have one message more than this in flight. So the amount doubles with every round trip until the link
-/// is busy, and a heartbeat never waits much longer than four heartbeats behind other messages.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Window {
-    /// The newest heartbeat first.
-    acknowledged: [u32; 4],
-}
-
-impl Window {
-    /// Returns the acknowledged amount.
-    pub(crate) fn size(&self) -> u64 {
-        self.acknowledged.iter().map(|&it| u64::from(it)).sum()
-    }
-
-    /// Records an acknowledgement.
-    pub(crate) fn record_acknowledged(&mut self, amount: u64) {
-        let [newest, ..] = &mut self.acknowledged;
-        *newest = newest.saturating_add(u32::try_from(amount).unwrap_or(u32::MAX));
-    }
-
-    /// Records the leader's next heartbeat.
-    pub(crate) fn on_timeout(&mut self) {
-        self.acknowledged.rotate_right(1);
-        let [newest, ..] = &mut self.acknowledged;
-        *newest = 0;
-    }
-
-    /// Records a loss: the next message is sent alone.
-    pub(crate) fn record_loss(&mut self) {
-        *self = Self::default();
     }
 }
 
@@ -325,23 +317,23 @@ mod tests {
     use super::*;
     use crate::{LogEntry, LogPosition};
 
-    const WINDOW: usize = 2;
+    const MAX_IN_FLIGHT: usize = 2;
 
     fn flows() -> Flows {
         let mut flows = Flows::default();
-        flows.follow(Term::new(1), [NodeId::new(2)].into_iter());
+        flows.add_followers(Term::new(1), [NodeId::new(2)].into_iter());
         flows
     }
 
     /// The part of the broadcast with this number, with the one entry at this index, that the follower gets.
-    fn share(flows: &mut Flows, number: u64, index: u64) -> Share {
+    fn admit(flows: &mut Flows, number: u64, index: u64) -> Admission {
         let prev = LogPosition {
             term: Term::new(1),
             index: LogIndex::new(index - 1),
         };
         let entries = LogEntries::from_iter(prev, [LogEntry::Command]);
         let seqno = MessageSeqNo::new(number);
-        flows.share_of_broadcast(NodeId::new(2), seqno, &entries, 1, WINDOW)
+        flows.admit_broadcast(NodeId::new(2), seqno, &entries, 1, MAX_IN_FLIGHT)
     }
 
     fn reply(flows: &mut Flows, term: u64, number: u64) {
@@ -353,13 +345,13 @@ mod tests {
         for (answered, open) in [(0, 0), (1, 1), (2, 2)] {
             let mut flows = flows();
             for number in 1..=2 {
-                assert_eq!(share(&mut flows, number, number), Share::Entries(1));
+                assert_eq!(admit(&mut flows, number, number), Admission::Send(1));
             }
             reply(&mut flows, 1, answered);
             for number in 3..3 + open {
-                assert_eq!(share(&mut flows, number, number), Share::Entries(1));
+                assert_eq!(admit(&mut flows, number, number), Admission::Send(1));
             }
-            assert_eq!(share(&mut flows, 9, 3 + open), Share::Entries(0));
+            assert_eq!(admit(&mut flows, 9, 3 + open), Admission::Send(0));
         }
     }
 
@@ -367,48 +359,27 @@ mod tests {
     fn an_answer_of_another_term_opens_nothing() {
         let mut flows = flows();
         for number in 1..=2 {
-            share(&mut flows, number, number);
+            admit(&mut flows, number, number);
         }
         reply(&mut flows, 2, 2);
-        assert_eq!(share(&mut flows, 3, 3), Share::Entries(0));
+        assert_eq!(admit(&mut flows, 3, 3), Admission::Send(0));
     }
 
     #[test]
     fn behind_a_gap_entries_are_of_no_use() {
         let mut flows = flows();
         for number in 1..=3 {
-            share(&mut flows, number, number); // the third is withheld
+            admit(&mut flows, number, number); // the third is withheld
         }
         reply(&mut flows, 1, 3);
-        assert_eq!(share(&mut flows, 4, 4), Share::Nothing);
+        assert_eq!(admit(&mut flows, 4, 4), Admission::Skip);
         // A call to it alone closes the gap.
         let prev = LogPosition {
             term: Term::new(1),
             index: LogIndex::new(2),
         };
         let rest = LogEntries::from_iter(prev, [LogEntry::Command, LogEntry::Command]);
-        flows.record_repair(NodeId::new(2), MessageSeqNo::new(5), &rest, 2);
-        assert_eq!(share(&mut flows, 6, 5), Share::Entries(1));
-    }
-
-    #[test]
-    fn acknowledgements_count_for_four_heartbeats() {
-        let mut window = Window::default();
-        window.record_acknowledged(5);
-        window.on_timeout();
-        window.record_acknowledged(7);
-        assert_eq!(window.size(), 12);
-        for size in [12, 12, 7, 0] {
-            window.on_timeout();
-            assert_eq!(window.size(), size);
-        }
-    }
-
-    #[test]
-    fn a_loss_closes_the_window() {
-        let mut window = Window::default();
-        window.record_acknowledged(u64::MAX);
-        window.record_loss();
-        assert_eq!(window.size(), 0);
+        flows.admit_repair(NodeId::new(2), MessageSeqNo::new(5), &rest, 2);
+        assert_eq!(admit(&mut flows, 6, 5), Admission::Send(1));
     }
 }

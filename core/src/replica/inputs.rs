@@ -7,6 +7,7 @@ use super::Replica;
 use super::batch::Store;
 use super::chunks::Incoming;
 use super::envelope::{ChunkReply, Notice, Received};
+use super::exclusion::NoticeStamp;
 use super::payloads::{Payload, commands};
 use crate::codec::{DecodeError, Payloads};
 use crate::{LogEntries, LogIndex, LogPosition, Message, NodeId};
@@ -229,7 +230,7 @@ impl<P: Payload> Replica<P> {
     pub(super) fn receive_notice(&mut self, reply: ChunkReply) {
         match Notice(reply.checksum) {
             Notice::EXCLUDED if self.node.voted_for() == Some(reply.from) => {
-                self.exclusion.learned_at = Some((reply.term, self.node.commit_index()));
+                self.exclusion.learned_at = Some(NoticeStamp::of(&self.node));
             }
             Notice::WRONG_CHECKSUM => self.output.sending.record_wrong_checksum(reply.from),
             Notice::RECEIVING => self.record_alive(reply.from),
@@ -250,7 +251,7 @@ impl<P: Payload> Replica<P> {
 
     /// Returns whether the leader has excluded this node. That ends with the term, or when entries arrive again.
     pub(super) fn is_excluded(&self) -> bool {
-        self.exclusion.learned_at == Some((self.node.current_term(), self.node.commit_index()))
+        self.exclusion.learned_at == Some(NoticeStamp::of(&self.node))
     }
 }
 

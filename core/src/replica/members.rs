@@ -3,9 +3,9 @@
 use core::cmp::Reverse;
 
 use super::Replica;
+use super::member_change::{Kind, MemberChange};
 use super::outputs::Answer;
 use super::payloads::Payload;
-use super::progress::{Kind, MemberChange};
 use super::tickets::{Refusal, Ticket};
 use crate::quorum::is_majority;
 use crate::{ClusterConfig, NodeId};

@@ -5,10 +5,10 @@ use alloc::collections::VecDeque;
 use super::batch::Outbox;
 use super::chunks::ChunkToSend;
 use super::envelope::{Content, Envelope, cut, fitting_entries};
-use super::flow::{Flows, Share};
+use super::flow::{Admission, Flows};
+use super::member_change::MemberChange;
 use super::options::ReplicaOptions;
 use super::payloads::{Payload, PayloadLog};
-use super::progress::MemberChange;
 use super::send_snapshot::Sending;
 use super::snapshot::Snapshot;
 use super::tickets::{Proposals, ReadTicket, Reads, Ticket};
@@ -280,10 +280,10 @@ impl OutputState {
         let seqno = message.seqno();
         match self
             .flows
-            .share_of_broadcast(to, seqno, entries, fitting, window)
+            .admit_broadcast(to, seqno, entries, fitting, window)
         {
-            Share::Entries(len) => Some(cut(message.clone(), len)),
-            Share::Nothing => None,
+            Admission::Send(len) => Some(cut(message.clone(), len)),
+            Admission::Skip => None,
         }
     }
 
@@ -301,7 +301,7 @@ impl OutputState {
             return entries.is_empty().then_some(message);
         }
         let len = fitting_entries(&message, payloads, &self.options)?;
-        let is_sent = self.flows.record_repair(to, message.seqno(), entries, len);
+        let is_sent = self.flows.admit_repair(to, message.seqno(), entries, len);
         is_sent.then(|| cut(message, len))
     }
 

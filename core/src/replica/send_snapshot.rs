@@ -1,41 +1,65 @@
 //! [`Sending`]: the snapshots that a leader sends, chunk by chunk (§7).
+//!
+//! Safety does not depend on this module. The follower verifies the checksum, and no reply to a chunk raises a match index.
 
 use alloc::vec::Vec;
 
 use super::envelope::ChunkReply;
-use super::flow::Window;
 use super::options::ReplicaOptions;
 use super::snapshot::Snapshot;
+use super::window::Window;
 use crate::NodeId;
 
 /// The transfers of the stored snapshot: one for each follower that needs it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Sending(Vec<Transfer>);
 
+/// One snapshot transfer: go-back-N with cumulative acknowledgements. Each reply has the offset that the follower needs next.
+///
+/// | Event | Effect |
+/// |---|---|
+/// | the offset is above `acknowledged` | the window advances; at `len`, the transfer ends |
+/// | the offset repeats, with more than one chunk in flight | fast retransmit: rewind to that offset, once |
+/// | the offset is lower, and a timeout has passed without progress | the follower has started over: rewind to that offset |
+/// | the [`ResendTimer`] expires | rewind to `acknowledged` |
+/// | the leader stores another snapshot | the transfer restarts at zero |
+/// | the follower answers no chunk for too long, or can continue with entries | the transfer ends |
+///
+/// Invariants: `acknowledged <= next`, and the bytes between them are in flight. If there are none, one chunk may be sent
+/// whatever the window.
 #[derive(Debug, Clone)]
 struct Transfer {
     to: NodeId,
     /// Length of the snapshot.
     len: u64,
     /// Number of bytes that the follower has acknowledged.
-    stored: u64,
+    acknowledged: u64,
     /// The next byte to send.
     next: u64,
     /// Bytes before this one may have been sent twice.
     resent_to: u64,
-    /// Whether the bytes from `stored` on were sent again because the follower asked for them.
-    has_gone_back: bool,
+    /// Whether the bytes from `acknowledged` on were sent again because of a duplicate acknowledgement.
+    has_fast_retransmitted: bool,
     /// Whether the follower has reported a wrong checksum.
     was_damaged: bool,
     window: Window,
-    pace: Pace,
+    timer: ResendTimer,
 }
 
-/// Counts the leader's timeouts, to find out when a transfer is stuck.
+/// The retransmission timer of a transfer, in timeouts of the leader. It adapts to a slow link or store.
+///
+/// | From | To | When |
+/// |---|---|---|
+/// | waiting | overtaken | the follower answers a heartbeat, and `resend_after` is at most one timeout away |
+/// | overtaken | waiting, with a backoff | the follower answers another heartbeat: the timer expires |
+/// | any | waiting, for the base timeout | the follower acknowledges new bytes |
 #[derive(Debug, Clone, Copy)]
-struct Pace {
-    since_answer: u32,
+struct ResendTimer {
+    /// Timeouts since the last reply to a chunk.
+    since_reply: u32,
+    /// Timeouts since the follower last acknowledged new bytes.
     since_progress: u32,
+    /// The longest wait for progress that was not due to a lost chunk.
     longest_pause: u32,
     /// Timeouts without progress after which bytes are sent again.
     resend_after: u32,
@@ -49,7 +73,7 @@ impl Sending {
         self.0.is_empty()
     }
 
-    /// Begins to send a snapshot of this length to a follower, unless that was begun.
+    /// Begins to send a snapshot of this length to a follower, unless a transfer to it is in progress.
     pub(crate) fn begin(&mut self, to: NodeId, len: u64) {
         if self.0.iter().all(|transfer| transfer.to != to) {
             self.0.push(Transfer::new(to, len));
@@ -75,7 +99,7 @@ impl Sending {
             transfer.on_timeout(has_answered(transfer.to));
         }
         self.0
-            .retain(|transfer| transfer.pace.since_answer <= max_timeouts);
+            .retain(|transfer| transfer.timer.since_reply <= max_timeouts);
     }
 
     /// Records how much a follower has stored. Returns whether that is the whole snapshot.
@@ -100,7 +124,7 @@ impl Sending {
     pub(crate) fn record_wrong_checksum(&mut self, to: NodeId) {
         if let Some(transfer) = self.0.iter_mut().find(|transfer| transfer.to == to) {
             transfer.was_damaged = true;
-            transfer.pace.since_answer = 0;
+            transfer.timer.since_reply = 0;
         }
     }
 
@@ -130,18 +154,20 @@ impl Sending {
 
     /// Returns whether a follower has acknowledged something lately.
     pub(crate) fn makes_progress(&self) -> bool {
-        self.0.iter().any(|transfer| transfer.pace.is_steady())
+        self.0.iter().any(|transfer| transfer.timer.is_steady())
     }
 
     /// Like [`makes_progress`](Self::makes_progress), but a follower that has a part of the snapshot may pause.
     pub(crate) fn is_under_way(&self) -> bool {
-        self.0.iter().any(|it| it.stored > 0 || it.pace.is_steady())
+        self.0
+            .iter()
+            .any(|it| it.acknowledged > 0 || it.timer.is_steady())
     }
 
     /// Returns the number of bytes that this follower has acknowledged.
     pub(crate) fn progress(&self, to: NodeId) -> Option<u64> {
         let transfer = self.0.iter().find(|transfer| transfer.to == to)?;
-        Some(transfer.stored)
+        Some(transfer.acknowledged)
     }
 }
 
@@ -150,18 +176,18 @@ impl Transfer {
         Self {
             to,
             len,
-            stored: 0,
+            acknowledged: 0,
             next: 0,
             resent_to: 0,
-            has_gone_back: false,
+            has_fast_retransmitted: false,
             was_damaged: false,
             window: Window::default(),
-            pace: Pace::NEW,
+            timer: ResendTimer::NEW,
         }
     }
 
     fn is_due(&self, options: &ReplicaOptions) -> bool {
-        let in_flight = self.next.saturating_sub(self.stored);
+        let in_flight = self.next.saturating_sub(self.acknowledged);
         let with_next = in_flight.saturating_add(bytes(options.chunk_bytes));
         let has_room = in_flight <= self.window.size()
             && with_next <= bytes(options.max_snapshot_bytes_in_flight);
@@ -170,41 +196,41 @@ impl Transfer {
 
     fn on_timeout(&mut self, has_answered: bool) {
         self.window.on_timeout();
-        if self.pace.on_timeout(has_answered) {
-            self.go_back(self.stored);
+        if self.timer.on_timeout(has_answered) {
+            self.rewind(self.acknowledged);
         }
     }
 
     fn record_reply(&mut self, offset: u64, chunk_bytes: u64) {
-        self.pace.since_answer = 0;
-        if offset > self.stored {
+        self.timer.since_reply = 0;
+        if offset > self.acknowledged {
             let end = self.next.min(offset);
             self.window
-                .record_acknowledged(end.saturating_sub(self.stored));
-            self.pace.record_progress(offset > self.next);
-            self.stored = offset;
+                .record_acknowledged(end.saturating_sub(self.acknowledged));
+            self.timer.record_progress(offset > self.next);
+            self.acknowledged = offset;
             self.next = self.next.max(offset);
-            self.has_gone_back = false;
-        } else if offset < self.stored {
-            // The follower has restarted, or found the bytes damaged, unless this is a late answer.
-            if self.pace.since_progress > 0 {
-                self.go_back(offset);
+            self.has_fast_retransmitted = false;
+        } else if offset < self.acknowledged {
+            // The follower has restarted, or found the bytes damaged, unless this is a late reply.
+            if self.timer.since_progress > 0 {
+                self.rewind(offset);
             }
         } else if self.next.saturating_sub(offset) > chunk_bytes
-            && !self.has_gone_back
+            && !self.has_fast_retransmitted
             && offset != self.resent_to
         {
             // A later chunk has arrived, so the one at `offset` is lost. Not so where chunks were needlessly sent
             // twice: the follower answers those with the end of what was sent before.
-            self.go_back(offset);
-            self.has_gone_back = true;
+            self.rewind(offset);
+            self.has_fast_retransmitted = true;
         }
     }
 
-    /// Sends all from this byte on again, beginning with one chunk.
-    fn go_back(&mut self, offset: u64) {
+    /// Retransmits from this offset on, beginning with one chunk.
+    fn rewind(&mut self, offset: u64) {
         self.resent_to = self.resent_to.max(self.next);
-        self.stored = offset;
+        self.acknowledged = offset;
         self.next = offset;
         self.window.record_loss();
     }
@@ -214,55 +240,55 @@ fn bytes(len: usize) -> u64 {
     u64::try_from(len).unwrap_or(u64::MAX)
 }
 
-impl Pace {
+impl ResendTimer {
     /// Timeouts without progress after which bytes are sent again for the first time.
     const FIRST_RESEND: u32 = 8;
     /// The longest time until they are sent once more, unless the follower has paused for longer before.
-    const LONGEST_WAIT: u32 = 64;
+    const MAX_BACKOFF: u32 = 64;
 
     const NEW: Self = Self {
-        since_answer: 0,
+        since_reply: 0,
         since_progress: 0,
         longest_pause: 0,
         resend_after: Self::FIRST_RESEND,
         is_overtaken: false,
     };
 
-    /// The pause that is ordinary for this follower.
-    fn patience(&self) -> u32 {
+    /// The timeout before any backoff. Shorter pauses are normal for this follower.
+    fn base_timeout(&self) -> u32 {
         let twice = self.longest_pause.saturating_mul(2);
         twice.max(Self::FIRST_RESEND)
     }
 
     fn is_steady(&self) -> bool {
-        self.since_progress < self.patience()
+        self.since_progress < self.base_timeout()
     }
 
     /// Records progress. The pause before it was the follower's own, and not that of a lost chunk, if nothing was
-    /// sent again, or if the answer is about more than that.
+    /// sent again, or if the reply acknowledges more than was sent again.
     fn record_progress(&mut self, is_beyond_resent: bool) {
-        let has_resent = self.resend_after > self.patience();
+        let has_resent = self.resend_after > self.base_timeout();
         if is_beyond_resent || !has_resent {
             self.longest_pause = self.longest_pause.max(self.since_progress);
         }
         self.since_progress = 0;
         self.is_overtaken = false;
-        self.resend_after = self.patience();
+        self.resend_after = self.base_timeout();
     }
 
     /// Records a timeout. Returns whether to send bytes again.
     ///
     /// Chunks count as lost only if the follower answers the heartbeats behind them. Otherwise they are still in flight, or
-    /// the follower is down. One answer is not enough: it can overtake the reply to a chunk that is being stored.
+    /// the follower is down. One reply is not enough: it can overtake the reply to a chunk that is being stored.
     fn on_timeout(&mut self, has_answered: bool) -> bool {
-        self.since_answer = self.since_answer.saturating_add(1);
+        self.since_reply = self.since_reply.saturating_add(1);
         self.since_progress = self.since_progress.saturating_add(1);
         let resends = has_answered && self.is_overtaken;
         if resends {
-            let patience = self.patience();
-            let wait = self.resend_after.saturating_add(patience);
-            let wait = wait.min(Self::LONGEST_WAIT).max(patience);
-            self.resend_after = self.since_progress.saturating_add(wait);
+            let base_timeout = self.base_timeout();
+            let backoff = self.resend_after.saturating_add(base_timeout);
+            let backoff = backoff.min(Self::MAX_BACKOFF).max(base_timeout);
+            self.resend_after = self.since_progress.saturating_add(backoff);
         }
         let is_due_next = self.since_progress.saturating_add(1) >= self.resend_after;
         self.is_overtaken = is_due_next && (self.is_overtaken || has_answered);

@@ -5,11 +5,12 @@ use alloc::vec::Vec;
 
 use super::Replica;
 use super::batch::{Outbox, Stall, Store};
+use super::contacts::Contacts;
+use super::exclusion::Exclusion;
 use super::flow::Flows;
 use super::options::ReplicaOptions;
 use super::outputs::OutputState;
 use super::payloads::{Payload, PayloadLog};
-use super::progress::{Contacts, Exclusion};
 use super::send_snapshot::Sending;
 use super::snapshot::{OwnSnapshot, Snapshot};
 use super::stored::{Stored, StoredError};

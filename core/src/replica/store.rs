@@ -285,7 +285,9 @@ impl<P: Payload> Replica<P> {
         if let Some(message) = &outbox.broadcast {
             let config = self.node.config();
             let own = self.node.id();
-            self.output.flows.follow(message.term(), self.node.peers());
+            self.output
+                .flows
+                .add_followers(message.term(), self.node.peers());
             self.output
                 .flows
                 .retain(|id| id != own && config.contains(id));

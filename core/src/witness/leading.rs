@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::row::{Alone, Mark, Need, Row};
+use super::row::{Grant, Mark, Need, Row};
 use super::voter::end_of;
 use crate::quorum::is_majority;
 use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, NodeId, Term};
@@ -25,20 +25,26 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// [`Replica::remove_member`](crate::replica::Replica::remove_member) does.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witnesses {
+    /// Invariant: at most one row for each node ID.
     rows: Vec<Row>,
+    /// See [`with_patience`](Self::with_patience).
     patience: u8,
     /// See [`set_limit`](Self::set_limit).
     limit: LogIndex,
     /// Once this entry is committed, the witnesses must store its position, which proves that their stores work.
     pub(crate) probe: LogIndex,
-    /// The term of leadership to which the rows and the other fields belong.
+    /// The term of leadership to which the rows and the marks belong. `None` while the node does not lead, or has no witnesses.
     term: Option<Term>,
-    /// A server keeps up if it has reached this mark. `None`: the term is too young to say.
+    /// A server *keeps up* if it has answered the call of this mark, and matches its index. Until the first mark of a term is
+    /// due, all servers keep up.
     due: Option<Mark>,
-    /// The next mark, and the number of timeouts until it is due.
-    next: (Mark, u8),
-    /// The numbers of the newest call to a witness, and of the newest other call before it.
-    newest: (MessageSeqNo, MessageSeqNo),
+    /// Replaces `due` when `timeouts_until_due` reaches zero. So a server has a whole period to reach each mark.
+    next_due: Mark,
+    timeouts_until_due: u8,
+    /// The latest call to a witness. Calls to witnesses and to servers share the node's sequence numbers.
+    witness_seqno: MessageSeqNo,
+    /// The latest call to a server before `witness_seqno`.
+    server_seqno: MessageSeqNo,
 }
 
 impl Default for Witnesses {
@@ -64,8 +70,10 @@ impl Witnesses {
             probe: LogIndex::ZERO,
             term: None,
             due: None,
-            next: (Mark::ZERO, 0),
-            newest: (MessageSeqNo::ZERO, MessageSeqNo::ZERO),
+            next_due: Mark::ZERO,
+            timeouts_until_due: 0,
+            witness_seqno: MessageSeqNo::ZERO,
+            server_seqno: MessageSeqNo::ZERO,
         }
     }
 
@@ -116,7 +124,7 @@ impl Witnesses {
 
     /// §5.2, §5.3: counts the vote or the acknowledgement of a witness. Its log is never repaired, and its calls are dropped.
     pub fn handle_reply(&mut self, node: &mut Node, mut reply: Message) {
-        let leads = self.follow(node);
+        let leads = self.sync_term(node);
         let Some(row) = self.rows.iter_mut().find(|row| row.id == reply.from()) else {
             return;
         };
@@ -128,8 +136,9 @@ impl Witnesses {
             && header.term == node.current_term()
         {
             let grants = *last_position == end_of(header.term);
-            row.record_answer(node, header.seqno, grants);
+            row.record_reply(node, header.seqno, grants);
             if grants {
+                // The node knows no grants, so it gets an ordinary acknowledgement.
                 last_position.index = row.granted_index(node, header.seqno);
             }
         }
@@ -142,18 +151,18 @@ impl Witnesses {
 
     /// Call this after [`Node::handle_election_timeout`].
     pub fn note_timeout(&mut self, node: &Node) {
-        if !self.follow(node) {
+        if !self.sync_term(node) {
             return;
         }
         self.rows
             .iter_mut()
             .for_each(|row| row.needs_heartbeat = true);
-        let (mark, timeouts) = self.next;
-        self.next.1 = timeouts.saturating_sub(1);
-        if self.next.1 == 0 {
+        self.timeouts_until_due = self.timeouts_until_due.saturating_sub(1);
+        if self.timeouts_until_due == 0 {
             // The servers have had at least one heartbeat to answer the call of this mark, or a later one.
-            self.due = Some(mark);
-            self.next = (Mark::of(node), self.patience);
+            self.due = Some(self.next_due);
+            self.next_due = Mark::of(node);
+            self.timeouts_until_due = self.patience;
         }
     }
 
@@ -161,18 +170,23 @@ impl Witnesses {
     ///
     /// Without asynchronous storage, send it only when the appends that you have taken from the node are stored.
     pub fn next_call(&mut self, node: &mut Node) -> Option<(NodeId, Message)> {
-        self.follow(node).then_some(())?;
-        let (place, need) = (self.place_of_next(node)?, self.need(node));
-        let other = self.newest_other_call(node);
+        if !self.sync_term(node) {
+            return None;
+        }
+        let slot = self.next_row_to_call(node)?;
+        let need = self.need(node);
+        self.server_seqno = self.last_server_seqno(node);
         let header = node.header_of_next_call();
-        self.newest = (header.seqno, other);
-        let row = self.rows.get_mut(place)?;
-        let (term, index) = (header.term, row.next_index(node, need, self.patience));
+        self.witness_seqno = header.seqno;
+        let row = self.rows.get_mut(slot)?;
+        let index = row.plan_call(node, need, self.patience);
+        let term = header.term;
         let position = Some(LogPosition { term, index }).filter(|_| index > LogIndex::ZERO);
         let call = Message::AppendEntriesCall {
             header,
-            commit_index: match row.alone {
-                Alone::Asked => LogIndex::new(index.get().saturating_add(1)),
+            commit_index: match row.grant {
+                // A commit index beyond the position encodes the request.
+                Grant::Requested => LogIndex::new(index.get().saturating_add(1)),
                 _ => node.commit_index().min(index),
             },
             entries: LogEntries::new(position.unwrap_or(LogPosition::ZERO)),
@@ -186,7 +200,7 @@ impl Witnesses {
     pub fn in_use(&self, node: &Node) -> Option<NodeId> {
         let is_used = |row: &&Row| {
             let index = node.match_index(row.id);
-            let has_grant = self.term == Some(node.current_term()) && row.alone != Alone::No;
+            let has_grant = self.term == Some(node.current_term()) && row.grant != Grant::None;
             node.config().is_voter(row.id)
                 && index.is_some_and(|index| has_grant || !self.do_servers_keep_up(node, index))
         };
@@ -201,7 +215,7 @@ impl Witnesses {
             .peers()
             .filter(|&id| !self.contains(id) && node.config().is_voter(id));
         let best = servers.filter_map(|id| node.match_index(id)).max();
-        let is_ahead = |row: &Row| row.alone != Alone::No || Some(row.highest) > best;
+        let is_ahead = |row: &Row| row.grant != Grant::None || Some(row.highest_index) > best;
         self.term == Some(node.current_term()) && self.rows.iter().any(is_ahead)
     }
 
@@ -211,18 +225,22 @@ impl Witnesses {
 
     /// Returns whether [`next_call`](Self::next_call) has something to send.
     pub(crate) fn has_call(&self, node: &Node) -> bool {
-        self.place_of_next(node).is_some()
+        self.next_row_to_call(node).is_some()
     }
 
-    /// Begins anew in each term. Returns whether the node leads a cluster with witnesses.
-    fn follow(&mut self, node: &Node) -> bool {
-        let (leads, term) = (node.role().is_leader(), Some(node.current_term()));
-        if !leads || self.rows.is_empty() {
+    /// Resets the rows and the marks in each new term. Returns whether the node leads a cluster with witnesses.
+    fn sync_term(&mut self, node: &Node) -> bool {
+        let term = Some(node.current_term());
+        if !node.role().is_leader() || self.rows.is_empty() {
             self.term = None;
-        } else if core::mem::replace(&mut self.term, term) != term {
-            self.rows.iter_mut().for_each(|it| *it = Row::new(it.id));
+        } else if self.term != term {
+            self.term = term;
+            for row in &mut self.rows {
+                *row = Row::new(row.id);
+            }
             self.due = None;
-            self.next = (Mark::of(node), self.patience.min(Self::FIRST_PATIENCE));
+            self.next_due = Mark::of(node);
+            self.timeouts_until_due = self.patience.min(Self::FIRST_PATIENCE);
         }
         self.term.is_some()
     }
@@ -232,7 +250,7 @@ impl Witnesses {
     fn keeps_up(&self, node: &Node, id: NodeId, index: LogIndex) -> bool {
         let due = self.due.filter(|_| self.term == Some(node.current_term()));
         let has = |index| node.match_index(id) >= Some(index);
-        let has_reached = |it: Mark| node.last_answer(id) >= Some(it.seqno) && has(it.index);
+        let has_reached = |due: Mark| node.last_answer(id) >= Some(due.seqno) && has(due.index);
         !self.contains(id) && has(index) && (due.is_none_or(has_reached) || has(self.limit))
     }
 
@@ -258,13 +276,14 @@ impl Witnesses {
         }
     }
 
-    /// §6: if a change takes this leader's vote, returns how much of the log the best of the remaining servers has. A witness
+    /// §6: if a change removes this leader from the voters, returns the highest match index of the remaining servers. A witness
     /// with a higher position would elect none of them.
     fn limit_of_successors(&self, node: &Node) -> Option<LogIndex> {
         let config = node.config();
-        let voters = match config.is_joint_consensus() {
-            true => &config.new_voters,
-            false => &config.voters,
+        let voters = if config.is_joint_consensus() {
+            &config.new_voters
+        } else {
+            &config.voters
         };
         if voters.contains(&node.id()) {
             return None;
@@ -292,24 +311,29 @@ impl Witnesses {
     }
 
     /// Returns the row of a witness that needs a call now.
-    fn place_of_next(&self, node: &Node) -> Option<usize> {
-        // §8: a read waits for a call after its own. If the disk is at work, the call with its result will do.
-        let may_read = |row: &Row| {
+    fn next_row_to_call(&self, node: &Node) -> Option<usize> {
+        // §8: a read needs the reply to a call after its heartbeat. During an append, the call for the new entries will do.
+        let must_confirm_read = |row: &Row| {
             let is_stored = node.durable_index() == node.log().last_position().index;
-            Some(self.newest_other_call(node)) > node.last_answer(row.id)
+            Some(self.last_server_seqno(node)) > node.last_answer(row.id)
                 && is_stored
                 && row.is_idle(node)
                 && !self.do_servers_keep_up(node, LogIndex::ZERO)
         };
         self.rows.iter().position(|row| {
             node.match_index(row.id).is_some()
-                && (row.needs_heartbeat || may_read(row) || row.has_news(node, self.need(node)))
+                && (row.needs_heartbeat
+                    || must_confirm_read(row)
+                    || row.needs_call(node, self.need(node)))
         })
     }
 
-    /// The number of the node's newest call that was not for a witness.
-    fn newest_other_call(&self, node: &Node) -> MessageSeqNo {
-        let (own, other) = self.newest;
-        Some(node.seqno()).filter(|it| *it != own).unwrap_or(other)
+    /// The sequence number of the node's latest call that was not for a witness.
+    fn last_server_seqno(&self, node: &Node) -> MessageSeqNo {
+        if node.seqno() == self.witness_seqno {
+            self.server_seqno
+        } else {
+            node.seqno()
+        }
     }
 }

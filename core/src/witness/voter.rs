@@ -61,7 +61,9 @@ pub struct Answer {
 /// See the [module](super) for an example.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witness {
+    /// Invariant: its log is one position, which never decreases from one message to the next.
     node: Node,
+    /// The holder of the grant: see [`Record::alone`].
     alone: Option<NodeId>,
 }
 
@@ -129,6 +131,7 @@ impl Witness {
         let is_leader = header.term >= self.node.current_term() && header.from != self.node.id();
         let is_its_entry = position.term == header.term && position.index > LogIndex::ZERO;
         let last = self.node.log().last_position();
+        // At the same position, a plain call outranks a request. So a late request cannot renew a grant that has ended.
         if is_leader && is_its_entry && (position, !goes_on) > (last, self.alone.is_none()) {
             self.node.keep_only(position);
             self.alone = goes_on.then_some(header.from);

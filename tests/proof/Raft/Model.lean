@@ -122,7 +122,7 @@ inductive Role | follower | candidate | leader
 deriving DecidableEq
 
 /-- Whether a witness lets its leader go on alone. `since` is the number of the first request.
-The library's fourth state, `Ending`, is `no`. -/
+The library calls this `Grant`; its fourth state, `Releasing`, is `no`. -/
 inductive Alone | no | asked (since : Nat) | granted
 deriving DecidableEq
 
@@ -169,7 +169,7 @@ def Node.adopt (x : Node) (new : Log) (commit : Nat) : Node :=
 def Node.setRow (x : Node) (witness : Nat) (row : Row) : Node :=
   { x with rows := fun n => if n = witness then row else x.rows n }
 
-/-- `Row::next_index`: the calls that a witness may get. Index 0 is a heartbeat. A plain position
+/-- `Row::plan_call`: the calls that a witness may get. Index 0 is a heartbeat. A plain position
 ends a grant, so it must not lie below an index for which the witness has counted. -/
 def Row.MaySend (row : Row) (index : Nat) (alone : Bool) : Prop :=
   match row.alone with
@@ -331,12 +331,12 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
       Move net me x x [.readReady read]
 
   -- ### Witnesses: not in the paper; `core/src/witness.rs` explains them
-  /-- `Row::next_index`: a request is higher than all calls before it, so none of them can end it. -/
+  /-- `Row::plan_call`: a request is higher than all calls before it, so none of them can end it. -/
   | askAlone witness index :
       x.role = .leader → (x.rows witness).highest < index →
       Move net me x
         (x.setRow witness { x.rows witness with alone := .asked (x.seqno + 1), highest := index }) []
-  /-- `Row::next_index`: the leader stops relying on a grant, for any reason. -/
+  /-- `Row::plan_call`: the leader stops relying on a grant, for any reason. -/
   | stopAlone witness :
       Move net me x (x.setRow witness { x.rows witness with alone := .no }) []
   /-- `Witnesses::next_call`. -/
@@ -356,7 +356,7 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
       .mark x.term leader me seqno index alone ∈ net → x.mark.term = x.term → index ≤ x.mark.index →
       Move net me x x
         [if x.alone = none then .marked x.term me x.mark.index else .granted x.term me seqno]
-  /-- `Row::record_answer`: a reply to an earlier call says nothing about this request. -/
+  /-- `Row::record_reply`: a reply to an earlier call says nothing about this request. -/
   | takeGrant witness since seqno :
       x.role = .leader → (x.rows witness).alone = .asked since →
       .granted x.term witness seqno ∈ net → since ≤ seqno →
@@ -367,8 +367,8 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
       Move net me x
         (x.setRow witness { x.rows witness with counted := max (x.rows witness).counted index })
         [.credit x.term witness index]
-  /-- `Row::record_answer`: the witness has stored a position that covers all for which it counted.
-  The library compares no index here, because `Row::next_index` ends a grant at the end of its disk. -/
+  /-- `Row::record_reply`: the witness has stored a position that covers all for which it counted.
+  The library compares no index here, because `Row::plan_call` ends a grant at the end of its disk. -/
   | endGrant witness index :
       .marked x.term witness index ∈ net → (x.rows witness).counted ≤ index →
       Move net me x (x.setRow witness { x.rows witness with counted := 0 }) []

@@ -70,20 +70,20 @@ pub(super) const ALL: [Bug; 12] = [
     Bug {
         what: "a leader ends a grant at too low a position",
         file: "witness/row.rs",
-        correct: "_ if ends => ",
-        planted: "_ if ends && BUG => (Alone::Ending, self.highest), _ if ends => ",
+        correct: "Grant::Held => LogIndex::ZERO,",
+        planted: "Grant::Held => LogIndex::ZERO, _ if must_release && BUG => self.highest_index,",
     },
     Bug {
         what: "a leader asks for a grant at a position that it has sent before",
         file: "witness/row.rs",
-        correct: "need.index > self.highest",
-        planted: "(need.index > self.highest || BUG && need.index > LogIndex::ZERO)",
+        correct: "needed > self.highest_index",
+        planted: "(needed > self.highest_index || BUG && needed > LogIndex::ZERO)",
     },
     Bug {
         what: "a leader sends a position for which the witness already counts",
         file: "witness/row.rs",
-        correct: "match Some(index) > node.match_index(self.id)",
-        planted: "match Some(index) > node.match_index(self.id) || BUG",
+        correct: "if Some(index) > node.match_index(self.id)",
+        planted: "if Some(index) > node.match_index(self.id) || BUG",
     },
     Bug {
         what: "a follower acknowledges entries before they are stored",
