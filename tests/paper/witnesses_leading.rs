@@ -53,6 +53,19 @@ impl Leader {
         this
     }
 
+    /// As [`alone`](Self::alone), but with five voters, so 2/3 is not committed.
+    fn alone_of_five() -> Self {
+        let node = leader(1, 2, "snapshot {1,2,3,4,5} log 0/0[term(1) cmd]");
+        let mut witnesses = Witnesses::with_patience(1);
+        witnesses.set([id(3)]);
+        let mut this = Self { node, witnesses };
+        assert_eq!(this.calls(), [call(3, 0, NOTHING)]);
+        this.reply(3, NOTHING);
+        assert_eq!(this.timeout(), [call(5, 0, at(2, 3))]);
+        this.reply(5, at(2, 3));
+        this
+    }
+
     /// The witness lets it go on alone, and has committed 2/4. The newest call is number 7.
     fn granted() -> Self {
         let mut this = Self::alone();
@@ -83,6 +96,10 @@ impl Leader {
     fn reply(&mut self, seqno: u64, position: LogPosition) {
         let reply = append_reply(3, 2, seqno, position);
         self.witnesses.handle_reply(&mut self.node, reply);
+    }
+
+    fn may_be_ahead(&self) -> bool {
+        self.witnesses.may_be_ahead(&self.node)
     }
 
     /// Lets timeouts pass until the witness gets a position, and returns their number. `before` precedes each of them,
@@ -176,6 +193,38 @@ fn section_5_3_it_falls_silent_when_the_other_server_is_back() {
     leader.node.handle_message(append_reply(2, 2, 4, at(2, 3)));
     assert_eq!(leader.witnesses.in_use(&leader.node), None);
     assert_eq!(leader.propose(), []);
+}
+
+#[test]
+fn section_5_3_it_gets_no_position_that_the_servers_have_committed() {
+    let mut leader = Leader::new(1);
+    leader.node.handle_message(append_reply(2, 2, 2, at(2, 3)));
+    assert_eq!(leader.timeouts_to_step_in(|_, _| {}), None);
+}
+
+#[test]
+fn section_5_3_it_gets_no_position_again_that_it_has_acknowledged() {
+    let mut leader = Leader::alone_of_five();
+    assert_eq!(leader.node.commit_index(), index(0));
+    assert_eq!(leader.timeout(), [call(7, 0, NOTHING)]);
+}
+
+#[test]
+fn section_5_4_1_it_may_be_ahead_until_another_server_has_its_position() {
+    assert!(!Leader::new(1).may_be_ahead());
+    let mut leader = Leader::alone();
+    assert!(leader.may_be_ahead());
+    leader.node.handle_message(append_reply(2, 2, 4, at(2, 3)));
+    assert!(!leader.may_be_ahead());
+}
+
+#[test]
+fn section_5_4_1_only_a_leader_reports_that_it_may_be_ahead() {
+    let mut leader = Leader::alone();
+    leader.node.handle_message(append_reply(2, 3, 0, NOTHING));
+    assert!(!leader.may_be_ahead());
+    leader.witnesses.note_timeout(&leader.node);
+    assert!(!leader.may_be_ahead());
 }
 
 #[test]

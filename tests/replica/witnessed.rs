@@ -10,6 +10,9 @@ type Command = [u8; 8];
 /// The receiver, and how many bytes of the buffer are used.
 type Packet = (u64, usize, [u8; 256]);
 
+/// Far more batches or round trips than any input needs, so that an endless exchange fails its test.
+const MAX_ROUNDS: u32 = 1_000;
+
 pub(crate) struct Pair {
     replicas: [Replica<Command>; 2],
     pub(crate) witness: Witness,
@@ -100,7 +103,10 @@ impl Pair {
     /// Stores all batches, and delivers nothing.
     pub(crate) fn store(&mut self) {
         for replica in &mut self.replicas {
+            let mut rounds = 0;
             while let Some(batch) = replica.next_batch() {
+                rounds += 1;
+                assert!(rounds < MAX_ROUNDS, "the batches never end");
                 self.seen.execute(replica.persisted(batch));
             }
         }
@@ -109,7 +115,10 @@ impl Pair {
     /// Runs all nodes and the network until nothing happens.
     pub(crate) fn settle(&mut self) {
         self.store();
+        let mut rounds = 0;
         while !self.seen.wire.is_empty() {
+            rounds += 1;
+            assert!(rounds < MAX_ROUNDS, "the messages never end");
             std::mem::swap(&mut self.seen.wire, &mut self.spare);
             for (to, len, bytes) in self.spare.drain(..) {
                 let bytes = &bytes[..len];

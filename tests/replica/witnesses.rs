@@ -83,6 +83,32 @@ fn a_read_waits_for_the_witness_while_the_other_server_is_down() {
 }
 
 #[test]
+fn a_quorum_check_reaches_the_witness_without_a_heartbeat() {
+    for mut pair in Pair::both(&[1, 2, 3]) {
+        let last = pair.propose(1);
+        pair.settle();
+        let check = pair.replica(1).begin_quorum_check();
+        assert!(!pair.replica(1).has_quorum_without(id(2), check));
+        pair.settle();
+        assert_eq!(pair.witness.record().last_position, last);
+        assert!(pair.replica(1).has_quorum_without(id(2), check));
+    }
+}
+
+#[test]
+fn the_patience_sets_the_number_of_positions_before_a_grant() {
+    for mut pair in Pair::both(&[1, 2, 3]) {
+        pair.replica(1).set_witness_patience(2);
+        pair.lose_follower();
+        for holder in [None, None, Some(id(1))] {
+            pair.propose(1);
+            pair.settle();
+            assert_eq!(pair.witness.record().alone, holder);
+        }
+    }
+}
+
+#[test]
 fn a_witness_is_added_and_stands_in_without_a_snapshot() {
     for mut pair in Pair::both(&[1, 2]) {
         pair.propose(1);

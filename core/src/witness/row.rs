@@ -18,7 +18,8 @@
 //! | in [`Grant::Releasing`] | the leader's durable index | it ends the grant, as intended |
 //!
 //! The last call is safe however late it arrives. The grant counts only in `Held`, and only for durable entries, so the
-//! position covers them all. For any later grant, that call was sent before the request.
+//! position covers them all. For any later grant, that call was sent before the request. The row sends other positions
+//! again only when a reply has shown that the witness has no grant.
 
 use crate::{LogIndex, MessageSeqNo, Node, NodeId};
 

@@ -1,8 +1,8 @@
 //! A leader that goes on alone, without a position for each write.
 
-use raftbare::witness::{Record, Witness, Witnesses};
+use raftbare::witness::{Record, Witness};
 use raftbare::{Message, ReadStatus};
-use raftbare_tests::values::{append_reply, at, id, index, leader, with_options};
+use raftbare_tests::values::{append_reply, at, id, index, with_options};
 
 use super::{Leader, NOTHING, call, grant};
 
@@ -41,14 +41,7 @@ fn section_5_3_it_requests_a_grant_after_as_many_positions_as_its_patience() {
 
 #[test]
 fn section_5_3_it_requests_no_grant_while_another_server_keeps_up() {
-    let node = leader(1, 2, "snapshot {1,2,3,4,5} log 0/0[term(1) cmd]");
-    let mut witnesses = Witnesses::with_patience(1);
-    witnesses.set([id(3)]);
-    let mut leader = Leader { node, witnesses };
-    assert_eq!(leader.calls(), [call(3, 0, NOTHING)]);
-    leader.reply(3, NOTHING);
-    assert_eq!(leader.timeout(), [call(5, 0, at(2, 3))]);
-    leader.reply(5, at(2, 3));
+    let mut leader = Leader::alone_of_five();
     let mut helped = Leader {
         node: leader.node.clone(),
         witnesses: leader.witnesses.clone(),
@@ -85,6 +78,39 @@ fn section_5_3_late_and_duplicated_replies_count_for_no_entry_that_was_stored_af
         assert_eq!((leader.calls(), leader.commit()), (vec![], commit));
     }
     assert!(!leader.node.has_lost_tail(id(3)));
+}
+
+#[test]
+fn section_5_3_the_reply_to_an_earlier_call_does_not_refuse_a_request() {
+    let mut leader = Leader::new(1);
+    assert_eq!(leader.timeout(), [call(5, 0, at(2, 3))]);
+    assert_eq!(leader.timeout(), [call(7, 0, at(2, 3))]);
+    leader.reply(5, at(2, 3));
+    assert_eq!(leader.propose(), [call(9, 5, at(2, 4))]);
+    leader.reply(7, at(2, 3));
+    leader.reply(9, grant());
+    assert_eq!(leader.commit(), 4);
+}
+
+#[test]
+fn section_5_3_only_the_first_reply_to_a_call_decides_about_the_grant() {
+    let mut leader = Leader::granted();
+    leader.reply(7, at(2, 4));
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+}
+
+#[test]
+fn section_5_3_a_grant_commits_nothing_beyond_the_limit_until_that_is_lifted() {
+    let mut leader = Leader::granted();
+    leader.witnesses.set_limit(Some(index(5)));
+    leader.node.propose_command();
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+    leader.reply(9, grant());
+    assert_eq!((leader.calls(), leader.commit()), (vec![], 5));
+    leader.witnesses.set_limit(None);
+    assert_eq!(leader.calls(), [call(10, 0, NOTHING)]);
+    leader.reply(10, grant());
+    assert_eq!(leader.commit(), 6);
 }
 
 #[test]
@@ -202,6 +228,26 @@ fn section_5_4_1_when_a_server_is_back_the_grant_ends_after_all_that_it_has_comm
     leader.reply(13, at(2, 5));
     assert!(!leader.is_in_use());
     assert_eq!(leader.propose(), []);
+}
+
+#[test]
+fn section_5_4_1_a_grant_commits_nothing_once_its_release_is_sent() {
+    let mut leader = Leader::granted();
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+    leader.node.handle_message(append_reply(2, 2, 6, at(2, 4)));
+    assert_eq!(leader.calls(), [call(10, 4, at(2, 5))]);
+    leader.reply(9, grant());
+    assert_eq!(leader.commit(), 4);
+}
+
+#[test]
+fn section_5_4_1_a_witness_may_be_ahead_until_it_has_acknowledged_the_release() {
+    let mut leader = Leader::granted();
+    leader.node.handle_message(append_reply(2, 2, 6, at(2, 4)));
+    assert_eq!(leader.calls(), [call(8, 4, at(2, 4))]);
+    assert!(leader.may_be_ahead());
+    leader.reply(8, at(2, 4));
+    assert!(!leader.may_be_ahead());
 }
 
 #[test]
