@@ -428,6 +428,9 @@ impl Format for NodeOptions {
             Some(stable) => write!(f, "stable leadership: {}", stable),
             None => write!(f, "stable leadership: no"),
         }
+        if self.campaign_delay > 0 {
+            write!(f, ", campaign delay {=u8}", self.campaign_delay);
+        }
         if self.never_leads {
             write!(f, ", never leads");
         }

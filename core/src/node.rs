@@ -104,6 +104,8 @@ pub struct Node {
     seqno: MessageSeqNo,
     /// Whether this node has heard from the leader of this term since its last timeout.
     has_contact: bool,
+    /// How much of [`NodeOptions::campaign_delay`] has passed. It restarts when a contact ends or this node leads.
+    timeouts_sat_out: u8,
     role: RoleState,
     actions: Actions,
     options: NodeOptions,
@@ -164,10 +166,18 @@ impl Node {
         self.actions.save_voted_for |= self.voted_for.or(voted_for).is_some();
         self.voted_for = voted_for;
         self.seqno = MessageSeqNo::ZERO;
-        self.has_contact = false;
+        self.end_contact();
         self.actions.withdraw_acknowledgements();
         if let Some(unstored) = &mut self.unstored {
             unstored.forget_promises();
+        }
+    }
+
+    /// §5.2: forgets the leader, if this node has heard from one.
+    fn end_contact(&mut self) {
+        if self.has_contact {
+            self.has_contact = false;
+            self.timeouts_sat_out = 0;
         }
     }
 
@@ -180,6 +190,7 @@ impl Node {
         self.actions.set_election_timeout = true;
         let leader = LeaderState::new(self.id, term_start, self.config(), self.seqno);
         self.role = RoleState::Leader(Box::new(leader));
+        self.timeouts_sat_out = 0;
         self.emit_next_leader(self.id);
         self.emit(Event::BecameLeader(self.current_term));
         self.propose(EntryRef::Term(self.current_term));

@@ -19,15 +19,43 @@
 pub struct NodeOptions {
     /// Protects a working leader from needless elections and makes an isolated one step down.
     pub stable_leadership: Option<StableLeadership>,
-    /// This node votes and stores entries, but does not start elections. Use this for slow hardware or a distant site.
+    /// Number of election timeouts that this node sits out before it campaigns, counted since it last knew a leader.
+    /// Default 0.
+    ///
+    /// Use this for slow hardware or a distant site: with a delay of 3 or more, the node usually leads only if no other
+    /// node can. It is also an election priority, where a shorter delay goes first. Leave a gap of 2 or more between
+    /// priorities, because timeouts are random. The delay only orders elections: a leader stays until it fails or you
+    /// [transfer](crate::Node::transfer_leadership) its leadership.
+    ///
+    /// The node votes without delay. A longer election timeout would not do that: with stable leadership, a node refuses
+    /// pre-votes until its own timer fires. There is no delay for the only voter, for the target of a transfer, or in
+    /// [`create_cluster`](crate::Node::create_cluster).
+    ///
+    /// ```
+    /// # use raftbare::{ClusterConfig, Log, LogEntries, LogPosition, Node, NodeId, NodeOptions, Term};
+    /// # let mut config = ClusterConfig::new();
+    /// # config.voters.extend([1, 2, 3].map(NodeId::new));
+    /// # let log = Log::new(config, LogEntries::new(LogPosition::ZERO));
+    /// let mut node = Node::restart(NodeId::new(1), Term::new(1), None, log);
+    /// let mut options = NodeOptions::default();
+    /// options.campaign_delay = 1;
+    /// node.set_options(options);
+    /// node.handle_election_timeout();
+    /// assert!(node.role().is_follower());
+    /// node.handle_election_timeout();
+    /// assert!(node.role().is_candidate());
+    /// ```
+    #[doc(alias = "priority")]
+    pub campaign_delay: u8,
+    /// This node votes and stores entries, but does not start elections. Prefer
+    /// [`campaign_delay`](Self::campaign_delay), unless no leader is better than this one.
     ///
     /// It does become leader if it is the only voter, and in the first election of
     /// [`create_cluster`](crate::Node::create_cluster).
     ///
-    /// The cost: if only the leader and this node have stored a committed entry, and then the leader fails, the other
-    /// nodes cannot be elected, because they lack the entry (§5.4.1), and this node does not try. No data is lost, but
-    /// there is no leader until the failed one is back. A longer election timeout is no substitute for this option: with
-    /// stable leadership, a node refuses pre-votes until its own timer fires, which can delay each failover by that long.
+    /// **The cluster can stay without a leader, even with all nodes up.** This node refuses its vote to a shorter log
+    /// (§5.4.1), and one power cut can leave it with the longest, because a leader sends an entry before it has stored
+    /// it. If the others need that vote, nobody is elected until you turn this option off. No data is lost.
     ///
     /// ```
     /// use raftbare::{Node, NodeId, NodeOptions};
@@ -79,6 +107,7 @@ impl NodeOptions {
     /// The default, for constants.
     pub(crate) const DEFAULT: Self = Self {
         stable_leadership: None,
+        campaign_delay: 0,
         never_leads: false,
         transfer_timeouts: 8,
         refuses_lost_tail: false,

@@ -3,6 +3,7 @@
 //! Every row of the paper map in the core's `node.rs` and every decision about what the paper leaves open
 //! has a test here that fails when the rule is broken.
 
+mod campaign_delay; // a voter that lets the others campaign first
 mod campaigns; // thesis §4.2.2, and how a node begins
 mod commitment; // §5.3, §5.4.2
 mod configuration; // §6: configurations and joint consensus

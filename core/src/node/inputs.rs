@@ -30,6 +30,7 @@ impl Node {
             commit_index: LogIndex::ZERO,
             seqno: MessageSeqNo::ZERO,
             has_contact: false,
+            timeouts_sat_out: 0,
             role: RoleState::Follower,
             actions: Actions::default(),
             options: NodeOptions::default(),
@@ -173,7 +174,7 @@ impl Node {
     /// (§5.2).
     ///
     /// A follower or candidate starts an election in the next term, if it is a voter and may lead (see
-    /// [`NodeOptions::never_leads`]). A leader sends heartbeats. Calling this too early or too often causes needless
+    /// [`NodeOptions::campaign_delay`]). A leader sends heartbeats. Calling this too early or too often causes needless
     /// elections, but is always safe.
     ///
     /// Actions: always the next `SetElectionTimeout`; in an election also actions to save term and vote, and a
@@ -187,7 +188,7 @@ impl Node {
     /// ```
     pub fn handle_election_timeout(&mut self) {
         self.begin_input();
-        self.has_contact = false;
+        self.end_contact();
         self.actions.set_election_timeout = true;
         if let RoleState::Leader(leader) = &mut self.role {
             leader.on_timeout();
@@ -203,7 +204,9 @@ impl Node {
             return;
         }
         let has_storage = self.has_storage_to_campaign();
-        if has_storage && self.may_campaign() && !self.declines_to_campaign() {
+        if self.delays_campaign() {
+            self.timeouts_sat_out = self.timeouts_sat_out.saturating_add(1);
+        } else if has_storage && self.may_campaign() && !self.declines_to_campaign() {
             match self.options.stable_leadership {
                 Some(_) => self.start_pre_vote(),
                 None => self.start_election(MessageKind::Ordinary),

@@ -101,6 +101,18 @@ impl Node {
     /// Returns whether this node chooses not to start elections. If it is the only voter it must, because no other node
     /// can.
     pub(super) fn declines_to_campaign(&self) -> bool {
-        self.options.never_leads && !is_majority(self.config(), &|id| id == self.id)
+        self.options.never_leads && !self.is_only_voter()
+    }
+
+    /// §5.2: whether this follower sits out its timeout, so that other nodes campaign first. To the algorithm, that is
+    /// only a longer timeout.
+    pub(super) fn delays_campaign(&self) -> bool {
+        self.timeouts_sat_out < self.options.campaign_delay
+            && matches!(self.role, RoleState::Follower)
+            && !self.is_only_voter()
+    }
+
+    fn is_only_voter(&self) -> bool {
+        is_majority(self.config(), &|id| id == self.id)
     }
 }

@@ -57,7 +57,8 @@
 //!                                                    all messages, the oldest, the second (2), those with this number
 //! FLAW     = "-" | a name of flaw::Flaw
 //! OPTIONS  = "default" | option { " " option }           options that are not listed have their defaults
-//! option   = "stable " silent timeouts | "transfer-timeouts " timeouts | "never-leads" | "refuses-lost-tail"
+//! option   = "stable " silent timeouts | "transfer-timeouts " timeouts | "campaign-delay " timeouts
+//!          | "never-leads" | "refuses-lost-tail"
 //!          | "asynchronous"               data waits for `write`, and the node for `report`
 //!          | "events"                     prints the node's events; for all options see raftbare::NodeOptions
 //! REPORT   = position | "t" term " vote " ( id | "-" )

@@ -168,9 +168,13 @@ fn option(line: &mut Parser<'_>, options: &mut NodeOptions) -> Parsed<()> {
         options.transfer_timeouts = timeouts(line)?;
         return Ok(());
     }
+    if line.takes("campaign-delay ") {
+        options.campaign_delay = timeouts(line)?;
+        return Ok(());
+    }
     if !line.takes("stable ") {
         return line.fail(
-            "default, or some of stable 8, transfer-timeouts 8, never-leads, refuses-lost-tail, asynchronous, events",
+            "default, or some of stable 8, transfer-timeouts 8, campaign-delay 3, never-leads, refuses-lost-tail, asynchronous, events",
         );
     }
     let silent_timeouts = timeouts(line)?;
