@@ -21,6 +21,8 @@ use std::{
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 /// The number of lines that are shown from the log of a failed step.
 const SHOWN_LINES: usize = 400;
+const SHOWN_PANICS: usize = 4;
+const PANIC_LINES: usize = 25;
 
 #[derive(Debug)]
 pub(super) struct Outcome {
@@ -100,6 +102,7 @@ impl Runner<'_> {
         let is_success = child.wait()?.success();
         if !is_success {
             eprintln!("{}", last_lines(&log, SHOWN_LINES)?);
+            eprint!("{}", panics(&String::from_utf8_lossy(&fs::read(&log)?)));
             console::note(&format!("the whole output is in {}", log.display()));
         }
         Ok(Outcome {
@@ -139,8 +142,35 @@ fn last_lines(log: &Path, count: usize) -> Result<String> {
     Ok(lines[lines.len().saturating_sub(count)..].join("\n"))
 }
 
+/// Returns the beginning of each panic in a log. The tests after a failed one push its output out of the last lines.
+fn panics(log: &str) -> String {
+    // Panics before the first report of failures are those that passing tests expect.
+    let lines: Vec<_> = log
+        .lines()
+        .skip_while(|line| *line != "failures:")
+        .collect();
+    let starts = (0..lines.len()).filter(|&at| lines[at].contains(" panicked at "));
+    let shown = starts.flat_map(|at| lines[at..].iter().take(PANIC_LINES));
+    let shown = shown.take(SHOWN_PANICS * PANIC_LINES);
+    shown.flat_map(|line| [line, "\n"]).collect()
+}
+
 fn show_progress(step: &Step, text: &str) {
     let text: String = text.trim().chars().take(100).collect();
     let line = paint(Look::Dim, &format!("{}: {text}", step.name));
     eprintln!("          {line}");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_panic_of_a_failed_test_is_found_before_many_later_lines() {
+        let failure = "thread 'b' panicked at b.rs:2:\nthe reason\n";
+        let later = "ok\n".repeat(1_000);
+        let log = format!("thread 'a' panicked at a.rs:1:\nfailures:\n{failure}{later}");
+        assert!(panics(&log).starts_with(failure));
+        assert_eq!(panics(&log).lines().count(), PANIC_LINES);
+    }
 }
