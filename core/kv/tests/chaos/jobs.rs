@@ -28,6 +28,7 @@ const CLIENTS: usize = 8;
 const TIMEOUTS: [Duration; 2] = [Duration::from_secs(4), Duration::from_millis(50)];
 /// The beginning of the texts of this test. A backup can have other jobs.
 const OWN: &str = "chaos ";
+const HEALED: &str = "a healed cluster answers";
 
 impl State for Sqlite<JobTables> {
     type Load = JobLoad;
@@ -106,20 +107,20 @@ impl Load for JobLoad {
         self.is_over.send_replace(true);
         self.clients.join_all().await;
         let caller = Caller::connect(&self.addresses, &self.seen, TIMEOUT).await;
-        let healed = "a healed cluster answers";
-        // Jobs whose `Add` had no answer are only found here.
-        let (mut next, mut expected) = self.first;
-        let count = loop {
-            let (count, page) = caller.client.query((next, 1)).await.expect(healed);
-            match page.first() {
-                Some((id, text)) if caller.note_text(*id, text) => next = id + 1,
-                _ => break count,
+        // A node keeps retrying a write whose client has given up, so the queue can still change during a scan.
+        let (first_id, older) = self.first;
+        let mut scan = caller.scan(first_id).await;
+        loop {
+            let again = caller.scan(first_id).await;
+            if again == scan {
+                break;
             }
-            expected += 1;
-        };
+            scan = again;
+        }
+        let (count, mut expected) = (scan.count, older + scan.ids.len());
         let ids = caller.seen().ids();
         for id in ids {
-            let is_queued = caller.read(id).await.expect(healed);
+            let is_queued = caller.read(id).await.expect(HEALED);
             expected -= usize::from(!is_queued && !caller.seen().names.contains_key(&id));
         }
         let seen = caller.seen();
@@ -127,6 +128,15 @@ impl Load for JobLoad {
         assert_eq!(count, expected, "the number of jobs");
         format!("{}, all linearizable; {count} jobs are left", seen.counts())
     }
+}
+
+/// The queue at the end of a run.
+#[derive(PartialEq, Eq)]
+struct Scan {
+    /// The queued jobs of this run.
+    ids: Vec<u64>,
+    /// The number of all jobs, as the queue itself counts them.
+    count: usize,
 }
 
 /// A client that notes its answers. Its methods return `None` if no answer has come.
@@ -198,6 +208,21 @@ impl<'a> Caller<'a> {
             answer(self.client.write(Command::Finish(id)).await).map(|it| it.is_some());
         self.seen().finished(id, begin, was_queued);
         was_queued.map(drop)
+    }
+
+    /// Reads the jobs from `next` on. Those whose `Add` had no answer are only found here.
+    async fn scan(&self, mut next: u64) -> Scan {
+        let mut ids = Vec::new();
+        loop {
+            let (count, page) = self.client.query((next, 1)).await.expect(HEALED);
+            match page.first() {
+                Some((id, text)) if self.note_text(*id, text) => {
+                    ids.push(*id);
+                    next = id + 1;
+                }
+                _ => return Scan { ids, count },
+            }
+        }
     }
 
     /// Returns whether the job is in the queue.

@@ -91,11 +91,12 @@ impl Nodes {
         killed
     }
 
-    /// Returns a node that has exited on its own, and the last lines of its log.
+    /// Returns a node that has exited on its own, and its error. Other threads can log more lines after the error.
     pub(crate) fn exited(&mut self) -> Option<(u64, String)> {
         let (id, _) = self.processes.exited()?;
         let log = self.processes[id].log();
-        Some((id, Vec::from_iter(log.lines().rev().take(3)).join("\n")))
+        let error = log.lines().rfind(|line| line.starts_with("error: "));
+        Some((id, error.unwrap_or("no error").to_owned()))
     }
 
     /// Returns how often the logs of all nodes have this text.
