@@ -111,7 +111,7 @@ pub(crate) struct Incoming {
     crc: Crc32,
     /// The last of these bytes, as far as no batch contains them yet.
     unsaved: Option<Vec<u8>>,
-    /// Whether no chunk has arrived since this node's last timeout.
+    /// Whether no chunk has arrived since the last [sign](Self::mark_idle) that the transfer has ended.
     is_idle: bool,
     /// Whether all bytes have arrived before, with a wrong checksum.
     was_damaged: bool,
@@ -141,8 +141,9 @@ impl Incoming {
         }
     }
 
-    /// Records a timeout of this node: it hears no leader. The next one may continue with the same snapshot.
-    pub(crate) fn on_timeout(&mut self) {
+    /// Records that this node hears no leader, or one that goes on with entries. The transfer then no longer keeps this
+    /// node from compacting its log. Until it does, a leader can continue with the same snapshot.
+    pub(crate) fn mark_idle(&mut self) {
         self.is_idle = true;
     }
 

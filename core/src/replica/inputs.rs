@@ -99,6 +99,12 @@ impl<P: Payload> Replica<P> {
             given.extend(payloads.map_while(|bytes| P::try_from(bytes).ok()));
             let room = self.room_for_commands(entries.prev_position().index);
             cut_before_command(entries, given.len().min(room));
+            // §7: a leader that has found a common position sends no snapshot, and its heartbeats prevent a timeout.
+            if let Some(incoming) = &mut self.incoming
+                && self.node.log().entries().contains(entries.prev_position())
+            {
+                incoming.mark_idle();
+            }
         }
         let reply = match &message {
             Message::AppendEntriesReply {
@@ -181,7 +187,7 @@ impl<P: Payload> Replica<P> {
                 self.notify_excluded();
             }
             // Its sender may be gone, and then it must not keep own snapshots from being taken.
-            false => self.incoming.iter_mut().for_each(Incoming::on_timeout),
+            false => self.incoming.iter_mut().for_each(Incoming::mark_idle),
         }
         let sending = &self.output.sending;
         self.contacts
