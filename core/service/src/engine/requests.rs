@@ -338,16 +338,30 @@ impl Requests {
         while let Some(write) = self.take_write(session, seq) {
             let is_own = write.first_unacked.is_none();
             self.is_open |= is_own && response.is_some();
-            self.is_expired |= is_own && response.is_none();
+            let has_lost_session = is_own && response.is_none();
             let response = response.map(<[u8]>::to_vec).ok_or(match is_own {
                 true => Error::TimedOut,
                 false => Error::UnknownSession,
             });
             responses.push((write.id, response));
+            if has_lost_session {
+                self.abandon_session(responses);
+            }
             // If a client retries a large command, all its requests share one entry.
             if write.command.len() <= SMALL_COMMAND_BYTES {
                 break;
             }
+        }
+    }
+
+    /// Fails all writes of this process's session, which the cluster no longer has. A new session begins only while no
+    /// write is pending, so writes that overlap would otherwise keep the lost session for ever.
+    fn abandon_session(&mut self, responses: &mut Vec<Response>) {
+        self.is_expired = true;
+        while let Some(seq) = self.first_own_write()
+            && let Some(id) = self.remove_write(self.session, seq)
+        {
+            responses.push((id, Err(Error::TimedOut)));
         }
     }
 
