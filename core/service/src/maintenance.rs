@@ -24,6 +24,7 @@ pub(crate) mod consistency_check;
 pub(crate) mod diagnostics;
 pub(crate) mod poison_recovery;
 pub(crate) mod session_expiry;
+mod skip_entries;
 pub(crate) mod timing;
 pub(crate) mod witness_policy;
 

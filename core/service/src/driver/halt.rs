@@ -67,6 +67,21 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.applier.known_failures.push(Stall { index, fault });
     }
 
+    /// Undoes one call of [`halt_before`](Self::halt_before). If the command is known to fail anyway, apply halts again.
+    pub(crate) fn cancel_halt(&mut self, index: u64) {
+        let halt = Stall {
+            index,
+            fault: Fault::Panicked,
+        };
+        let failures = &mut self.applier.known_failures;
+        if let Some(position) = failures.iter().rposition(|it| *it == halt) {
+            failures.remove(position);
+        }
+        if self.applier.stall == Some(halt) {
+            self.resume();
+        }
+    }
+
     /// Enables rebuilds. The caller must then call [`rebuild`](Self::rebuild) in each turn.
     pub(crate) fn allow_rebuilds(&mut self) {
         self.applier.can_rebuild = true;

@@ -52,8 +52,9 @@
 use alloc::vec::Vec;
 
 use raftbare::replica::Payload;
-use raftbare::{LogEntry, LogIndex, LogPosition, NodeId, Term};
+use raftbare::{LogEntry, LogIndex, NodeId, Term};
 
+use super::skip_entries::SkipEntries;
 use crate::driver::command_at;
 use crate::driver::{Fault, ReplicatedState as _, Stall};
 use crate::engine::Engine;
@@ -66,8 +67,7 @@ use crate::state::sessions::{ACK_ONLY, FIRST_SEQ};
 /// Recovers from commands that panic, for runtimes that catch panics with a [guard](crate::driver::Options::guard).
 #[derive(Debug)]
 pub struct PoisonRecovery {
-    /// The log was scanned for skip entries up to this position.
-    scanned_to: LogPosition,
+    skip_entries: SkipEntries,
     /// The last log index when this process started. A node responds only to commands that it has stored, so no earlier
     /// process has acknowledged a later entry.
     last_index_at_start: u64,
@@ -119,7 +119,7 @@ impl PoisonRecovery {
             engine.driver.halt_before(index);
         }
         Self {
-            scanned_to: LogPosition::ZERO,
+            skip_entries: SkipEntries::new(),
             last_index_at_start: engine.replica().node().log().last_position().index.get(),
             never_applied: Vec::new(),
             incident: Incident::default(),
@@ -144,7 +144,7 @@ impl PoisonRecovery {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) -> Option<Replicated<M>> {
-        self.scan_for_skips(engine);
+        self.skip_entries.follow_log(engine);
         let stall = engine.skippable();
         let evidence = stall.filter(|it| self.was_never_applied(engine, *it));
         engine.reports.never_applied = evidence.map_or(0, |it| it.index);
@@ -184,25 +184,6 @@ impl PoisonRecovery {
         fault == Fault::Panicked
             && (index > self.last_index_at_start || self.never_applied.contains(&index))
             && !engine.driver.has_applied(index)
-    }
-
-    /// Scans new entries for skips before apply reaches the skipped command, because a fixed binary must not apply that
-    /// command either.
-    fn scan_for_skips<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
-        let log = engine.replica().node().log();
-        let start = if log.entries().contains(self.scanned_to) {
-            self.scanned_to.index
-        } else {
-            // The log was truncated or compacted at that position.
-            engine.replica().applied()
-        };
-        self.scanned_to = log.last_position();
-        for at in (start.get()..=self.scanned_to.index.get()).skip(1) {
-            if let Some(Entry::Skip { index, .. }) = engine.entry_at(at) {
-                // The entry need not be committed, so this only halts apply. The incident skips the command.
-                engine.driver.halt_before(index);
-            }
-        }
     }
 }
 

@@ -294,3 +294,35 @@ fn a_command_that_is_being_skipped_is_not_acknowledged() {
         );
     }
 }
+
+#[test]
+fn a_skip_entry_that_is_overwritten_halts_no_node() {
+    let mut fleet = Fleet::new([BAD; 3]);
+    fleet.settle();
+    let end = |fleet: &mut Fleet| {
+        fleet
+            .engine(1)
+            .replica()
+            .node()
+            .log()
+            .last_position()
+            .index
+            .get()
+    };
+    let command = end(&mut fleet) + 1;
+    fleet.begin(1, POISON, 0).unwrap();
+    while end(&mut fleet) <= command {
+        fleet.pass(1);
+    }
+    // Only the leader stores the skip entry.
+    (2..=3).for_each(|id| fleet.crash(id));
+    fleet.pass(100);
+    fleet.crash(1);
+    fleet.pass(100);
+    (2..=3).for_each(|id| fleet.deploy(id, version(0)));
+    assert_eq!(fleet.settle(), [[0, 0]]);
+    fleet.deploy(1, version(0));
+    assert_eq!(fleet.settle(), [[0, 0]]);
+    // One of two servers would adopt no state.
+    assert_eq!(fleet.adoptions, 0);
+}
