@@ -243,6 +243,9 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             }
         }
         self.has_more |= self.applier.can_catch_up(&self.replica);
+        if self.replica.is_stopped() {
+            return Err(Stop::StoreFailed);
+        }
         self.check_stall()
     }
 

@@ -15,6 +15,8 @@ pub mod hardware;
 pub mod integration;
 pub mod network;
 pub mod options;
+#[doc(hidden)]
+pub mod progress;
 pub mod random;
 pub mod replica;
 pub mod script;

@@ -63,6 +63,12 @@ impl Network {
         self.cut.clear();
     }
 
+    /// Repairs the links between these servers.
+    pub(crate) fn heal_among(&mut self, servers: &BTreeSet<NodeId>) {
+        self.cut
+            .retain(|(from, to)| !(servers.contains(from) && servers.contains(to)));
+    }
+
     /// Creates a random partition: one isolated server, two halves, two halves with a bridge, or single links that fail in
     /// one direction.
     pub fn cut_by_chance(&mut self, servers: &[NodeId], random: &mut Random) {

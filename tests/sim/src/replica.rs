@@ -17,6 +17,7 @@
 //! | What is stored fits together | a restart succeeds after a crash between any two steps, or during one |
 //! | A loaded snapshot is the state there | complete, and at its position |
 //! | A chunk is stored before it is answered, Chunks follow each other | a sender can rely on the acknowledgements |
+//! | No chunk comes from a later term | so a snapshot contradicts no leader that its receiver follows or becomes |
 //! | Calls keep within their bounds, A silent follower gets no entries, Few enough wait | memory and traffic are bounded |
 //! | What is refused has its reason | and the payload is returned |
 //! | A failed store is the end | the replica returns nothing more |

@@ -29,6 +29,7 @@ use crate::server::Server;
 use crate::traffic::Traffic;
 use crate::violation::{Verdict, Violation};
 
+mod aim;
 mod clients;
 mod control;
 mod effects;
@@ -37,10 +38,13 @@ mod faults;
 mod healing;
 mod lasting;
 mod liberties;
+mod majority;
 
+use aim::{Aim, Moment};
 pub use control::Pending;
 use event::{Event, Scheduled};
 use liberties::Liberties;
+use majority::Majority;
 
 /// Numbers of events so far.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -113,6 +117,10 @@ pub struct Simulation<I: Integration = Server> {
     hardware: Hardware,
     /// While this is `None`, no liberty draws a random number, so that saved seeds keep their runs.
     liberties: Option<Liberties<I::Packet>>,
+    /// While this is `None`, no aimed fault draws a random number.
+    aim: Option<Aim>,
+    /// The servers that are healed, while the faults of the others are frozen.
+    majority: Option<Majority>,
     random: Random,
     now: u64,
     next_number: u64,
@@ -171,6 +179,8 @@ impl<I: Integration> Simulation<I> {
             options,
             hardware: Hardware::default(),
             liberties: None,
+            aim: None,
+            majority: None,
             node_options: None,
         };
         this.bootstrap();
@@ -255,10 +265,12 @@ impl<I: Integration> Simulation<I> {
                 false => self.drain(server, usize::MAX),
             },
             Event::DiskDone { server, crashes } => self.finish_disk_work(server, crashes),
+            Event::Restart { server } if self.stays_down(server) => Ok(()),
             Event::Restart { server } => self.restart(server),
             Event::Reset { server, crashes } => self.reset(server, crashes),
             Event::Client => self.act_as_client(),
             Event::Fault => self.act_as_fault(),
+            Event::AimedFault { server } => self.strike(server),
             Event::Liberty => self.act_with_liberty(),
             Event::Transfer { from, to } => {
                 self.transfer_snapshot(from, to);
@@ -321,6 +333,7 @@ impl<I: Integration> Simulation<I> {
         if self.liberties.is_some() && matches!(I::content(&packet), Content::Snapshot(_)) {
             self.echo(to);
         }
+        self.aim_at_packet(to, &packet);
         let server = &mut self.servers[Self::index_of(to)];
         match (I::content(&packet), server.node()) {
             (Content::Message(message), Some(node)) => self.traffic.note_reply(node, &message),
@@ -396,6 +409,7 @@ impl<I: Integration> Simulation<I> {
         }
         self.bootstrap();
         self.schedule_next_reset(id);
+        self.aim_at(Moment::Restart, id);
         self.follow_input(id)
     }
 

@@ -18,10 +18,8 @@ impl<S: Integration<Packet = Box<Payload>>> World<S> {
 
     /// Restarts everybody, and lets timers fire and packets arrive in a good order until all members agree.
     pub(super) fn heal(&mut self) -> Verdict {
-        self.never_leads = None;
         for id in world::ids() {
             self.restart(id)?;
-            self.set_options(id);
             self.take(id, usize::MAX)?;
         }
         for round in 0..Self::MOST_TIMEOUTS {

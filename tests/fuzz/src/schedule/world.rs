@@ -13,8 +13,8 @@ pub(super) type Packet = Box<Payload>;
 
 /// Three found the cluster; the last one waits to be added.
 pub(super) const SERVERS: u64 = 4;
-/// The one that never leads, where there is one.
-const NEVER_LEADS: NodeId = NodeId::new(3);
+/// The one that leads last, where there is one.
+const LEADS_LAST: NodeId = NodeId::new(3);
 
 /// All servers.
 pub(super) fn ids() -> impl Iterator<Item = NodeId> {
@@ -49,7 +49,7 @@ pub(super) struct World<S> {
     pub(super) snapshots: Vec<LogIndex>,
     /// The options that each node gets when it starts.
     options: NodeOptions,
-    pub(super) never_leads: Option<NodeId>,
+    leads_last: Option<NodeId>,
 }
 
 impl<S: Integration<Packet = Packet>> World<S> {
@@ -58,7 +58,7 @@ impl<S: Integration<Packet = Packet>> World<S> {
 
     pub(super) fn new(
         options: NodeOptions,
-        one_never_leads: bool,
+        one_leads_last: bool,
         server: impl Fn(NodeId, NodeOptions) -> S,
     ) -> Self {
         let mut this = Self {
@@ -72,16 +72,16 @@ impl<S: Integration<Packet = Packet>> World<S> {
             told: Vec::new(),
             snapshots: ids().map(|_| LogIndex::ZERO).collect(),
             options,
-            never_leads: one_never_leads.then_some(NEVER_LEADS),
+            leads_last: one_leads_last.then_some(LEADS_LAST),
         };
         ids().for_each(|id| this.set_options(id));
         this.found();
         this
     }
 
-    pub(super) fn set_options(&mut self, id: NodeId) {
+    fn set_options(&mut self, id: NodeId) {
         let mut options = self.options;
-        options.never_leads = self.never_leads == Some(id);
+        options.campaign_delay = if self.leads_last == Some(id) { 2 } else { 0 };
         self.server(id).set_node_options(options);
     }
 

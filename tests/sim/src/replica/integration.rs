@@ -58,6 +58,11 @@ impl<P: Command> Integration for ReplicaServer<P> {
                 .transfers
                 .record_reply(part.from, snapshot, stored);
         }
+        if let Some(part) = Part::read(&packet).filter(|part| part.reply.is_none())
+            && part.term > replica.node().current_term()
+        {
+            return self.fail(("No chunk comes from a later term", format!("{part:?}")));
+        }
         if let Err(error) = replica.receive(&packet) {
             self.fail(("An envelope can be read", format!("{error}: {packet:?}")));
         }

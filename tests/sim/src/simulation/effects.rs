@@ -150,14 +150,17 @@ impl<I: Integration> Simulation<I> {
     fn transmit(&mut self, from: NodeId, to: NodeId, packet: I::Packet) {
         self.counts.messages += 1;
         let is_known = (1..=self.options.servers).contains(&to.get());
-        if !is_known || !self.network.connects(from, to) || self.random.chance(self.options.loss) {
+        let &Options {
+            loss, duplication, ..
+        } = self.faults_of_link(from, to);
+        if !is_known || !self.network.connects(from, to) || self.random.chance(loss) {
             return;
         }
         if self.defers_transfer(from, to, &packet) {
             return;
         }
         self.repeat_late(to, &packet);
-        if self.random.chance(self.options.duplication) {
+        if self.random.chance(duplication) {
             self.deliver(from, to, packet.clone());
         }
         self.deliver(from, to, packet);
@@ -165,12 +168,17 @@ impl<I: Integration> Simulation<I> {
 
     /// Schedules the arrival of a packet, as soon as its link allows.
     fn deliver(&mut self, from: NodeId, to: NodeId, packet: I::Packet) {
-        let delay = self.delay();
+        let &Options {
+            delay_us,
+            straggling,
+            ..
+        } = self.faults_of_link(from, to);
+        let delay = self.delay(delay_us, straggling);
         let delay = match self.hardware.bytes_per_s {
             0 => delay,
             bytes_per_s => {
                 let len = I::packet_len(&packet) as u64;
-                let is_straggler = delay > self.options.delay_us;
+                let is_straggler = delay > delay_us;
                 let link = self.network.link(from, to);
                 let sent = link.send(self.now, len * 1_000_000 / bytes_per_s);
                 link.arrive(sent + delay, is_straggler) - self.now
@@ -179,11 +187,9 @@ impl<I: Integration> Simulation<I> {
         self.schedule(delay, Event::Arrival { to, packet });
     }
 
-    fn delay(&mut self) -> u64 {
-        let delay = self
-            .random
-            .between(self.options.delay_us / 4, self.options.delay_us);
-        match self.random.chance(self.options.straggling) {
+    fn delay(&mut self, most_us: u64, straggling: u64) -> u64 {
+        let delay = self.random.between(most_us / 4, most_us);
+        match self.random.chance(straggling) {
             true => delay * self.random.between(1, 100),
             false => delay,
         }

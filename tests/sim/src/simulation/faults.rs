@@ -69,7 +69,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Asks a leader to transfer leadership to a random server, suitable or not, or aborts a transfer.
-    fn transfer_leadership(&mut self) -> Verdict {
+    pub(super) fn transfer_leadership(&mut self) -> Verdict {
         let leaders = self.nodes().filter(|node| node.role().is_leader());
         let leaders: Vec<NodeId> = leaders.map(Node::id).collect();
         let Some(&id) = self.random.pick(&leaders) else {

@@ -12,29 +12,40 @@ use crate::integration::Integration;
 use crate::options::Options;
 use crate::violation::{Verdict, Violation};
 
+/// The property that a cluster violates if it makes no progress.
+pub(super) const LIVENESS: &str = "Liveness";
+
 impl<I: Integration> Simulation<I> {
     /// Ends all faults: repairs links, restarts servers, and loses no more messages. Clients continue.
     pub fn heal(&mut self) -> Verdict {
-        self.options = Options::calm(self.options.servers, self.options.voters);
+        self.stop_new_faults();
+        self.majority = None;
         self.network.heal();
-        let took_liberties = self.liberties.take().is_some();
+        self.ids()
+            .into_iter()
+            .try_for_each(|id| self.heal_server(id))
+    }
+
+    /// Lets no further fault begin. Clients continue.
+    pub(super) fn stop_new_faults(&mut self) {
+        self.options = Options::calm(self.options.servers, self.options.voters);
+        self.liberties = None;
+        self.aim = None;
         self.schedule_next_client();
-        for id in self.ids() {
-            let machine = &mut self.machines[Self::index_of(id)];
-            machine.clock_rate = 1_000;
-            machine.paused_until = self.now;
-            machine.slow_disk_until = self.now;
-            machine.resets_until = self.now;
-            machine.timer_held_until = self.now;
-            machine.busy_until = self.now;
-            self.server_mut(id).calm_down();
-            self.restart(id)?;
-            if took_liberties {
-                self.allow_leading(id);
-            }
-            self.drain(id, usize::MAX)?;
-        }
-        Ok(())
+    }
+
+    /// Ends the faults of one server, and restarts it if it is down.
+    pub(super) fn heal_server(&mut self, id: NodeId) -> Verdict {
+        let machine = &mut self.machines[Self::index_of(id)];
+        machine.clock_rate = 1_000;
+        machine.paused_until = self.now;
+        machine.slow_disk_until = self.now;
+        machine.resets_until = self.now;
+        machine.timer_held_until = self.now;
+        machine.busy_until = self.now;
+        self.server_mut(id).calm_down();
+        self.restart(id)?;
+        self.drain(id, usize::MAX)
     }
 
     /// Like [`heal`](Self::heal), but one server stays connected to only one other server, the bridge. Whether that server
@@ -113,7 +124,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Returns the number of entries by which the shortest log lags behind the longest.
-    fn max_lag(&self) -> u64 {
+    pub(super) fn max_lag(&self) -> u64 {
         let ends = || {
             self.nodes()
                 .map(|node| node.log().last_position().index.get())
@@ -128,7 +139,11 @@ impl<I: Integration> Simulation<I> {
         self.checker.commit_index() + LogIndex::new(2)
     }
 
-    fn run_until(&mut self, limit_us: u64, mut is_done: impl FnMut(&mut Self) -> bool) -> Verdict {
+    pub(super) fn run_until(
+        &mut self,
+        limit_us: u64,
+        mut is_done: impl FnMut(&mut Self) -> bool,
+    ) -> Verdict {
         let end = self.now + limit_us;
         while self.now < end && !self.events.is_empty() {
             self.step()?;
@@ -142,7 +157,7 @@ impl<I: Integration> Simulation<I> {
             .map(|server| server.node().map(Node::to_string));
         let nodes: Vec<_> = nodes.collect();
         Err(Violation {
-            property: "Liveness",
+            property: LIVENESS,
             detail: format!("no convergence after {limit_us} us: {nodes:#?}"),
         })
     }

@@ -243,7 +243,7 @@ impl<I: Integration> Simulation<I> {
         };
         let is_stable = self.random.chance(500);
         options.stable_leadership = is_stable.then(StableLeadership::default);
-        options.never_leads = self.random.chance(100);
+        options.campaign_delay = if self.random.chance(100) { 3 } else { 0 };
         options.refuses_lost_tail = self.random.chance(500);
         options.events = self.random.chance(700);
         server.set_node_options(options);
@@ -321,14 +321,5 @@ impl<I: Integration> Simulation<I> {
             liberties.last_messages.insert(link, packet);
         }
         is_held
-    }
-
-    /// Lets a running server campaign again, because a cluster can need it as its leader.
-    pub(super) fn allow_leading(&mut self, id: NodeId) {
-        let server = self.server_mut(id);
-        if let Some(mut options) = server.node().map(|node| *node.options()) {
-            options.never_leads = false;
-            server.set_node_options(options);
-        }
     }
 }

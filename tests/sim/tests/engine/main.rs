@@ -14,13 +14,15 @@ mod panics;
 mod quorum_time;
 mod refusals;
 mod rollbacks;
+#[path = "../common/seeds.rs"]
+mod seeds;
 mod versions;
 mod witness;
 
 use diary::{Cluster, Command, note, three_nodes, three_nodes_with};
 use raftbare::NodeId;
 use raftbare::replica::Stored;
-use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Packet};
+use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Packet, Stop};
 use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -371,4 +373,15 @@ fn a_follower_that_stood_still_keeps_its_leader_if_a_heartbeat_is_waiting() {
     cluster.pass(1);
     let node = cluster.engine(follower).replica().node();
     assert_eq!(node.leader_id(), Some(NodeId::new(leader)));
+}
+
+#[test]
+fn an_engine_stops_with_its_replica() {
+    let mut cluster = three_nodes();
+    let replica = cluster.engine(1).replica_mut();
+    replica.propose(vec![0]).unwrap();
+    let batch = replica.next_batch().unwrap();
+    replica.storage_failed(batch);
+    cluster.pass(1);
+    assert_eq!(cluster.stops.get(&1), Some(&Stop::StoreFailed));
 }

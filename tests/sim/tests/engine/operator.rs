@@ -23,12 +23,13 @@ mod world;
 
 use std::any::Any;
 use std::io::{Write as _, stderr};
-use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use coverage::{Check, Coverage};
 use planted::Planted;
 use world::World;
+
+use crate::seeds::selected_seeds;
 
 /// After the last fault, the operator asks for advice at most this often.
 const MAX_ROUNDS: usize = 30;
@@ -62,18 +63,6 @@ fn message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(ToString::to_string);
     text.or_else(|| panic.downcast_ref().cloned())
         .unwrap_or_default()
-}
-
-fn selected_seeds() -> Option<Range<u64>> {
-    let text = std::env::var("RAFTBARE_SEEDS").ok()?;
-    let number = |it: &str| {
-        it.parse::<u64>()
-            .expect("RAFTBARE_SEEDS is like 7 or 100..200")
-    };
-    Some(match text.split_once("..") {
-        Some((start, end)) => number(start)..number(end),
-        None => number(&text)..number(&text) + 1,
-    })
 }
 
 #[test]
