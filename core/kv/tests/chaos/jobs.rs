@@ -44,6 +44,10 @@ impl State for Sqlite<JobTables> {
         }
     }
 
+    fn probe() -> Command {
+        Command::Finish(1 << 60)
+    }
+
     fn checksum(&self) -> Option<u64> {
         let mut hasher = DefaultHasher::new();
         let all = "SELECT id, due, text FROM jobs UNION ALL SELECT jobs, 0, '' FROM totals";

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use raftbare_kit::{kv, wait};
 use raftbare_kv::client::{Client, status};
+use raftbare_kv::pairs::Write;
 use raftbare_kv::protocol::Status;
 use tokio::task::JoinHandle;
 
@@ -58,6 +59,54 @@ impl Program for Kv {
 
     fn is_changing(&self) -> bool {
         self.changing.is_some()
+    }
+
+    async fn voters(&mut self, nodes: &mut Nodes) -> Vec<u64> {
+        // A leader continues a change whose client has given up. A restart ends that.
+        let ids = nodes.kill(&nodes.ids()).await;
+        ids.iter().for_each(|&id| self.start(nodes, id));
+        let voters = wait::until_some("a leader has a final configuration", async || {
+            for &id in &ids {
+                if let Ok(node) = status(&nodes.address(id)).await
+                    && node.role == "leader"
+                    && node.new_voters.is_empty()
+                    && node.commit == node.last
+                {
+                    return Some(node.voters);
+                }
+            }
+            None
+        });
+        voters.await
+    }
+
+    /// These servers redirect a client to the leader, instead of forwarding its write.
+    async fn expect_writes(&mut self, nodes: &mut Nodes, ids: &[u64]) {
+        let mut end = 0;
+        for &id in ids {
+            let answers = async || status(&nodes.address(id)).await.ok();
+            end = end.max(wait::until_some("the node answers", answers).await.commit);
+        }
+        let addresses = ids.iter().map(|&id| (id, nodes.address(id)));
+        let mut client = Client::new(addresses.collect(), wait::TIMEOUT);
+        let key = "probe".into();
+        client
+            .write(Write::Delete { key })
+            .await
+            .expect("a majority takes writes");
+        for &id in ids {
+            let has_applied = async || {
+                status(&nodes.address(id))
+                    .await
+                    .ok()
+                    .filter(|node| node.applied > end)
+            };
+            wait::until_some(
+                &format!("node {id} of {ids:?} applies a new entry"),
+                has_applied,
+            )
+            .await;
+        }
     }
 
     async fn expect_agreement(&mut self, nodes: &mut Nodes) {

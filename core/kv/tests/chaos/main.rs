@@ -1,4 +1,5 @@
 //! Real processes, broken on purpose: killed, stopped, cut off and moved, while members and clients come and go.
+//! At the end, a bare majority must commit while the other nodes stay out.
 //!
 //! `cargo xtask chaos` runs longer, and with other seeds. A seed chooses the faults, but not what the processes do meanwhile.
 #![cfg(unix)]
@@ -141,7 +142,9 @@ impl<P: Program> Chaos<P> {
                 );
             }
         }
-        self.heal().await;
+        for _ in 0..=length.as_secs() / 60 {
+            self.expect_majority_to_commit().await;
+        }
         let seen = clients.end().await;
         self.program.expect_agreement(&mut self.nodes).await;
         println!(
@@ -250,6 +253,39 @@ impl<P: Program> Chaos<P> {
             "cuts in both directions"
         });
         self.pause(500, 2_000).await;
+    }
+
+    /// Piles up faults under load, and then heals only a bare majority, which must commit without help. Ends without faults.
+    async fn expect_majority_to_commit(&mut self) {
+        // Only a settled membership tells this test which nodes are a majority.
+        self.heal().await;
+        let mut voters = self.program.voters(&mut self.nodes).await;
+        let ids = self.nodes.ids();
+
+        // One node falls behind, often beyond the log of the leader. Then the power fails, at most nodes or at all.
+        let lagging = *self.random.pick(&voters).unwrap();
+        self.nodes
+            .set_links(Link::Cut, |from, to| from == lagging || to == lagging);
+        self.pause(1_000, 8_000).await;
+        let victims = Vec::from_iter(ids.iter().copied().filter(|_| self.random.chance(750)));
+        let killed = self.nodes.kill(&victims).await;
+
+        voters.sort_by_cached_key(|_| self.random.next_u64());
+        let majority = &voters[..=voters.len() / 2];
+        println!(
+            "{}: {lagging} lags, {killed:?} are killed, {majority:?} are healed",
+            P::NAME
+        );
+        let is_healed = |id| majority.contains(&id);
+        self.nodes
+            .set_links(Link::Cut, |from, to| !is_healed(from) || !is_healed(to));
+        self.nodes
+            .set_links(Link::Open, |from, to| is_healed(from) && is_healed(to));
+        let (healed, down): (Vec<_>, Vec<_>) = killed.into_iter().partition(|&id| is_healed(id));
+        self.start(&healed);
+        self.program.expect_writes(&mut self.nodes, majority).await;
+        self.start(&down);
+        self.heal().await;
     }
 
     /// Lets the current faults last for a random time.

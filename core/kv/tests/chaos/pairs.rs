@@ -20,6 +20,11 @@ impl State for Pairs {
     const TEST: &str = "a_service_survives";
     const LOADED: &str = SNAPSHOT_LOADED;
 
+    fn probe() -> Option<Write> {
+        let key = "probe".into();
+        Some(Write::Delete { key })
+    }
+
     fn checksum(&self) -> Option<u64> {
         Some(checksum(&encode(self)).into())
     }

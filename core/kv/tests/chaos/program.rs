@@ -41,6 +41,12 @@ pub(crate) trait Program {
 
     fn is_changing(&self) -> bool;
 
+    /// Returns the voters of a cluster without faults, and without a membership change in progress.
+    async fn voters(&mut self, nodes: &mut Nodes) -> Vec<u64>;
+
+    /// Waits until each of these nodes has applied a new write, without asking any other node.
+    async fn expect_writes(&mut self, nodes: &mut Nodes, ids: &[u64]);
+
     /// Waits until all voters have everything that is committed.
     async fn expect_agreement(&mut self, nodes: &mut Nodes);
 }

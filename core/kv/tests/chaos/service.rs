@@ -12,7 +12,7 @@ use raftbare_server::{Builder, Problem, Service, StateMachine, Stop, restore};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::nodes::Nodes;
 use crate::program::{Load, Program};
@@ -21,7 +21,7 @@ use crate::program::{Load, Program};
 const STARTED: &str = "the start has returned";
 
 /// The state of a service.
-pub(crate) trait State: StateMachine + Send {
+pub(crate) trait State: StateMachine<Command: Send + Sync, Answer: Send> + Send {
     type Load: Load;
     const NAME: &str;
     /// The test that calls [`run_node`] for this state.
@@ -32,6 +32,9 @@ pub(crate) trait State: StateMachine + Send {
     fn configure(builder: Builder<Self>) -> Builder<Self> {
         builder
     }
+
+    /// Returns a command that leaves the state as it is.
+    fn probe() -> Self::Command;
 
     /// `None`: the read was interrupted.
     fn checksum(&self) -> Option<u64>;
@@ -58,7 +61,8 @@ pub(crate) async fn run_node<S: State>(settings: Settings) {
     std::process::exit(stop.exit_code().into());
 }
 
-/// Runs until the input ends. The line `remove ID` removes a node, and any other is answered with a checksum of the state.
+/// Runs until the input ends. The line `remove ID` removes a node, and `write NAME` writes until that succeeds. Any other
+/// line is answered with a checksum of the state.
 async fn node<S: State>(it: Settings) -> Result<Stop, Stop> {
     if let Some(backup) = it.backup {
         restore(backup, it.id, &it.directory)?;
@@ -82,6 +86,14 @@ async fn node<S: State>(it: Settings) -> Result<Stop, Stop> {
             runtime.spawn(async move {
                 if let Some(id) = line.strip_prefix("remove ") {
                     let _ = service.remove_node(id.parse().unwrap()).await;
+                } else if line.starts_with("write ") {
+                    // A linearizable read shows that this node has applied the write.
+                    while service.write(S::probe()).await.is_err()
+                        || service.read(|_| ()).await.is_err()
+                    {
+                        sleep(Duration::from_millis(100)).await;
+                    }
+                    tracing::info!("{line} is applied");
                 } else if let Ok(turn) = reading.try_lock_owned() {
                     let read = move |state: &S| {
                         state.checksum().inspect(|it| tracing::info!("{line}{it}."));
@@ -115,6 +127,8 @@ pub(crate) struct Plain<S> {
     added: u64,
     /// How often the nodes have agreed. After the first time, they need no `first_nodes`.
     agreements: u64,
+    /// How often the nodes were asked to write.
+    probes: u64,
     /// Chooses the node that is asked next.
     turn: usize,
 }
@@ -133,6 +147,7 @@ impl<S> Plain<S> {
             change: None,
             added: 0,
             agreements: 0,
+            probes: 0,
             turn: 0,
         }
     }
@@ -213,6 +228,25 @@ impl<S: State> Program for Plain<S> {
 
     fn is_changing(&self) -> bool {
         self.change.is_some()
+    }
+
+    async fn voters(&mut self, nodes: &mut Nodes) -> Vec<u64> {
+        self.expect_writes(nodes, &nodes.ids()).await;
+        nodes.ids()
+    }
+
+    async fn expect_writes(&mut self, nodes: &mut Nodes, ids: &[u64]) {
+        self.probes += 1;
+        let request = format!("write {}", self.probes);
+        for &id in ids {
+            nodes.processes[id].send_line(&request);
+        }
+        let answer = format!("{request} is applied");
+        let has_written = |&id: &u64| nodes.processes[id].log().contains(&answer);
+        wait::until(&format!("each of {ids:?} has written"), || {
+            ids.iter().all(has_written)
+        })
+        .await;
     }
 
     async fn expect_agreement(&mut self, nodes: &mut Nodes) {
