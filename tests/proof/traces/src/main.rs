@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `step`, `text` | a step of a trace; its text, in the terms of the model |
 //! | `recorder` | collects the steps, and assigns each output to one |
+//! | `tokens` | the read tokens of a `Node`, also those of earlier terms |
 //! | `server`, `witness` | the simulator's servers with witnesses; a witness as a machine of the simulator |
 //! | `recorded` | a machine that reports each call to the recorder |
 //! | `world` | the cluster of a seed |
@@ -15,6 +16,7 @@ mod recorder;
 mod server;
 mod step;
 mod text;
+mod tokens;
 mod witness;
 mod world;
 

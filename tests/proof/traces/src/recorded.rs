@@ -2,13 +2,12 @@
 
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::HashMap;
 use std::rc::Rc;
 
 use raftbare::witness::Witness;
 use raftbare::{
     ClusterConfig, CommitStatus, Event, LogIndex, LogPosition, Message, Node, NodeId, NodeOptions,
-    ReadStatus, ReadToken,
+    ReadStatus,
 };
 use raftbare_sim::integration::{Answer, Content, DiskWork, Durable, Effect, Integration, Read};
 use raftbare_sim::random::Random;
@@ -17,7 +16,11 @@ use raftbare_sim::state::State;
 use crate::recorder::{Recorder, StepId};
 use crate::server::{PacketOf, Server};
 use crate::step::{Disk, Input, Sent, View};
+use crate::tokens::Tokens;
 use crate::witness::WitnessMachine;
+
+/// A write stalls for at most this time, in which the followers can commit an entry and then confirm a read.
+const MAX_STALL_US: u64 = 400_000;
 
 #[derive(Debug)]
 pub(crate) enum Machine<S> {
@@ -51,10 +54,11 @@ pub(crate) struct Recorded<S> {
     id: NodeId,
     machine: Machine<S>,
     settings: WitnessSettings,
+    /// The probability per mille that a write of a leader stalls.
+    stalls: u64,
     random: Random,
     recorder: Rc<RefCell<Recorder>>,
-    /// The step in which each read of a bare node has begun. Reads with equal tokens count as the newest of them.
-    tokens: HashMap<ReadToken, StepId>,
+    tokens: Tokens,
     /// The reads of a replica. It gets the place in this list as the bound of a read, and returns that in the answer.
     reads: Vec<BegunRead>,
 }
@@ -70,6 +74,7 @@ impl<S: Server> Recorded<S> {
         id: NodeId,
         mut machine: Machine<S>,
         settings: WitnessSettings,
+        stalls: u64,
         random: Random,
         recorder: Rc<RefCell<Recorder>>,
     ) -> Self {
@@ -80,9 +85,10 @@ impl<S: Server> Recorded<S> {
             id,
             machine,
             settings,
+            stalls,
             random,
             recorder,
-            tokens: HashMap::new(),
+            tokens: Tokens::default(),
             reads: Vec::new(),
         }
     }
@@ -124,6 +130,8 @@ impl<S: Server> Recorded<S> {
             .borrow_mut()
             .push(self.id, input, self.view()?);
         self.compare_with_disk();
+        let late_reads = self.tokens.poll_earlier_terms(self.node()?);
+        self.recorder.borrow_mut().answer_in(step, late_reads);
         Some(step)
     }
 
@@ -293,7 +301,8 @@ impl<S: Server> Integration for Recorded<S> {
             self.reads.push(BegunRead { step, bound });
             return None;
         };
-        self.tokens.insert(read.token, step);
+        let term = self.node()?.current_term();
+        self.tokens.push(read.token, term, step);
         Some(Read { bound, ..read })
     }
 
@@ -301,7 +310,7 @@ impl<S: Server> Integration for Recorded<S> {
         let server = self.server();
         let status = server.map_or(ReadStatus::Lost, |it| it.read_status(read));
         if let ReadStatus::Ready(index) = status {
-            let begun = self.tokens[&read.token];
+            let begun = self.tokens.step_of(read.token);
             self.recorder.borrow_mut().answer_read(begun, index);
         }
         status
@@ -384,6 +393,7 @@ impl<S: Server> Integration for Recorded<S> {
             Machine::Server(server) => server.inner_mut().lose_power(random),
             Machine::Witness(witness) => witness.lose_power(),
         }
+        self.tokens = Tokens::default();
         self.recorder.borrow_mut().crash(self.id, &self.disk());
     }
 
@@ -422,8 +432,14 @@ impl<S: Server> Integration for Recorded<S> {
     }
 
     fn disk_work(&mut self) -> DiskWork {
+        let may_stall = self.stalls > 0 && self.node().is_some_and(|it| it.role().is_leader());
         let server = self.server_mut();
-        server.map_or(DiskWork::None, Integration::disk_work)
+        match server.map_or(DiskWork::None, Integration::disk_work) {
+            DiskWork::Begins(time_us) if may_stall && self.random.chance(self.stalls) => {
+                DiskWork::Begins(time_us + self.random.below(MAX_STALL_US))
+            }
+            work => work,
+        }
     }
 
     fn has_ended(&self) -> bool {

@@ -124,6 +124,11 @@ impl Recorder {
         }
     }
 
+    /// Records reads that the node reports as ready in exactly this step, even if they were answered before.
+    pub(crate) fn answer_in(&mut self, step: StepId, reads: impl Iterator<Item = AnsweredRead>) {
+        self.steps[step].answered.extend(reads);
+    }
+
     pub(crate) fn finish(self, initial_voters: Vec<NodeId>) -> Trace {
         let steps = self.steps.into_iter().enumerate();
         let kept = steps.filter(|(id, _)| !self.undone.contains(id));

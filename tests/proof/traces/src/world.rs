@@ -29,6 +29,8 @@ struct World {
     options: Options,
     witnesses: WitnessSettings,
     takes_liberties: bool,
+    /// The probability per mille that a write of a leader stalls.
+    stalls: u64,
 }
 
 /// Simulates the cluster of this seed for about `steps` steps. Any eight successive seeds have each combination of `Node` or
@@ -50,6 +52,11 @@ pub(crate) fn run(seed: u64, steps: usize, is_checked: bool) -> Result<Trace, Vi
         options,
         witnesses,
         takes_liberties: random.chance(400),
+        // Only with asynchronous storage can a leader commit and read ahead of its own disk.
+        stalls: match is_asynchronous {
+            true => random.below(2) * 200,
+            false => 0,
+        },
     };
     if has_replicas {
         let mut manner = Manner::drawn(random);
@@ -106,6 +113,7 @@ impl World {
                 id,
                 machine,
                 self.witnesses.clone(),
+                self.stalls,
                 random,
                 recorder.clone(),
             )

@@ -17,7 +17,7 @@ pub(super) struct Bug {
     planted: &'static str,
 }
 
-pub(super) const ALL: [Bug; 12] = [
+pub(super) const ALL: [Bug; 14] = [
     Bug {
         what: "a leader commits an entry of an older term by counting",
         file: "node/leader.rs",
@@ -91,6 +91,18 @@ pub(super) const ALL: [Bug; 12] = [
         correct: "None => self.send_acknowledgement(call.from, call.seqno, last_position),",
         planted: "None => self.send_acknowledgement(call.from, call.seqno, last_position),
             Some(_) if BUG => self.send_acknowledgement(call.from, call.seqno, last_position),",
+    },
+    Bug {
+        what: "a replica reports a read as ready before it has applied the read's index",
+        file: "replica/outputs.rs",
+        correct: "ReadStatus::Ready(index) if ",
+        planted: "ReadStatus::Ready(index) if BUG || ",
+    },
+    Bug {
+        what: "a read token survives a change of the term",
+        file: "node/read.rs",
+        correct: "token.term != self.current_term",
+        planted: "token.term != self.current_term && !BUG",
     },
 ];
 
