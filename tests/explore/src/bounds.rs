@@ -12,6 +12,7 @@ use raftbare_sim::server::AsyncStorageFlaw;
 use raftbare_sim::state::State;
 
 use crate::budget::Budget;
+use crate::exception::Exception;
 use crate::witness::{WITNESSES, WitnessFlaw};
 
 /// Which events can happen, and how often. All numbers are for the whole cluster, and at most 7.
@@ -62,6 +63,12 @@ pub struct Bounds {
     pub recovers: bool,
     /// Whether the nodes have the option of stable leadership.
     pub is_stable: bool,
+    /// The servers with [`NodeOptions::never_leads`].
+    pub never_leads: Vec<NodeId>,
+    /// The servers with a [`NodeOptions::campaign_delay`] of one timeout.
+    pub leads_last: Vec<NodeId>,
+    /// An exception that this search does not make, to show why it is needed.
+    pub denied_exception: Option<Exception>,
     /// Whether storage is asynchronous. A crash then loses pending writes.
     pub has_async_storage: bool,
     /// Whether a crash can lose stored entries. This allows only one leader, because a loss between two leaders is not
@@ -102,6 +109,9 @@ impl Default for Bounds {
             limits: 0,
             recovers: false,
             is_stable: false,
+            never_leads: Vec::new(),
+            leads_last: Vec::new(),
+            denied_exception: None,
             has_async_storage: false,
             forgets: false,
             has_witness: false,
@@ -132,7 +142,7 @@ impl Bounds {
         ]
     }
 
-    /// The options that a server gets at each start.
+    /// The options that all servers have in common.
     #[must_use]
     pub fn node_options(&self) -> NodeOptions {
         let mut options = NodeOptions::default();
@@ -147,6 +157,24 @@ impl Bounds {
         // A server with a deliberate bug can lose stored entries.
         options.refuses_lost_tail = self.flaw.is_none() && self.async_storage_flaw.is_none();
         options
+    }
+
+    /// The options that this server gets at each start.
+    pub(crate) fn options_of(&self, id: NodeId) -> NodeOptions {
+        let mut options = self.node_options();
+        options.never_leads = self.never_leads.contains(&id);
+        options.campaign_delay = u8::from(self.leads_last.contains(&id));
+        options
+    }
+
+    /// Whether the search has a deliberate bug.
+    pub(crate) fn has_flaw(&self) -> bool {
+        self.flaw.is_some() || self.async_storage_flaw.is_some() || self.witness_flaw.is_some()
+    }
+
+    /// Whether the search makes this exception.
+    pub(crate) fn allows(&self, exception: Exception) -> bool {
+        self.denied_exception != Some(exception)
     }
 
     /// Two new servers and a witness, and the further nodes for a change to each of at most two `targets` in turn.
@@ -180,7 +208,7 @@ impl Bounds {
 
     /// Whether the search checks that a server which has kept up can take over.
     pub(crate) fn checks_takeover(&self) -> bool {
-        self.opening.is_none() && self.disks.len() == 3
+        self.has_witness && self.opening.is_none() && self.disks.len() == 3
     }
 
     /// The kind of crashes.
@@ -223,6 +251,15 @@ impl fmt::Display for Bounds {
         }
         if let Some(opening) = self.opening {
             write!(f, ", opening {opening:?}")?;
+        }
+        for id in &self.never_leads {
+            write!(f, ", {id} never leads")?;
+        }
+        for id in &self.leads_last {
+            write!(f, ", {id} leads last")?;
+        }
+        if let Some(exception) = self.denied_exception {
+            write!(f, ", without the exception {exception:?}")?;
         }
         let switches = [
             (witnesses == 1, "a witness"),

@@ -16,10 +16,11 @@ use raftbare_sim::server::{Payload, Server};
 
 use crate::bounds::Bounds;
 use crate::budget::Budget;
+use crate::elections::Elector;
 use crate::history::History;
 use crate::rows::Rows;
 use crate::step::Local;
-use crate::witness::{Elector, Milestone, Part};
+use crate::witness::{Milestone, Part};
 
 mod moves;
 mod observe;
@@ -176,7 +177,7 @@ impl Explorer {
             let server = Server::new(id, explorer.bounds.flaw);
             let mut server = server.with_async_storage_flaw(explorer.bounds.async_storage_flaw);
             server.disk = explorer.bounds.disks[place].clone();
-            let mut local = Local::start(server, explorer.bounds.node_options());
+            let mut local = Local::start(server, explorer.bounds.options_of(id));
             let part = || Part::new(id, &explorer.bounds);
             local.part = explorer.bounds.has_witness.then(part);
             row[2 * place] = explorer.number_of(local);

@@ -15,6 +15,7 @@
 //! - Local states, messages and histories are interned, and the steps of a server are memoized ([`explorer`]). A state of
 //!   the cluster is a row of numbers. It is stored exactly, not as a fingerprint, with tree compression ([`rows`]): about
 //!   30 bytes each, so that 10^8 states fit in a few GiB.
+//! - Besides safety, the search checks that each majority could still elect a leader ([`elections`]).
 //! - The search is breadth-first, so the first violation has a shortest path. That path is printed as a script of the
 //!   simulator ([`trace`]).
 //!
@@ -28,6 +29,8 @@
 
 pub mod bounds;
 pub mod budget;
+pub mod elections;
+pub mod exception;
 pub mod explorer;
 pub mod history;
 pub mod properties;

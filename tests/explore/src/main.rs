@@ -73,6 +73,12 @@ struct Arguments {
     /// Nodes with stable leadership
     #[arg(long)]
     stable: bool,
+    /// Servers with the option `never_leads`
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    never_leads: Vec<u64>,
+    /// Servers with a `campaign_delay` of one timeout
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    leads_last: Vec<u64>,
     /// Use asynchronous storage: each write, with its report, is a separate step
     #[arg(long, alias = "asynchronous")]
     async_storage: bool,
@@ -136,7 +142,16 @@ fn bounds(arguments: &Arguments) -> Result<Bounds, String> {
                 .to_string(),
         );
     }
+    let servers = |flag: &str, ids: &[u64]| {
+        let count = disks.len() as u64;
+        match ids.iter().find(|id| !(1..=count).contains(id)) {
+            Some(id) => Err(format!("{flag}: there is no node {id}: use 1 to {count}")),
+            None => Ok(ids.iter().copied().map(NodeId::new).collect()),
+        }
+    };
     Ok(Bounds {
+        never_leads: servers("--never-leads", &arguments.never_leads)?,
+        leads_last: servers("--leads-last", &arguments.leads_last)?,
         disks,
         max_term: arguments.terms,
         timeouts: arguments.timeouts,
@@ -161,6 +176,7 @@ fn bounds(arguments: &Arguments) -> Result<Bounds, String> {
         has_async_storage: arguments.async_storage,
         forgets: arguments.lost_data,
         has_witness: arguments.witness,
+        denied_exception: None,
         flaw: None,
         async_storage_flaw: None,
         witness_flaw: None,

@@ -1,6 +1,6 @@
 //! Prints the path to a state as a script of the simulator, which you can read, or play like `tests/scenarios/*.txt`.
 
-use raftbare::{Message, NodeId};
+use raftbare::{Message, NodeId, NodeOptions};
 use raftbare_sim::disk::Disk;
 use raftbare_sim::server::{Payload, Server};
 use raftbare_sim::write::Report;
@@ -24,7 +24,12 @@ pub fn script(bounds: &Bounds, path: &[Move]) -> String {
             false => restart(NodeId::new(id), disk),
         });
     }
-    lines.extend(options(bounds));
+    lines.extend(options(bounds, "*", bounds.node_options()));
+    for id in (1..=bounds.disks.len() as u64).map(NodeId::new) {
+        if bounds.options_of(id) != bounds.node_options() {
+            lines.extend(options(bounds, &id.to_string(), bounds.options_of(id)));
+        }
+    }
     // From here on, actions are executed only where the script says so.
     lines.push("manual *".to_string());
     for step in path {
@@ -85,21 +90,27 @@ fn input(step: &Move) -> Vec<String> {
     vec![line]
 }
 
-/// The options that a script can set.
-fn options(bounds: &Bounds) -> Option<String> {
-    let options = bounds.node_options();
+/// The line that sets these options for these nodes.
+fn options(bounds: &Bounds, ids: &str, options: NodeOptions) -> Option<String> {
     let stable = options.stable_leadership;
     let stable = stable.map(|it| format!(" stable {}", it.silent_timeouts));
     let transfer =
         (bounds.transfers > 0).then(|| format!(" transfer-timeouts {}", options.transfer_timeouts));
+    let delay =
+        (options.campaign_delay > 0).then(|| format!(" campaign-delay {}", options.campaign_delay));
     let switches = [
+        (options.never_leads, " never-leads"),
         (options.refuses_lost_tail, " refuses-lost-tail"),
         (options.asynchronous_storage, " asynchronous"),
     ];
     let on = switches.into_iter().filter(|it| it.0).map(|it| it.1);
-    let numbers = stable.iter().chain(&transfer).map(String::as_str);
+    let numbers = stable
+        .iter()
+        .chain(&transfer)
+        .chain(&delay)
+        .map(String::as_str);
     let words: String = numbers.chain(on).collect();
-    (!words.is_empty()).then(|| format!("options *{words}"))
+    (!words.is_empty()).then(|| format!("options {ids}{words}"))
 }
 
 /// The writes of a disk, and the newest report of each kind.

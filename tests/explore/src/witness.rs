@@ -7,7 +7,6 @@
 //! | No late call ends a grant | a leader asks for a grant only above all positions that it has sent |
 //! | Acknowledged is stored | the witness has a grant or a position for each entry for which a leader counts it |
 //! | No vote without the commits | no majority would vote for a server whose disk lacks a committed entry |
-//! | A server can be elected | a majority would vote for at least one server, if all restarted now |
 //! | The old leader is fenced | no command or read that is submitted after a dismissal succeeds |
 //! | Only one server is recovered | after a dismissal, only the same server can dismiss the witness again |
 //! | The other server can take over | the witness would vote for both servers, unless its position is from a time when a server was late |
@@ -24,13 +23,11 @@ use raftbare::NodeId;
 use crate::bounds::Bounds;
 
 mod dismissal;
-mod elections;
 mod flaw;
 mod leading;
 mod milestone;
 mod voter;
 
-pub(crate) use elections::{Elector, allows_takeover, guards_commits, is_available};
 pub use flaw::WitnessFlaw;
 pub use leading::Leading;
 pub use milestone::Milestone;

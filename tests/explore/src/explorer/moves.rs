@@ -7,8 +7,10 @@ use raftbare_sim::server::Payload;
 use super::{Explorer, Row};
 use crate::bounds::Crash;
 use crate::budget::{Budget, Trouble};
+use crate::elections::Elector;
+use crate::exception::Exception;
 use crate::step::{After, FENCED, Input, Local, Outcome};
-use crate::witness::{Elector, Part, WITNESS};
+use crate::witness::{Part, WITNESS};
 
 /// An interned input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -101,7 +103,7 @@ pub(super) struct Facts {
     /// The commit index and the last index, if the limit for the witnesses can change.
     limits: Option<(u8, u8)>,
     may_recover: bool,
-    /// The number of its [`Elector`], in a cluster with a witness.
+    /// The number of its [`Elector`].
     pub(super) elector: u32,
 }
 
@@ -136,11 +138,8 @@ impl Explorer {
         let (number, is_new) = self.locals.insert_full(local);
         if is_new {
             let local = &self.locals[number];
-            let elector = local
-                .part
-                .as_ref()
-                .map(|_| self.memo.electors.insert_full(Elector::of(local)).0);
-            let facts = self.facts_of(local, elector.map_or(0, number_from));
+            let (elector, _) = self.memo.electors.insert_full(Elector::of(local));
+            let facts = self.facts_of(local, number_from(elector));
             self.memo.facts.push(facts);
         }
         number_from(number)
@@ -153,9 +152,11 @@ impl Explorer {
             Some(Part::Server(leading)) if is_leader => Some(leading),
             _ => None,
         };
-        // A `Replica` never proposes its own removal, and takes no proposals while it finishes that of an earlier leader.
+        // A `Replica` takes no proposals while it finishes its own removal.
         let may_propose = is_leader && (leading.is_none() || node.config().contains(node.id()));
-        let removes_itself = leading.is_some() && !self.target_of(node).contains(&node.id());
+        let removes_itself = self.bounds.allows(Exception::LeaderRemovesItself)
+            && leading.is_some_and(|it| it.witness_may_be_ahead(node))
+            && !self.target_of(node).contains(&node.id());
         let indexes = [node.commit_index(), node.log().last_position().index];
         Facts {
             is_leader,

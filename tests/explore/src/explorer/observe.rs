@@ -1,12 +1,13 @@
-//! Memoized operations on inboxes, histories, and pairs of servers.
+//! Memoized operations on inboxes, histories, pairs of servers, and elections.
 
 use raftbare_sim::checker::Violation;
 
 use super::moves::number_from;
 use super::{Explorer, Row};
-use crate::properties;
+use crate::bounds::Bounds;
 use crate::step::{Local, is_dead};
 use crate::witness::Voter;
+use crate::{elections, properties};
 
 impl Explorer {
     /// Returns the inbox with one more message.
@@ -75,10 +76,29 @@ impl Explorer {
             }
             self.check_pair(local, row[2 * other])?;
         }
-        match self.bounds.has_witness {
-            true => self.check_elections(row),
-            false => Ok(()),
+        match self.bounds.forgets {
+            true => Ok(()),
+            false => self.check_elections(row),
         }
+    }
+
+    /// Checks the elections that could follow this state.
+    fn check_elections(&mut self, row: &Row) -> Result<(), Violation> {
+        let (count, history) = (self.bounds.disks.len(), row[self.width() - 2]);
+        let mut key = [history; Bounds::MAX_SERVERS + 1];
+        for place in 0..count {
+            key[place] = self.memo.facts[row[2 * place] as usize].elector;
+        }
+        if !self.memo.elections.contains(&key) {
+            let members = key[..count].iter();
+            let members: Vec<_> = members
+                .map(|&it| &self.memo.electors[it as usize])
+                .collect();
+            let committed = self.histories[history as usize].last_committed();
+            elections::check(&self.bounds, &members, committed)?;
+            self.memo.elections.insert(key);
+        }
+        Ok(())
     }
 
     fn history_with(&mut self, history: u32, local: u32) -> Result<u32, Violation> {

@@ -1,38 +1,13 @@
-//! The parts of a step that concern the whole of a cluster with a witness: elections, `recover`, and milestones.
+//! The parts of a step that concern the whole of a cluster with a witness: `recover` and milestones.
 
 use raftbare::{LogEntry, LogIndex, NodeId};
-use raftbare_sim::checker::Verdict;
 
 use super::moves::{Key, Label, number_from};
 use super::{Explorer, Row};
-use crate::bounds::Bounds;
 use crate::history::History;
-use crate::witness::{self, Milestone, Voter};
+use crate::witness::{Milestone, Voter};
 
 impl Explorer {
-    /// Checks the elections that could follow this state.
-    pub(super) fn check_elections(&mut self, row: &Row) -> Verdict {
-        let (count, history) = (self.bounds.disks.len(), row[self.width() - 2]);
-        let mut key = [history; Bounds::MAX_SERVERS + 1];
-        for place in 0..count {
-            key[place] = self.memo.facts[row[2 * place] as usize].elector;
-        }
-        if !self.memo.elections.contains(&key) {
-            let members = key[..count].iter();
-            let members: Vec<_> = members
-                .map(|&it| &self.memo.electors[it as usize])
-                .collect();
-            let committed = self.histories[history as usize].last_committed();
-            witness::guards_commits(&members, committed)?;
-            witness::is_available(&members)?;
-            if self.bounds.checks_takeover() {
-                witness::allows_takeover(&members)?;
-            }
-            self.memo.elections.insert(key);
-        }
-        Ok(())
-    }
-
     /// Records dismissals, the requests of clients after a dismissal, and grants. `row` is the state after the step.
     pub(super) fn record_step(&mut self, row: &mut Row, label: Label) {
         let alone = |local: u32| self.locals[local as usize].voter().and_then(Voter::alone);

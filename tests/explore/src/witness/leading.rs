@@ -84,6 +84,11 @@ impl Leading {
         }
     }
 
+    /// See [`Witnesses::may_be_ahead`].
+    pub(crate) fn witness_may_be_ahead(&self, node: &Node) -> bool {
+        self.witnesses.may_be_ahead(node)
+    }
+
     /// The state after a crash.
     pub(crate) fn restarted(&self) -> Self {
         Self {

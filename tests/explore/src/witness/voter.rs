@@ -70,7 +70,7 @@ impl Voter {
     }
 
     /// Asks a copy of the witness for its vote in the next term.
-    pub(super) fn would_vote_for(&self, from: NodeId, last_position: LogPosition) -> bool {
+    pub(crate) fn would_vote_for(&self, from: NodeId, last_position: LogPosition) -> bool {
         let term = self.stored.current_term.max(last_position.term);
         let header = MessageHeader {
             from,

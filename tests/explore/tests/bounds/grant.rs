@@ -15,7 +15,7 @@ use raftbare_explore::witness::WitnessFlaw;
 use crate::witness::is_long;
 
 /// A search that outgrows this fails as incomplete, before it exhausts the memory.
-const MAX_STATES: usize = 4_000_000;
+pub(crate) const MAX_STATES: usize = 4_000_000;
 
 const GRANT: Milestone = Milestone::Grant {
     witness: 3,
@@ -25,7 +25,11 @@ const REMOVE_SERVER: &[&[u64]] = &[&[1, 3]];
 const REPLACE_SERVER: &[&[u64]] = &[&[1, 3], &[1, 3, 4]];
 
 /// One term and one delayed message, unless `change` allows more.
-fn after(opening: Opening, targets: &[&[u64]], change: impl FnOnce(&mut Bounds)) -> Bounds {
+pub(crate) fn after(
+    opening: Opening,
+    targets: &[&[u64]],
+    change: impl FnOnce(&mut Bounds),
+) -> Bounds {
     let mut bounds = Bounds {
         opening: Some(opening),
         delayed: Some(1),
@@ -66,7 +70,7 @@ fn under_grant(configs: &[&str]) -> Vec<Milestone> {
 }
 
 #[track_caller]
-fn search(bounds: &Bounds, milestones: &[Milestone]) -> Report {
+pub(crate) fn search(bounds: &Bounds, milestones: &[Milestone]) -> Report {
     let report = Explorer::new(bounds.clone()).run(MAX_STATES, |_| {});
     let report = report.unwrap_or_else(|found| {
         let script = trace::script(bounds, &found.path);

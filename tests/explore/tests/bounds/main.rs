@@ -9,6 +9,7 @@ use raftbare_explore::step::Local;
 use raftbare_explore::trace;
 use raftbare_sim::script::Script;
 
+mod elections;
 mod grant;
 mod witness;
 
@@ -114,6 +115,11 @@ fn every_path_can_be_played_as_a_script() {
         Bounds {
             transfers: 2,
             timeouts: 1,
+            ..base.clone()
+        },
+        Bounds {
+            leads_last: ids(&[1, 2, 3]),
+            timeouts: 3,
             ..base.clone()
         },
         Bounds {
