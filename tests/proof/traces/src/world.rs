@@ -58,14 +58,25 @@ pub(crate) fn run(seed: u64, steps: usize, is_checked: bool) -> Result<Trace, Vi
             false => 0,
         },
     };
+    // In a quarter of the clusters, the servers have three election priorities.
+    let has_priorities = random.chance(250);
+    let campaign_delay = |id: NodeId| u8::from(has_priorities) * (id.get() % 3) as u8;
     if has_replicas {
         let mut manner = Manner::drawn(random);
         manner.options.node.asynchronous_storage = is_asynchronous;
-        let start = |id| ReplicaServer::<Vec<u8>>::new(id, manner.clone(), seed, None);
+        let start = |id| {
+            let mut manner = manner.clone();
+            manner.options.node.campaign_delay = campaign_delay(id);
+            ReplicaServer::<Vec<u8>>::new(id, manner, seed, None)
+        };
         world.run(start, steps, is_checked)
     } else {
         node_options.asynchronous_storage = is_asynchronous;
-        let start = |id| NodeServer::new(AsyncStorageServer::new(id, seed, node_options, None));
+        let start = |id| {
+            let mut options = node_options;
+            options.campaign_delay = campaign_delay(id);
+            NodeServer::new(AsyncStorageServer::new(id, seed, options, None))
+        };
         world.run(start, steps, is_checked)
     }
 }
