@@ -54,10 +54,16 @@ impl<M: StateMachine + Send> Node<M> {
         Ok(())
     }
 
-    /// Starts the queued backups and state transfers once the state is current, or fails them if apply is halted.
+    /// Starts the queued backups and state transfers once the state has caught up, or fails them if apply is halted.
     pub(super) fn start_exports(&mut self) {
         let (engine, replica) = (&self.engine, self.engine.replica());
-        let is_decided = engine.is_current() || engine.stall().is_some();
+        // After a restart, a database is ahead of the commit index until a new entry is committed, which can need the member
+        // that asks for the copy. Such a state has only committed entries, and a leader's log has all that follow.
+        let leads_ahead = replica.node().role().is_leader()
+            && engine.stall().is_none()
+            && engine.applied() > replica.applied().get();
+        let can_export = engine.is_current() || leads_ahead;
+        let is_decided = can_export || engine.stall().is_some();
         while let Some(export) = self.exports.pop_if(|_| is_decided) {
             let log = replica.node().log();
             match log.get_position_and_config(replica.applied()) {
@@ -67,7 +73,7 @@ impl<M: StateMachine + Send> Node<M> {
                     let error = io::Error::other("this node has diverged from the majority");
                     let _ = export.sender.send(Err(error));
                 }
-                Some((end, _)) if engine.is_current() => self.backend.export(engine, end, export),
+                Some((end, _)) if can_export => self.backend.export(engine, end, export),
                 _ => {
                     let error = io::Error::other("this node applies no commands: see its status");
                     let _ = export.sender.send(Err(error));

@@ -195,3 +195,25 @@ async fn the_file_of_a_young_node_is_refused_without_its_wal() {
     let stop = restore_unsealed(&copy, 1, cluster.path("new")).unwrap_err();
     assert_stop(&stop, StopKind::MissingData, 3, "copy-wal");
 }
+
+/// After a restart, the leader's database is ahead of the commit index that it knows, until the copy has arrived.
+#[tokio::test]
+async fn a_restarted_leader_sends_the_copy_that_its_majority_needs() {
+    let (cluster, [one, two, three]) = running().await;
+    two.shutdown().await.unwrap();
+    one.write(add("milk")).await.unwrap();
+    // Only the leader keeps its log, so the follower survives.
+    let id = if one.status().role.is_leader() { 3 } else { 1 };
+    compact(&cluster, &one, &[id]).await;
+    one.write(add("tea")).await.unwrap();
+    assert_eq!(names(&one).await, names(&three).await);
+    let (survivor, lost) = if id == 1 { (one, three) } else { (three, one) };
+    survivor.shutdown().await.unwrap();
+    lost.shutdown().await.unwrap();
+
+    let survivor: Node = start(&cluster, id).await;
+    let two: Node = start(&cluster, 2).await;
+    two.write(add("eggs")).await.unwrap();
+    assert_eq!(names(&two).await, "milk,tea,eggs");
+    assert_eq!(names(&survivor).await, "milk,tea,eggs");
+}
