@@ -20,9 +20,9 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// can end a grant below a commit. It also rests on the list that you [`set`](Self::set). A mistake in the other rows costs
 /// only availability.
 ///
-/// **Do not let a leader propose its own removal while a witness [`may_be_ahead`](Self::may_be_ahead):** after a crash, no
-/// server might get elected again. Transfer the leadership first, as
-/// [`Replica::remove_member`](crate::replica::Replica::remove_member) does.
+/// **While a witness [`may_be_ahead`](Self::may_be_ahead), change one voter at a time, and do not remove the leader:** after
+/// a crash, no server might get elected again. [`Replica::add_member`](crate::replica::Replica::add_member) and
+/// [`Replica::remove_member`](crate::replica::Replica::remove_member) keep these rules.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witnesses {
     /// Invariant: at most one row for each node ID.

@@ -21,11 +21,13 @@ pub enum Exception {
     /// The other nodes commit, and compact the log faster than a follower receives a snapshot.
     WritesOutpaceSnapshot,
     /// Each voter with the newest log of the majority has `never_leads`.
-    NewestLogNeverLeads,
+    WinnerNeverLeads,
     /// A node holds more commands than its `max_log`, which was lowered, so it cannot take the leader's next entry.
     LogAboveLimit,
-    /// The witness refuses its vote to the servers with the newest log of the majority, because it stands in for them.
-    WitnessAhead,
+    /// The witness refuses its vote to all servers of the majority, because it has stood in for them.
+    WitnessIsAhead,
+    /// The witness votes only for the holder of its grant, and another server of the majority has a newer log.
+    GrantHolderIsBehind,
 }
 
 /// Returns the configurations that are in force or can come into force: the committed one, and the later ones in any log.

@@ -226,7 +226,7 @@ impl<I: Integration> Simulation<I> {
             self.nodes().partition(|node| self.is_outside(node.id()));
         let has_leader = healed.iter().any(|node| node.role().is_leader());
         if !has_leader && with_newest_log(&healed).all(|node| node.options().never_leads) {
-            return Some(Exception::NewestLogNeverLeads);
+            return Some(Exception::WinnerNeverLeads);
         }
         if self.majority.as_ref()?.was_led_from_outside {
             return Some(Exception::LeaderOutsideMajority);

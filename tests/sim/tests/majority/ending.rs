@@ -35,7 +35,7 @@ impl Site {
         self.check(&majority)
     }
 
-    /// Heals these nodes, and waits for a write at each.
+    /// Heals these nodes, and waits for a write at each. After an exception, it ends that condition and waits again.
     pub(crate) fn check(&mut self, majority: &[u64]) -> Outcome {
         self.heal(majority);
         if self.writes_at(majority) {
@@ -50,6 +50,14 @@ impl Site {
             }
             Some(exception @ Exception::MembershipChanged) => {
                 self.check_random_majority().map(|_| Some(exception))
+            }
+            Some(exception @ (Exception::WitnessIsAhead | Exception::GrantHolderIsBehind)) => {
+                let all = self.ids();
+                self.heal(&all);
+                let is_cured = self.writes_at(&all);
+                is_cured
+                    .then_some(Some(exception))
+                    .ok_or_else(|| self.describe(&all))
             }
             Some(exception) => Ok(Some(exception)),
             None => Err(self.describe(majority)),
@@ -124,7 +132,12 @@ impl Site {
         let is_refused = majority.contains(&WITNESS)
             && !leader.is_some_and(|id| majority.contains(&id))
             && with_newest_log(&healed).all(|node| self.is_witness_ahead_of(node));
-        is_refused.then_some(Exception::WitnessAhead)
+        let exception = if healed.iter().all(|node| self.is_witness_ahead_of(node)) {
+            Exception::WitnessIsAhead
+        } else {
+            Exception::GrantHolderIsBehind
+        };
+        is_refused.then_some(exception)
     }
 
     /// A write succeeds even at a node that lags, because the leader answers it.

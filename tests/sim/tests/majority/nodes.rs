@@ -99,7 +99,7 @@ fn a_node_that_leads_last_commits_where_one_that_never_leads_does_not() {
                     tune(&mut options.node);
                 }
             });
-            run(world, 300, LIMIT_US).unwrap() == Some(Exception::NewestLogNeverLeads)
+            run(world, 300, LIMIT_US).unwrap() == Some(Exception::WinnerNeverLeads)
         };
         (0..50).filter(is_stuck).count()
     };
