@@ -1,13 +1,15 @@
-//! Encodes results: values in the codec's format, with fixed-width integers between them. Imports nothing else of this
-//! crate.
+//! Encodes results: values in the codec's format, with fixed-width integers between them. May import `codes`.
 //!
 //! Integers are little-endian `u64`s, and codes are single bytes. `js/src/wire.ts` reads the results.
 
+use crate::codes::{
+    ActionKind, EventKind, NodeSwitch, ReadStatusKind, RoleCode, StepDownCode, TransferOutcomeCode,
+};
 use alloc::vec::Vec;
 use raftbare::codec::{self, Limits};
 use raftbare::{
-    Action, Actions, ClusterConfig, CommitStatus, Event, Log, LogEntries, LogPosition, Message,
-    NodeOptions, ReadStatus, Role, StableLeadership, StepDown, TransferOutcome,
+    Action, Actions, ClusterConfig, Event, Log, LogEntries, LogPosition, Message, NodeOptions,
+    ReadStatus, Role, StableLeadership, StepDown, TransferOutcome,
 };
 
 /// No limits for bytes from the JavaScript side, which checks their length itself.
@@ -84,24 +86,24 @@ impl Put for Vec<u8> {
 
     fn action(&mut self, action: &Action) {
         match action {
-            Action::SetElectionTimeout => self.byte(0),
-            Action::SaveCurrentTerm => self.byte(1),
-            Action::SaveVotedFor => self.byte(2),
+            Action::SetElectionTimeout => self.byte(ActionKind::SetElectionTimeout as u8),
+            Action::SaveCurrentTerm => self.byte(ActionKind::SaveCurrentTerm as u8),
+            Action::SaveVotedFor => self.byte(ActionKind::SaveVotedFor as u8),
             Action::BroadcastMessage(message) => {
-                self.byte(3);
+                self.byte(ActionKind::BroadcastMessage as u8);
                 self.message(message);
             }
             Action::AppendLogEntries(entries) => {
-                self.byte(4);
+                self.byte(ActionKind::AppendLogEntries as u8);
                 self.entries(entries);
             }
             Action::SendMessage(to, message) => {
-                self.byte(5);
+                self.byte(ActionKind::SendMessage as u8);
                 self.number(to.get());
                 self.message(message);
             }
             Action::InstallSnapshot(to) => {
-                self.byte(6);
+                self.byte(ActionKind::InstallSnapshot as u8);
                 self.number(to.get());
             }
         }
@@ -109,67 +111,53 @@ impl Put for Vec<u8> {
 
     // Reads the fields, because iterating would consume the actions, and cloning them costs a kilobyte of code.
     fn actions(&mut self, actions: &Actions) {
-        for (is_set, byte) in [
-            (actions.set_election_timeout, 0),
-            (actions.save_current_term, 1),
-            (actions.save_voted_for, 2),
+        for (is_set, kind) in [
+            (actions.set_election_timeout, ActionKind::SetElectionTimeout),
+            (actions.save_current_term, ActionKind::SaveCurrentTerm),
+            (actions.save_voted_for, ActionKind::SaveVotedFor),
         ] {
             if is_set {
-                self.byte(byte);
+                self.byte(kind as u8);
             }
         }
         if let Some(message) = &actions.broadcast_message {
-            self.byte(3);
+            self.byte(ActionKind::BroadcastMessage as u8);
             self.message(message);
         }
         if let Some(entries) = &actions.append_log_entries {
-            self.byte(4);
+            self.byte(ActionKind::AppendLogEntries as u8);
             self.entries(entries);
         }
         for (to, message) in &actions.send_messages {
-            self.byte(5);
+            self.byte(ActionKind::SendMessage as u8);
             self.number(to.get());
             self.message(message);
         }
         for to in &actions.install_snapshots {
-            self.byte(6);
+            self.byte(ActionKind::InstallSnapshot as u8);
             self.number(to.get());
         }
     }
 
     fn end_of_actions(&mut self) {
-        self.byte(7);
+        self.byte(ActionKind::End as u8);
     }
 }
 
 /// Returns the code of a role.
-pub(crate) const fn role(role: Role) -> u8 {
-    match role {
-        Role::Follower => 0,
-        Role::Candidate => 1,
-        Role::Leader => 2,
-    }
-}
-
-/// Returns the code of a commit status.
-pub(crate) const fn commit_status(status: CommitStatus) -> u8 {
-    match status {
-        CommitStatus::InProgress => 0,
-        CommitStatus::Committed => 1,
-        CommitStatus::Rejected => 2,
-        CommitStatus::Unknown => 3,
-    }
+pub(crate) fn role(role: Role) -> u8 {
+    RoleCode::from(role) as u8
 }
 
 /// Writes the status of a read: a code, and the index if the read is ready.
 pub(crate) fn read_status(status: ReadStatus, result: &mut Vec<u8>) {
     match status {
-        ReadStatus::Pending => result.byte(0),
+        ReadStatus::Pending => result.byte(ReadStatusKind::Pending as u8),
         ReadStatus::Ready(index) => {
-            result.byte(1);
+            result.byte(ReadStatusKind::Ready as u8);
             result.number(index.get());
         }
-        ReadStatus::Lost => result.byte(2),
+        ReadStatus::Lost => result.byte(ReadStatusKind::Lost as u8),
     }
 }
 
@@ -182,21 +170,21 @@ pub(crate) fn decode_log(bytes: &[u8], config_len: usize) -> Option<Log> {
 }
 
 /// Decodes the options of a node. `silent_timeouts` is 0 without stable leadership. `switches` has one bit for each
-/// switch, lowest first, in the order of `js/src/options.ts`.
+/// [`NodeSwitch`].
 pub(crate) fn node_options(
     silent_timeouts: u8,
     switches: u8,
     transfer_timeouts: u8,
 ) -> NodeOptions {
-    let is_on = |bit: u8| switches & bit != 0;
+    let is_on = |switch: NodeSwitch| switches & (1 << switch as u8) != 0;
     let mut options = NodeOptions::default();
     options.stable_leadership =
         (silent_timeouts > 0).then_some(StableLeadership { silent_timeouts });
     options.transfer_timeouts = transfer_timeouts;
-    options.never_leads = is_on(1);
-    options.refuses_lost_tail = is_on(2);
-    options.asynchronous_storage = is_on(4);
-    options.events = is_on(8);
+    options.never_leads = is_on(NodeSwitch::NeverLeads);
+    options.refuses_lost_tail = is_on(NodeSwitch::RefusesLostTail);
+    options.asynchronous_storage = is_on(NodeSwitch::AsynchronousStorage);
+    options.events = is_on(NodeSwitch::Events);
     options
 }
 
@@ -204,59 +192,69 @@ pub(crate) fn node_options(
 #[cfg(feature = "simulator")]
 pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 3] {
     let stable = options.stable_leadership;
-    let switches = [
-        options.never_leads,
-        options.refuses_lost_tail,
-        options.asynchronous_storage,
-        options.events,
-    ];
-    let bits = switches.into_iter().zip(0..);
+    let bit = |switch: NodeSwitch, is_on: bool| u8::from(is_on) << switch as u8;
+    let switches = bit(NodeSwitch::NeverLeads, options.never_leads)
+        | bit(NodeSwitch::RefusesLostTail, options.refuses_lost_tail)
+        | bit(
+            NodeSwitch::AsynchronousStorage,
+            options.asynchronous_storage,
+        )
+        | bit(NodeSwitch::Events, options.events);
     [
         stable.map_or(0, |stable| stable.silent_timeouts),
-        bits.fold(0, |bits, (is_on, at)| bits | u8::from(is_on) << at),
+        switches,
         options.transfer_timeouts,
     ]
 }
 
-/// Writes an event. Without an event, or with one that JavaScript does not know, writes that there is no event.
+/// Writes an event, or that there is none.
+// These enums are not exhaustive, so only this lint finds a variant that has no code.
+#[deny(clippy::wildcard_enum_match_arm)]
 pub(crate) fn event(event: Option<Event>, result: &mut Vec<u8>) {
+    let Some(event) = event else {
+        return result.byte(EventKind::None as u8);
+    };
     match event {
-        Some(Event::BecameLeader(term)) => {
-            result.byte(1);
+        Event::BecameLeader(term) => {
+            result.byte(EventKind::BecameLeader as u8);
             result.number(term.get());
         }
-        Some(Event::SteppedDown(term, reason)) => {
-            result.byte(2);
+        Event::SteppedDown(term, reason) => {
+            result.byte(EventKind::SteppedDown as u8);
             result.number(term.get());
-            result.byte(match reason {
-                StepDown::Removed => 1,
-                StepDown::Silence => 2,
-                StepDown::StorageStalled => 3,
-                _ => 0,
-            });
+            let code = match reason {
+                StepDown::HigherTerm => StepDownCode::HigherTerm,
+                StepDown::Removed => StepDownCode::Removed,
+                StepDown::Silence => StepDownCode::Silence,
+                StepDown::StorageStalled => StepDownCode::StorageStalled,
+                _ => StepDownCode::HigherTerm,
+            };
+            result.byte(code as u8);
         }
-        Some(Event::ConfigCommitted(position)) => {
-            result.byte(3);
+        Event::ConfigCommitted(position) => {
+            result.byte(EventKind::ConfigCommitted as u8);
             result.position(position);
         }
-        Some(Event::SnapshotWanted(id)) => {
-            result.byte(4);
+        Event::SnapshotWanted(id) => {
+            result.byte(EventKind::SnapshotWanted as u8);
             result.number(id.get());
         }
-        Some(Event::FollowerLostTail(id)) => {
-            result.byte(5);
+        Event::FollowerLostTail(id) => {
+            result.byte(EventKind::FollowerLostTail as u8);
             result.number(id.get());
         }
-        Some(Event::TransferEnded(target, outcome)) => {
-            result.byte(6);
+        Event::TransferEnded(target, outcome) => {
+            result.byte(EventKind::TransferEnded as u8);
             result.number(target.get());
-            result.byte(match outcome {
-                TransferOutcome::Done => 0,
-                TransferOutcome::TimedOut => 1,
-                TransferOutcome::Aborted => 2,
-                _ => 3,
-            });
+            let code = match outcome {
+                TransferOutcome::Done => TransferOutcomeCode::Done,
+                TransferOutcome::TimedOut => TransferOutcomeCode::TimedOut,
+                TransferOutcome::Aborted => TransferOutcomeCode::Aborted,
+                TransferOutcome::LeadershipLost => TransferOutcomeCode::LeadershipLost,
+                _ => TransferOutcomeCode::LeadershipLost,
+            };
+            result.byte(code as u8);
         }
-        _ => result.byte(0),
+        _ => result.byte(EventKind::None as u8),
     }
 }

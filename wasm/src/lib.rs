@@ -8,6 +8,9 @@
 //! This crate never calls JavaScript: an exception in the middle of a method would leave the object borrowed forever.
 //! So TypeScript checks and encodes the arguments first, and then calls.
 //!
+//! Each list of codes is a `#[wasm_bindgen]` enum. `js/scripts/boundary.mjs` generates a table of its variants, so
+//! TypeScript knows them only by name, and does not compile until it handles a new variant.
+//!
 //! Features: `wasm-bindgen` exports the class, `simulator` also exports the simulator, `service` exports a node with a
 //! state machine in JavaScript, and `messages` adds panic messages.
 #![cfg_attr(target_arch = "wasm32", no_std)]
@@ -33,6 +36,8 @@ mod buffer;
 #[cfg(feature = "wasm-bindgen")]
 mod bytes;
 
+#[cfg(feature = "wasm-bindgen")]
+pub mod codes;
 #[cfg(feature = "wasm-bindgen")]
 pub mod node;
 #[cfg(target_arch = "wasm32")]

@@ -1,15 +1,14 @@
 //! [`RawNode`]: [`raftbare::Node`] for JavaScript.
 //!
-//! This module may import `buffer` and `bytes`.
+//! This module may import `buffer`, `bytes` and `codes`.
 //!
 //! Bytes pass through a buffer of the node. JavaScript reserves space, writes an argument there and calls a method. If
 //! the method returns an address, the result is there until the next call. `false` means that the bytes are invalid and
 //! that nothing has changed. This should never happen, because TypeScript has checked them before.
 
 use crate::buffer::Buffer;
-use crate::bytes::{
-    LIMITS, Put, commit_status, decode_log, event, node_options, read_status, role,
-};
+use crate::bytes::{LIMITS, Put, decode_log, event, node_options, read_status, role};
+use crate::codes::CommitStatusCode;
 use alloc::vec::Vec;
 use raftbare::codec::{decode_config, decode_message};
 use raftbare::{ClusterConfig, LogIndex, LogPosition, Node, NodeId, ReadToken, Term};
@@ -236,8 +235,8 @@ impl RawNode {
     /// [`Node::get_commit_status`].
     #[wasm_bindgen(js_name = getCommitStatus)]
     #[must_use]
-    pub fn get_commit_status(&self, term: u64, index: u64) -> u8 {
-        commit_status(self.node.get_commit_status(position(term, index)))
+    pub fn get_commit_status(&self, term: u64, index: u64) -> CommitStatusCode {
+        self.node.get_commit_status(position(term, index)).into()
     }
 
     /// [`Node::read_status`].

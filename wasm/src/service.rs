@@ -26,6 +26,7 @@ mod status;
 mod versions;
 
 use disk::Payload;
+use items::{Outcome, StartCode};
 use machine::Machine;
 use member::{Member, outcome};
 use start::{Rows, StartError, StartMode};
@@ -66,8 +67,7 @@ impl RawService {
     /// Without an initial cluster, the membership is dynamic, and JavaScript manages it. The node then keeps the ID in
     /// its store, and uses `id` only if the store is empty. With `is_alone`, the node makes itself the only member.
     ///
-    /// Returns 0 on success, the ID of the store's owner if that is another node, -1 if the store is damaged, and -2 if
-    /// a newer version has written it.
+    /// Returns the ID of the store's owner if that is another node, and otherwise a negated `StartCode`.
     pub fn start(&mut self, id: f64, seed: u64, store: u64, version: u32, is_alone: bool) -> f64 {
         let rows = core::mem::take(&mut self.rows);
         let mode = match read_ids(self.buffer.argument()) {
@@ -75,13 +75,16 @@ impl RawService {
             _ if is_alone => StartMode::Alone,
             _ => StartMode::Dynamic,
         };
-        match Member::start(id as u64, rows, (seed, store), mode, version) {
-            Ok(member) => self.member = Some(member),
+        let code = match Member::start(id as u64, rows, (seed, store), mode, version) {
+            Ok(member) => {
+                self.member = Some(member);
+                StartCode::Started
+            }
             Err(StartError::OtherNode(id)) => return id as f64,
-            Err(StartError::Damaged) => return -1.0,
-            Err(StartError::NewerFormat) => return -2.0,
-        }
-        0.0
+            Err(StartError::Damaged) => StartCode::Damaged,
+            Err(StartError::NewerFormat) => StartCode::NewerFormat,
+        };
+        -f64::from(code as u8)
     }
 
     /// Handles the packet in the buffer.
@@ -205,7 +208,7 @@ impl RawService {
         match self.member.as_mut().map(|it| it.request(begin)) {
             Some(Ok(id)) => id as f64,
             Some(Err(error)) => -(outcome(&error) as u8 as f64),
-            None => 0.0,
+            None => -f64::from(Outcome::TimedOut as u8),
         }
     }
 }

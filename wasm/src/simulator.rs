@@ -1,8 +1,9 @@
 //! Thin JavaScript bindings for the simulator and the checker of [`raftbare_sim`].
 //!
-//! This module may import `buffer`, `bytes` and [`node`](crate::node), but not `service`.
+//! This module may import `buffer`, `bytes`, `codes` and [`node`](crate::node), but not `service`.
 
 mod checker;
+pub mod codes;
 mod event;
 mod notation;
 mod options;

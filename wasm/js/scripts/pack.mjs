@@ -11,6 +11,7 @@ import { createRequire } from "node:module";
 import { dirname, join, toNamespacedPath } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
+import { generateBoundary } from "./boundary.mjs";
 
 const js = dirname(dirname(fileURLToPath(import.meta.url)));
 const root = dirname(dirname(js));
@@ -88,6 +89,7 @@ async function optimise([name, passes]) {
 }
 
 await Promise.all(Object.entries(PASSES).map(optimise));
+generateBoundary(wasm);
 
 for (const name of ["raftbare", "service", "simulator"]) {
   const base64 = readFileSync(join(wasm, `${name}_bg.wasm`)).toString("base64");
@@ -102,7 +104,7 @@ await run("typescript", "tsc", "--project", js);
 cpSync(join(js, "dist"), join(target, "dist"), { recursive: true });
 for (const file of readdirSync(wasm)) {
   const isInlinedOnly = file === "service_bg.wasm";
-  if (file.endsWith(".js") || (file.endsWith("_bg.wasm") && !isInlinedOnly))
+  if (file.endsWith(".js") || file === "classes.d.ts" || (file.endsWith("_bg.wasm") && !isInlinedOnly))
     cpSync(join(wasm, file), join(target, "dist/wasm", file));
 }
 cpSync(join(js, "src"), join(target, "src"), {

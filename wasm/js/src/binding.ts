@@ -1,38 +1,8 @@
-/**
- * The private class of the WebAssembly module; see `wasm/src/node.rs`. Where a method returns bytes, its result is
- * their address.
- */
-export interface RawNode {
-  free(): void;
-  reserve(length: number): number;
-  restart(currentTerm: bigint, hasVoted: boolean, vote: bigint, configLength: number): boolean;
-  createCluster(): number;
-  proposeConfig(): number;
-  proposeCommand(): number;
-  handleMessage(): boolean;
-  handleElectionTimeout(): void;
-  handleSnapshotInstalled(term: bigint, index: bigint): boolean;
-  setOptions(silentTimeouts: number, switches: number, transferTimeouts: number): void;
-  handleLogPersisted(term: bigint, index: bigint): void;
-  handleHardStatePersisted(term: bigint, hasVoted: boolean, vote: bigint): void;
-  transferLeadership(target: bigint): boolean;
-  abortTransfer(): boolean;
-  nextEvent(): number;
-  heartbeat(): boolean;
-  readIndex(): object | undefined;
-  drain(limit: number): number;
-  state(): number;
-  member(id: bigint): number;
-  log(): number;
-  config(): number;
-  actions(): number;
-  getCommitStatus(term: bigint, index: bigint): number;
-  readStatus(read: never): number;
-}
+import type { RawNode } from "./wasm/classes.js";
 
 /** An instantiated module. */
 export interface Binding {
-  readonly RawNode: new (id: bigint) => RawNode;
+  readonly RawNode: typeof RawNode;
   readonly memory: { readonly buffer: ArrayBuffer };
 }
 

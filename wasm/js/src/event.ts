@@ -1,4 +1,6 @@
+import { assertNever } from "./check.js";
 import type { LogPosition } from "./position.js";
+import { EventKind, StepDownCode, TransferOutcomeCode } from "./wasm/codes.js";
 import type { Wire } from "./wire.js";
 
 /**
@@ -28,25 +30,24 @@ export type NodeEvent =
   | { readonly type: "followerLostTail"; readonly node: bigint }
   | { readonly type: "transferEnded"; readonly target: bigint; readonly outcome: TransferOutcome };
 
-const REASONS: readonly StepDown[] = ["higher-term", "removed", "silence", "storage-stalled"];
-const OUTCOMES: readonly TransferOutcome[] = ["done", "timed-out", "aborted", "leadership-lost"];
-
-/** Reads an event, or undefined. */
+/** @internal Reads an event, or undefined. */
 export function readEvent(wire: Wire): NodeEvent | undefined {
-  switch (wire.byte()) {
-    case 1:
-      return { type: "becameLeader", term: wire.integer() };
-    case 2:
-      return { type: "steppedDown", term: wire.integer(), reason: wire.word(REASONS) };
-    case 3:
-      return { type: "configCommitted", position: wire.position() };
-    case 4:
-      return { type: "snapshotWanted", node: wire.integer() };
-    case 5:
-      return { type: "followerLostTail", node: wire.integer() };
-    case 6:
-      return { type: "transferEnded", target: wire.integer(), outcome: wire.word(OUTCOMES) };
-    default:
+  const type = wire.word(EventKind);
+  switch (type) {
+    case "becameLeader":
+      return { type, term: wire.integer() };
+    case "steppedDown":
+      return { type, term: wire.integer(), reason: wire.word(StepDownCode) };
+    case "configCommitted":
+      return { type, position: wire.position() };
+    case "snapshotWanted":
+    case "followerLostTail":
+      return { type, node: wire.integer() };
+    case "transferEnded":
+      return { type, target: wire.integer(), outcome: wire.word(TransferOutcomeCode) };
+    case "none":
       return undefined;
+    default:
+      return assertNever(type);
   }
 }

@@ -12,8 +12,9 @@ import { NodeHandle, checkStored } from "./node-handle.js";
 import { type LogPosition, checkPosition } from "./position.js";
 import { type ReadToken, makeToken, rawToken } from "./read.js";
 import { plain, show } from "./show.js";
-import { COMMIT_STATUSES, type CommitStatus, type NodeJson, ROLES, type ReadStatus, type Role } from "./status.js";
+import type { CommitStatus, NodeJson, ReadStatus, Role } from "./status.js";
 import { warnOnce } from "./warn.js";
+import { CommitStatusCode, ReadStatusKind, RoleCode } from "./wasm/codes.js";
 
 /** @internal Returns the handle of a node, for the simulator. */
 export let handleOf: (node: Node) => NodeHandle;
@@ -297,8 +298,8 @@ export class Node {
     const read = rawToken(token);
     if (read === undefined) throw new TypeError(`token must be a ReadToken, got ${describe(token)}`);
     const handle = this.#live();
-    const wire = handle.at(handle.raw.readStatus(read as never));
-    const type = wire.word(["pending", "ready", "lost"] as const);
+    const wire = handle.at(handle.raw.readStatus(read));
+    const type = wire.word(ReadStatusKind);
     return type === "ready" ? { type, index: wire.integer() } : { type };
   }
 
@@ -339,7 +340,7 @@ export class Node {
     const wire = handle.at(handle.raw.state());
     return {
       id: wire.integer(),
-      role: wire.word(ROLES),
+      role: wire.word(RoleCode),
       currentTerm: wire.integer(),
       votedFor: wire.optional(),
       leaderId: wire.optional(),
@@ -443,7 +444,7 @@ export class Node {
    */
   getCommitStatus(position: LogPosition): CommitStatus {
     const { term, index } = checkPosition(position, "position");
-    return COMMIT_STATUSES[this.#live().raw.getCommitStatus(term, index)]!;
+    return CommitStatusCode[this.#live().raw.getCommitStatus(term, index)]!;
   }
 
   /** The node in the notation: `1 leader t1 vote 1 commit 2 snapshot {} log 0/0[config({1}) term(1)]`. */

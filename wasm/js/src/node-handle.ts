@@ -1,7 +1,8 @@
-import { type Binding, type RawNode, put } from "./binding.js";
+import { type Binding, put } from "./binding.js";
 import { u64 } from "./check.js";
 import { Writer } from "./codec/writer.js";
 import { type Log, checkLog } from "./log.js";
+import type { RawNode } from "./wasm/classes.js";
 import { Wire } from "./wire.js";
 
 /** A node in the WebAssembly module, with helpers for passing arguments and reading results. */

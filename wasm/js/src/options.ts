@@ -1,5 +1,6 @@
 import { boolean, count, object } from "./check.js";
 import { warnOfUnknown } from "./warn.js";
+import { NodeSwitch } from "./wasm/codes.js";
 
 /**
  * Optional extensions to the basic algorithm. All are off by default. See {@link RaftNode.setOptions}.
@@ -31,7 +32,7 @@ export interface NodeOptions {
   readonly events?: boolean | undefined;
 }
 
-const SWITCHES = ["neverLeads", "refusesLostTail", "asynchronousStorage", "events"] as const;
+const SWITCHES: readonly (keyof NodeOptions)[] = NodeSwitch;
 
 /** Encodes the options for the module: `silentTimeouts` (0 if off), the switches as bits, and `transferTimeouts`. */
 export function rawOptions(options: NodeOptions): [silentTimeouts: number, switches: number, transferTimeouts: number] {

@@ -1,9 +1,10 @@
 import { show } from "./show.js";
+import type { RawReadToken } from "./wasm/classes.js";
 
 /** @internal Wraps a token that the module has returned. */
-export let makeToken: (raw: object) => ReadToken;
+export let makeToken: (raw: RawReadToken) => ReadToken;
 /** @internal Unwraps a token. Returns `undefined` for any other value. */
-export let rawToken: (token: unknown) => object | undefined;
+export let rawToken: (token: unknown) => RawReadToken | undefined;
 
 /**
  * A read that {@link RaftNode.readIndex} has begun. It belongs to this process: it cannot be stored or sent.
@@ -13,9 +14,9 @@ export let rawToken: (token: unknown) => object | undefined;
  * ```
  */
 export class ReadToken {
-  readonly #raw: object;
+  readonly #raw: RawReadToken;
 
-  private constructor(raw: object) {
+  private constructor(raw: RawReadToken) {
     this.#raw = raw;
   }
 

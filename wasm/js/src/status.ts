@@ -53,8 +53,3 @@ export interface NodeJson {
   /** The log in the notation: `snapshot {} log 0/0[config({1,2}) term(1)]`. */
   readonly log: string;
 }
-
-/** @internal The roles, in the order of their codes in the module. */
-export const ROLES: readonly Role[] = ["follower", "candidate", "leader"];
-/** @internal */
-export const COMMIT_STATUSES: readonly CommitStatus[] = ["in-progress", "committed", "rejected", "unknown"];

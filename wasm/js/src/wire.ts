@@ -1,8 +1,10 @@
 import type { Action } from "./action.js";
 import type { Binding } from "./binding.js";
+import { assertNever } from "./check.js";
 import { NO_LIMITS, Reader } from "./codec/reader.js";
 import { LogPosition } from "./position.js";
 import { Log } from "./log.js";
+import { ActionKind } from "./wasm/codes.js";
 
 /**
  * Reads a result of the module: values in the codec's format, with fixed-width integers between them. See
@@ -25,7 +27,7 @@ export class Wire extends Reader {
     return (this.byte() | (this.byte() << 8) | (this.byte() << 16) | (this.byte() << 24)) >>> 0;
   }
 
-  /** Reads a one-byte code, and returns the element of `words` at that index. */
+  /** Reads a one-byte code, and returns its name in a table of `wasm/codes.js`. */
   word<T>(words: readonly T[]): T {
     return words[this.byte()]!;
   }
@@ -70,23 +72,24 @@ export class Wire extends Reader {
 
   /** One action; `undefined` at the end of a list. */
   action(): Action | undefined {
-    switch (this.byte()) {
-      case 0:
-        return { type: "setElectionTimeout" };
-      case 1:
-        return { type: "saveCurrentTerm" };
-      case 2:
-        return { type: "saveVotedFor" };
-      case 3:
-        return { type: "broadcastMessage", message: this.message() };
-      case 4:
-        return { type: "appendLogEntries", entries: this.entries() };
-      case 5:
-        return { type: "sendMessage", to: this.integer(), message: this.message() };
-      case 6:
-        return { type: "installSnapshot", to: this.integer() };
-      default:
+    const type = this.word(ActionKind);
+    switch (type) {
+      case "setElectionTimeout":
+      case "saveCurrentTerm":
+      case "saveVotedFor":
+        return { type };
+      case "broadcastMessage":
+        return { type, message: this.message() };
+      case "appendLogEntries":
+        return { type, entries: this.entries() };
+      case "sendMessage":
+        return { type, to: this.integer(), message: this.message() };
+      case "installSnapshot":
+        return { type, to: this.integer() };
+      case "end":
         return undefined;
+      default:
+        return assertNever(type);
     }
   }
 }

@@ -2,60 +2,78 @@
 //!
 //! Numbers are little-endian `f64`s, so JavaScript reads them without a `BigInt`. `js/src/service/items.ts` reads the
 //! items.
+//!
+//! The codes of the service have explicit numbers only because `tests/released/javascript` runs the TypeScript of
+//! earlier releases on this module. Give a new variant the next number.
+#![allow(unreachable_pub, reason = "wasm-bindgen exports only public enums")]
 
 use alloc::vec::Vec;
 
+use wasm_bindgen::prelude::wasm_bindgen;
+
 /// The kind of an item, which is its first byte.
+#[wasm_bindgen(js_name = ItemKind)]
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Kind {
-    End,
+pub enum Kind {
+    End = 0,
     /// Send a packet: the receiver's ID, bytes.
-    Send,
+    Send = 1,
     /// Apply a command: index, cluster time, the finalized version or 0, bytes.
-    Apply,
+    Apply = 2,
     /// Replace the state by these bytes.
-    Load,
+    Load = 3,
     /// A request has completed: its ID, an [`Outcome`], and the index that must be applied before it resolves.
-    Answer,
+    Answer = 4,
     /// Store the changes that follow a flag. If the flag is 1, they are a batch: call `stored` afterwards.
-    Store,
+    Store = 5,
     /// Store bytes under a key.
-    Put,
+    Put = 6,
     /// Remove an inclusive range of keys.
-    Remove,
+    Remove = 7,
     /// Call `save` with the state immediately.
-    Save,
+    Save = 8,
     /// The node has stopped, for a [`Reason`]. A version or 0 follows.
-    Stop,
+    Stop = 9,
     /// The applied index.
-    Applied,
+    Applied = 10,
     /// The node is shutting down, and the cluster no longer needs it.
-    MayStop,
+    MayStop = 11,
     /// The cluster has finalized this version.
-    Agreed,
+    Agreed = 12,
 }
 
 /// The outcome of a request.
+#[wasm_bindgen(js_name = OutcomeCode)]
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Outcome {
-    Done,
-    TimedOut,
-    TooLong,
-    Busy,
-    NeedsVersion,
-    Outdated,
-    UnknownSession,
+pub enum Outcome {
+    Done = 0,
+    TimedOut = 1,
+    TooLong = 2,
+    Busy = 3,
+    NeedsVersion = 4,
+    Outdated = 5,
+    UnknownSession = 6,
 }
 
 /// Why a node has stopped.
+#[wasm_bindgen(js_name = StopReasonCode)]
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Reason {
+pub enum Reason {
     /// The log or a snapshot cannot be read.
-    Unreadable,
+    Unreadable = 0,
     /// The cluster knows this node by another store ID.
-    OtherStore,
+    OtherStore = 1,
     /// The data was written with `needsVersion`, which this application lacks.
-    Newer,
+    Newer = 2,
+}
+
+/// The outcome of a start, unless the store belongs to another node.
+#[wasm_bindgen]
+#[derive(Debug, Clone, Copy)]
+pub enum StartCode {
+    Started = 0,
+    Damaged = 1,
+    NewerFormat = 2,
 }
 
 /// Appends items to a result.

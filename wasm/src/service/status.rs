@@ -1,36 +1,48 @@
-//! The status of a node, as bytes for JavaScript.
+//! The status of a node, as bytes for JavaScript. `items` says why the codes have explicit numbers.
+#![allow(unreachable_pub, reason = "wasm-bindgen exports only public enums")]
 
 use alloc::vec::Vec;
 
 use raftbare::replica::Problem;
 use raftbare::{NodeId, Role};
+use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::bootstrap::PeerState;
 use super::items::Items;
 use super::member::Member;
 
-/// The problems that a status can list, in the order of `js/src/service/status.ts`. Each has an argument: a node ID, a
-/// version, an index, or 0.
+/// The code of a [`Role`].
+#[wasm_bindgen]
 #[derive(Debug, Clone, Copy)]
-enum ProblemCode {
-    /// Also the fallback for a problem that has no code of its own.
-    MemberTakesNothing,
-    StoreStalled,
-    NoLeader,
-    MemberSilent,
-    MemberLostData,
+pub enum MemberRole {
+    Follower = 0,
+    Candidate = 1,
+    Leader = 2,
+}
+
+/// The problems that a status can list. Each has an argument: a node ID, a version, an index, or 0.
+#[wasm_bindgen]
+#[derive(Debug, Clone, Copy)]
+pub enum ProblemCode {
+    MemberTakesNothing = 0,
+    StoreStalled = 1,
+    NoLeader = 2,
+    MemberSilent = 3,
+    MemberLostData = 4,
     /// An initial node has not responded yet, so there is no cluster.
-    FirstNodeMissing,
+    FirstNodeMissing = 5,
     /// An initial node is configured with another initial cluster.
-    OtherFirstNodes,
-    OtherCluster,
-    LostData,
-    SnapshotDamaged,
-    MemberRejectsSnapshot,
-    NotUpgraded,
-    Outdated,
-    CommandUnreadable,
-    MemberStalled,
+    OtherFirstNodes = 6,
+    OtherCluster = 7,
+    LostData = 8,
+    SnapshotDamaged = 9,
+    MemberRejectsSnapshot = 10,
+    NotUpgraded = 11,
+    Outdated = 12,
+    CommandUnreadable = 13,
+    MemberStalled = 14,
+    /// A problem that only other runtimes should have.
+    Unknown = 15,
 }
 
 impl ProblemCode {
@@ -48,11 +60,12 @@ impl Member {
     /// problems. Each list starts with its length.
     pub(super) fn status(&self, now_ms: u64, result: &mut Vec<u8>) {
         let node = self.engine.replica().node();
-        result.number(match node.role() {
-            Role::Follower => 0,
-            Role::Candidate => 1,
-            Role::Leader => 2,
-        });
+        let role = match node.role() {
+            Role::Follower => MemberRole::Follower,
+            Role::Candidate => MemberRole::Candidate,
+            Role::Leader => MemberRole::Leader,
+        };
+        result.number(role as u64);
         result.number(node.leader_id().map_or(0, NodeId::get));
         result.number(node.current_term().get());
         result.number(self.fault().is_some().into());
@@ -95,6 +108,8 @@ impl Member {
     }
 }
 
+// The enum is not exhaustive, so only this lint finds a variant that has no code.
+#[deny(clippy::wildcard_enum_match_arm)]
 fn problem_code(problem: Problem) -> (ProblemCode, u64) {
     match problem {
         Problem::StoreStalled => (ProblemCode::StoreStalled, 0),
@@ -110,6 +125,20 @@ fn problem_code(problem: Problem) -> (ProblemCode, u64) {
         Problem::Outdated { version } => (ProblemCode::Outdated, version.into()),
         Problem::CommandUnreadable { index } => (ProblemCode::CommandUnreadable, index),
         Problem::MemberStalled { node } => (ProblemCode::MemberStalled, node.get()),
-        _ => (ProblemCode::MemberTakesNothing, 0),
+        Problem::WitnessInUse { .. }
+        | Problem::Unreachable { .. }
+        | Problem::RefusedBy { .. }
+        | Problem::NotFounded
+        | Problem::NotJoined
+        | Problem::CommandPanicked { .. }
+        | Problem::CommandNotSkipped { .. }
+        | Problem::StatesDiffer { .. }
+        | Problem::WitnessAhead { .. }
+        | Problem::WitnessForeign { .. }
+        | Problem::WitnessWaits { .. }
+        | Problem::FetchingDatabase { .. }
+        | Problem::Troubled { .. }
+        | Problem::LinkLost { .. } => (ProblemCode::Unknown, 0),
+        _ => (ProblemCode::Unknown, 0),
     }
 }

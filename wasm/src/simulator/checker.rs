@@ -3,14 +3,13 @@
 use super::wire::{PutSimulator, numbers, violation_of};
 use crate::buffer::Buffer;
 use crate::bytes::{LIMITS, decode_log};
+use crate::codes::CommitStatusCode;
 use crate::node::RawNode;
 use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use raftbare::codec::{decode_entries, decode_message};
-use raftbare::{
-    CommitStatus, Log, LogEntries, LogEntry, LogIndex, LogPosition, Node, NodeId, Term,
-};
+use raftbare::{Log, LogEntries, LogEntry, LogIndex, LogPosition, Node, NodeId, Term};
 use raftbare_sim::checker::{Checker, Violation};
 use raftbare_sim::integration::{Content, Durable, Effect, Integration};
 use raftbare_sim::random::Random;
@@ -134,20 +133,14 @@ impl RawChecker {
         self.violation = violation_of(verdict);
     }
 
-    /// [`Checker::check_status`], with the code that `RawNode::get_commit_status` returns.
+    /// [`Checker::check_status`].
     #[wasm_bindgen(js_name = checkStatus)]
-    pub fn check_status(&mut self, term: u64, index: u64, status: u8) {
+    pub fn check_status(&mut self, term: u64, index: u64, status: CommitStatusCode) {
         let position = LogPosition {
             term: Term::new(term),
             index: LogIndex::new(index),
         };
-        let status = match status {
-            0 => CommitStatus::InProgress,
-            1 => CommitStatus::Committed,
-            2 => CommitStatus::Rejected,
-            _ => CommitStatus::Unknown,
-        };
-        self.violation = violation_of(self.checker.check_status(position, status));
+        self.violation = violation_of(self.checker.check_status(position, status.into()));
     }
 
     /// [`Checker::note_crash`].

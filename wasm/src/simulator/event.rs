@@ -1,5 +1,6 @@
-//! Encodes the events of a script as values. The other side is `js/src/simulator/script-event.ts`.
+//! Encodes the events of a script as values. The other side is `js/src/simulator/wire.ts`.
 
+use super::codes::{Fate, ReportKind, ScriptEventKind};
 use super::wire::{PutSimulator, put_flying};
 use crate::bytes::{Put, event as put_node_event};
 use alloc::vec::Vec;
@@ -7,18 +8,6 @@ use raftbare::{LogPosition, NodeId};
 use raftbare_sim::notation::parse_position;
 use raftbare_sim::script::{Event, Verb};
 use raftbare_sim::write::Report;
-
-/// The effect of a verb on a message.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Fate {
-    Received,
-    Lost,
-    Held,
-    Released,
-    Duplicated,
-    Truncated,
-    Unheard,
-}
 
 impl Fate {
     pub(super) const fn of(verb: &Verb) -> Self {
@@ -35,58 +24,60 @@ impl Fate {
 
 /// Writes an event. Events that only print known state share one code, and have no content.
 pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
-    let mut begin = |byte, id: &NodeId| {
-        result.byte(byte);
+    let mut begin = |kind: ScriptEventKind, id: &NodeId| {
+        result.byte(kind as u8);
         result.number(id.get());
     };
     match event {
         Event::Message(flying) => {
+            result.byte(ScriptEventKind::Message as u8);
             result.byte(fate as u8);
             put_flying(result, flying);
         }
         Event::Unheard(flying) => {
+            result.byte(ScriptEventKind::Message as u8);
             result.byte(Fate::Unheard as u8);
             put_flying(result, flying);
         }
         Event::Executed(id, actions) => {
-            begin(7, id);
+            begin(ScriptEventKind::Executed, id);
             result.list(actions, Put::action);
         }
         Event::Skipped(id, action) => {
-            begin(8, id);
+            begin(ScriptEventKind::Skipped, id);
             result.action(action);
         }
         Event::Wrote(id, writes) => {
-            begin(9, id);
+            begin(ScriptEventKind::Wrote, id);
             result.list(writes, PutSimulator::write);
         }
         Event::Reported(id, reports) => {
-            begin(10, id);
+            begin(ScriptEventKind::Reported, id);
             result.list(reports, put_report);
         }
         Event::Told(id, event) => {
-            begin(11, id);
+            begin(ScriptEventKind::NodeEvent, id);
             result.text(event);
             put_node_event(Some(*event), result);
         }
         Event::Noted(violation) => {
-            result.byte(12);
+            result.byte(ScriptEventKind::Noted as u8);
             result.violation(Some(violation));
         }
         Event::Answer(id, answer) => {
-            begin(13, id);
+            begin(ScriptEventKind::Answered, id);
             result.text(answer);
             result.list(positions(answer), Put::position);
         }
         Event::WitnessStored(id, record) => {
-            begin(15, id);
+            begin(ScriptEventKind::WitnessStored, id);
             result.number(record.current_term.get());
             result.optional(record.voted_for.map(NodeId::get));
             result.position(record.last_position);
             result.optional(record.alone.map(NodeId::get));
         }
         Event::Pending(..) | Event::Waiting(..) | Event::State(_) | Event::Sent(..) => {
-            result.byte(14);
+            result.byte(ScriptEventKind::Printed as u8);
         }
     }
 }
@@ -100,12 +91,12 @@ fn positions(answer: &str) -> Vec<LogPosition> {
 fn put_report(result: &mut Vec<u8>, report: &Report) {
     match report {
         Report::HardState(term, vote) => {
-            result.byte(0);
+            result.byte(ReportKind::HardState as u8);
             result.number(term.get());
             result.optional(vote.map(NodeId::get));
         }
         Report::Log(position) => {
-            result.byte(1);
+            result.byte(ReportKind::Log as u8);
             result.position(*position);
         }
     }

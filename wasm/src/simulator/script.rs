@@ -1,9 +1,11 @@
 //! [`RawScriptWorld`]: a simulated cluster that a script drives step by step.
 
-use super::event::{Fate, put_event};
+use super::codes::{Fate, RecordedKind};
+use super::event::put_event;
 use super::wire::{PutSimulator, put_flying, text, violation_of};
 use crate::buffer::Buffer;
-use crate::bytes::{Put, commit_status, role};
+use crate::bytes::{Put, role};
+use crate::codes::CommitStatusCode;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use raftbare::{CommitStatus, LogIndex, LogPosition, NodeId, Term};
@@ -45,7 +47,7 @@ impl Played {
         result.list(self.events, |result, event| result.text(&event));
         result.list(self.recorded, |result, recorded| {
             result.number(recorded.node.get());
-            result.byte(recorded.did as u8);
+            result.byte(RecordedKind::from(recorded.did) as u8);
             result.optional(recorded.to.map(NodeId::get));
             result.text(&recorded.text);
         });
@@ -144,7 +146,7 @@ impl RawScriptWorld {
     /// The status of a proposal according to one node; `Unknown` while it is down, and of a witness.
     #[wasm_bindgen(js_name = getCommitStatus)]
     #[must_use]
-    pub fn get_commit_status(&self, id: u64, term: u64, index: u64) -> u8 {
+    pub fn get_commit_status(&self, id: u64, term: u64, index: u64) -> CommitStatusCode {
         let position = LogPosition {
             term: Term::new(term),
             index: LogIndex::new(index),
@@ -153,7 +155,7 @@ impl RawScriptWorld {
         let server = server.filter(|server| !self.world.is_witness(server.id));
         let node = server.and_then(|server| server.node.as_ref());
         let status = node.map(|node| node.get_commit_status(position));
-        commit_status(status.unwrap_or(CommitStatus::Unknown))
+        status.unwrap_or(CommitStatus::Unknown).into()
     }
 
     /// [`World::is_witness`].

@@ -1,6 +1,8 @@
 //! Encodes the data of the simulator's classes. The other side is `js/src/simulator/wire.ts`.
 
+use super::codes::{PayloadKind, WriteKind};
 use crate::bytes::{Put, role};
+use crate::codes::ActionKind;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Display;
@@ -104,16 +106,16 @@ impl PutSimulator for Vec<u8> {
     fn write(&mut self, write: &Write) {
         match write {
             Write::HardState(term, vote) => {
-                self.byte(0);
+                self.byte(WriteKind::HardState as u8);
                 self.number(term.get());
                 self.optional(vote.map(NodeId::get));
             }
             Write::Append(entries, _) => {
-                self.byte(1);
+                self.byte(WriteKind::Entries as u8);
                 self.entries(entries);
             }
             Write::Snapshot(snapshot) => {
-                self.byte(2);
+                self.byte(WriteKind::Snapshot as u8);
                 self.position(snapshot.position);
                 self.config(&snapshot.config);
             }
@@ -123,11 +125,11 @@ impl PutSimulator for Vec<u8> {
     fn payload(&mut self, payload: &Payload) {
         match payload {
             Payload::Raft(message, _) => {
-                self.byte(1);
+                self.byte(PayloadKind::Message as u8);
                 self.message(message);
             }
             Payload::Snapshot(snapshot) => {
-                self.byte(2);
+                self.byte(PayloadKind::Snapshot as u8);
                 self.position(snapshot.position);
                 self.config(&snapshot.config);
             }
@@ -135,16 +137,17 @@ impl PutSimulator for Vec<u8> {
     }
 
     fn kind(&mut self, action: Option<&Action>) {
-        self.byte(match action {
-            Some(Action::SetElectionTimeout) => 0,
-            Some(Action::SaveCurrentTerm) => 1,
-            Some(Action::SaveVotedFor) => 2,
-            Some(Action::BroadcastMessage(_)) => 3,
-            Some(Action::AppendLogEntries(_)) => 4,
-            Some(Action::SendMessage(..)) => 5,
-            Some(Action::InstallSnapshot(_)) => 6,
-            None => 7,
-        });
+        let kind = match action {
+            Some(Action::SetElectionTimeout) => ActionKind::SetElectionTimeout,
+            Some(Action::SaveCurrentTerm) => ActionKind::SaveCurrentTerm,
+            Some(Action::SaveVotedFor) => ActionKind::SaveVotedFor,
+            Some(Action::BroadcastMessage(_)) => ActionKind::BroadcastMessage,
+            Some(Action::AppendLogEntries(_)) => ActionKind::AppendLogEntries,
+            Some(Action::SendMessage(..)) => ActionKind::SendMessage,
+            Some(Action::InstallSnapshot(_)) => ActionKind::InstallSnapshot,
+            None => ActionKind::End,
+        };
+        self.byte(kind as u8);
     }
 }
 

@@ -1,5 +1,6 @@
 //! [`RawSimulation`]: a simulated cluster that runs automatically.
 
+use super::codes::{AsyncStorageFlawCode, FlawCode, PayloadKind};
 use super::options;
 use super::trace::Traced;
 use super::wire::PutSimulator;
@@ -49,12 +50,14 @@ macro_rules! in_world {
 }
 
 impl World {
-    /// Creates a world with the kind of storage that `nodes` asks for. `flaw` is an index into the flaws of that kind.
+    /// Creates a world with the kind of storage that `nodes` asks for. `flaw` is the code of a flaw of that kind; any other
+    /// number means no flaw.
     fn new(seed: u64, options: Options, nodes: NodeOptions, flaw: u32) -> Self {
         match nodes.asynchronous_storage {
             true => Self::AsyncStorage(trace(async_storage_world(seed, options, flaw), nodes)),
             false => {
-                let flaw = pick(Flaw::ALL, flaw);
+                let mut flaws = Flaw::ALL.iter().copied();
+                let flaw = flaws.find(|&known| FlawCode::from(known) as u32 == flaw);
                 Self::SyncStorage(trace(Simulation::with_flaw(seed, options, flaw), nodes))
             }
         }
@@ -62,17 +65,14 @@ impl World {
 }
 
 fn async_storage_world(seed: u64, options: Options, flaw: u32) -> Simulation<AsyncStorageServer> {
-    async_storage::world(seed, options, pick(AsyncStorageFlaw::ALL, flaw))
+    let mut flaws = AsyncStorageFlaw::ALL.iter().copied();
+    let flaw = flaws.find(|&known| AsyncStorageFlawCode::from(known) as u32 == flaw);
+    async_storage::world(seed, options, flaw)
 }
 
 fn trace<I: Integration>(mut simulation: Simulation<I>, nodes: NodeOptions) -> Box<Traced<I>> {
     simulation.set_node_options(nodes);
     Box::new(Traced::new(simulation))
-}
-
-/// Returns the element at an index, if there is one.
-fn pick<T: Copy>(all: &[T], number: u32) -> Option<T> {
-    all.get(usize::try_from(number).ok()?).copied()
 }
 
 /// The options of a simulation's nodes, as they were at its start.
@@ -354,7 +354,7 @@ impl RawSimulation {
                 result.text(&pending.text);
                 match pending.packet {
                     Some(packet) => result.payload(packet),
-                    None => result.byte(0),
+                    None => result.byte(PayloadKind::None as u8),
                 }
             });
         })

@@ -1,4 +1,6 @@
+import { assertNever } from "../check.js";
 import { explainPolicy } from "../policy.js";
+import { StartCode } from "../wasm/codes.js";
 import * as glue from "../wasm/service.js";
 import { base64 } from "../wasm/service_inline.js";
 import { ServiceError } from "./error.js";
@@ -33,6 +35,28 @@ const DAMAGED = "a part of it is missing or cannot be read";
 const DO_NOT_WIPE =
   "Do not start this node with an empty store: it has forgotten its votes, and the cluster could lose data";
 
+/** Decodes the result of `RawService.start`. Returns `undefined` if the node has started. */
+function startError(result: number, id: number, isStatic: boolean): ServiceError | undefined {
+  if (result > 0) {
+    return new ServiceError(
+      "stopped",
+      `this store belongs to node ${result}, not to node ${id}: give each node its own`,
+    );
+  }
+  const unusable = `${isStatic ? `the store of node ${id}` : "the store"} cannot be used`;
+  const code = StartCode[-result]!;
+  switch (code) {
+    case "started":
+      return undefined;
+    case "damaged":
+      return new ServiceError("stopped", `${unusable}: ${DAMAGED}. ${isStatic ? DO_NOT_WIPE : KEEP_STORE}`);
+    case "newerFormat":
+      return new ServiceError("stopped", `${unusable}: ${NEWER}`, undefined, "outdated");
+    default:
+      return assertNever(code);
+  }
+}
+
 /** A node in the WebAssembly module; see `wasm/src/service.rs`. The module never calls back into JavaScript. */
 export class Engine {
   readonly #raw = new glue.RawService();
@@ -64,20 +88,11 @@ export class Engine {
     }
     engine.#putIds([...firstNodes].sort((a, b) => a - b));
     const [seed, storeId] = crypto.getRandomValues(new BigUint64Array(2));
-    const code = raw.start(id, seed!, storeId! | 1n, version, isAlone);
-    // 0: started. Positive: the ID of the node that owns the store. -1: damaged store. -2: newer format.
-    if (code === 0) return engine;
+    const result = raw.start(id, seed!, storeId! | 1n, version, isAlone);
+    const error = startError(result, id, firstNodes.length > 0);
+    if (error === undefined) return engine;
     raw.free();
-    if (code > 0) {
-      throw new ServiceError(
-        "stopped",
-        `this store belongs to node ${code}, not to node ${id}: give each node its own`,
-      );
-    }
-    const advice = code === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? DO_NOT_WIPE : KEEP_STORE}`;
-    const detail = code === -2 ? "outdated" : undefined;
-    const what = firstNodes.length > 0 ? `the store of node ${id}` : "the store";
-    throw new ServiceError("stopped", `${what} cannot be used: ${advice}`, undefined, detail);
+    throw error;
   }
 
   #put(bytes: Uint8Array): void {

@@ -177,7 +177,7 @@ export class EventLoop<State, Command> {
         return this.#engine.save(this.#machine.save());
       case "stop":
         throw stopError(item.reason, item.version, this.#machine.versions);
-      case "free":
+      case "mayStop":
         if (this.#awaitingApply.size === 0 || this.#now() > this.#leavingMs! + DRAIN_MS) this.#close();
     }
   }

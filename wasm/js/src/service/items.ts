@@ -1,4 +1,6 @@
 // Decodes the results of the WebAssembly module.
+import { assertNever } from "../check.js";
+import { ItemKind, OutcomeCode, StopReasonCode } from "../wasm/codes.js";
 
 /** A piece of work that the module asks for; see `wasm/src/service/items.rs`. */
 export type Item =
@@ -17,22 +19,20 @@ export type Item =
   | { readonly type: "applied"; readonly index: number }
   | { readonly type: "stop"; readonly reason: StopReason; readonly version: number }
   | { readonly type: "agreed"; readonly version: number }
-  | { readonly type: "free" };
+  | { readonly type: "mayStop" };
 
 /** Rows to store, by key. `undefined` removes a row. */
 export type Changes = ReadonlyMap<number, Uint8Array | undefined>;
 
 /** The outcome of a request. */
-export type Outcome = (typeof OUTCOMES)[number];
-const OUTCOMES = ["done", "timed-out", "too-long", "busy", "needs-version", "outdated", "unknown-session"] as const;
+export type Outcome = "done" | "timed-out" | "too-long" | "busy" | "needs-version" | "outdated" | "unknown-session";
 
 /** Why the module has stopped. */
 export type StopReason = "unreadable" | "other-store" | "newer";
-const STOP_REASONS: readonly StopReason[] = ["unreadable", "other-store", "newer"];
 
 /** Decodes the negative number with which the module rejects a request immediately. */
 export function outcomeOf(code: number): Outcome {
-  return OUTCOMES[-code] ?? "timed-out";
+  return OutcomeCode[-code]!;
 }
 
 /** Reads the results of the module. All bytes are copied, since its memory can move with the next call. */
@@ -51,6 +51,11 @@ export class ItemReader {
     return this.#view.getFloat64(this.#at - 8, true);
   }
 
+  /** Reads a code, and returns its name in a table of `wasm/codes.js`. */
+  word<T>(words: readonly T[]): T {
+    return words[this.number()]!;
+  }
+
   #bytes(): Uint8Array<ArrayBuffer> {
     const length = this.number();
     const start = this.#view.byteOffset + this.#at;
@@ -58,9 +63,9 @@ export class ItemReader {
     return new Uint8Array(this.#buffer.slice(start, start + length));
   }
 
-  #kind(): number {
+  #kind(): ItemKind {
     this.#at += 1;
-    return this.#view.getUint8(this.#at - 1);
+    return ItemKind[this.#view.getUint8(this.#at - 1)]!;
   }
 
   /** Reads all items up to the end marker. */
@@ -71,46 +76,49 @@ export class ItemReader {
   }
 
   #item(): Item | undefined {
-    const kind = this.#kind();
-    switch (kind) {
-      case 0:
+    const type = this.#kind();
+    switch (type) {
+      case "end":
         return undefined;
-      case 1:
-        return { type: "send", to: this.number(), packet: this.#bytes() };
-      case 2:
+      case "send":
+        return { type, to: this.number(), packet: this.#bytes() };
+      case "apply":
         return {
-          type: "apply",
+          type,
           index: this.number(),
           timeMs: this.number(),
           agreed: this.number(),
           command: this.#bytes(),
         };
-      case 3:
-        return { type: "load", state: this.#bytes() };
-      case 4:
-        return { type: "answer", request: this.number(), outcome: OUTCOMES[this.number()]!, index: this.number() };
-      case 5:
-        return { type: "store", isBatch: this.number() === 1, changes: this.#changes() };
-      case 8:
-        return { type: "save" };
-      case 9:
-        return { type: "stop", reason: STOP_REASONS[this.number()]!, version: this.number() };
-      case 10:
-        return { type: "applied", index: this.number() };
-      case 11:
-        return { type: "free" };
-      case 12:
-        return { type: "agreed", version: this.number() };
+      case "load":
+        return { type, state: this.#bytes() };
+      case "answer":
+        return { type, request: this.number(), outcome: this.word(OutcomeCode), index: this.number() };
+      case "store":
+        return { type, isBatch: this.number() === 1, changes: this.#changes() };
+      case "save":
+        return { type };
+      case "stop":
+        return { type, reason: this.word(StopReasonCode), version: this.number() };
+      case "applied":
+        return { type, index: this.number() };
+      case "mayStop":
+        return { type };
+      case "agreed":
+        return { type, version: this.number() };
+      case "put":
+      case "remove":
+        throw new Error(`the module has returned a ${type} outside of a store item`);
       default:
-        throw new Error(`the module has returned an unknown item: ${kind}`);
+        return assertNever(type);
     }
   }
 
   #changes(): Changes {
     const changes = new Map<number, Uint8Array | undefined>();
-    for (let kind = this.#kind(); kind !== 0; kind = this.#kind()) {
+    for (let kind = this.#kind(); kind !== "end"; kind = this.#kind()) {
       const key = this.number();
-      if (kind === 6) {
+      if (kind === "put") {
         changes.set(key, this.#bytes());
       } else {
         const last = this.number();

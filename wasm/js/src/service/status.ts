@@ -1,3 +1,4 @@
+import { MemberRole, ProblemCode } from "../wasm/codes.js";
 import type { ItemReader } from "./items.js";
 import type { ServiceError } from "./error.js";
 import { RELOAD } from "./versions.js";
@@ -28,36 +29,35 @@ export interface Status {
   readonly isOutdated?: boolean;
 }
 
-const ROLES = ["follower", "candidate", "leader"] as const;
-
-/** The texts of the problems, in the order of `wasm/src/service/status.rs`. */
-const PROBLEMS: readonly ((id: number) => string)[] = [
-  (id) => `node ${id} takes no log entries: restart it`,
-  () => "the store does not finish a write: check the disk, then restart this node",
-  () => "there is no leader: a majority of the nodes must be open and connected",
-  (id) => `node ${id} does not answer: open it again`,
-  (id) => `node ${id} has lost data: close it, and never reuse its node ID`,
-  (id) => `a new cluster begins when all first nodes are open: open node ${id}`,
-  (id) => `node ${id} has other \`firstNodes\`: give all nodes the same list`,
-  () => "another cluster uses the same transport: give each cluster its own",
-  () => "this node has lost data and is excluded: close it, and never reuse its node ID",
-  () => "the snapshot of the leader is damaged: close the leader",
-  (id) => `the snapshot of this node arrives damaged at node ${id}: close this node`,
-  (id) => `the new version waits for node ${id}: open it with the new program`,
-  (version) => `this node votes, but its state needs version ${version}: ${RELOAD}`,
-  (index) => `this node votes, but cannot read log entry ${index}: ${RELOAD}`,
-  (id) => `node ${id} is outdated: open it with the new program`,
-];
+/** The texts of the problems; see `wasm/src/service/status.rs`. */
+const PROBLEMS: Record<ProblemCode, (argument: number) => string> = {
+  memberTakesNothing: (id) => `node ${id} takes no log entries: restart it`,
+  storeStalled: () => "the store does not finish a write: check the disk, then restart this node",
+  noLeader: () => "there is no leader: a majority of the nodes must be open and connected",
+  memberSilent: (id) => `node ${id} does not answer: open it again`,
+  memberLostData: (id) => `node ${id} has lost data: close it, and never reuse its node ID`,
+  firstNodeMissing: (id) => `a new cluster begins when all first nodes are open: open node ${id}`,
+  otherFirstNodes: (id) => `node ${id} has other \`firstNodes\`: give all nodes the same list`,
+  otherCluster: () => "another cluster uses the same transport: give each cluster its own",
+  lostData: () => "this node has lost data and is excluded: close it, and never reuse its node ID",
+  snapshotDamaged: () => "the snapshot of the leader is damaged: close the leader",
+  memberRejectsSnapshot: (id) => `the snapshot of this node arrives damaged at node ${id}: close this node`,
+  notUpgraded: (id) => `the new version waits for node ${id}: open it with the new program`,
+  outdated: (version) => `this node votes, but its state needs version ${version}: ${RELOAD}`,
+  commandUnreadable: (index) => `this node votes, but cannot read log entry ${index}: ${RELOAD}`,
+  memberStalled: (id) => `node ${id} is outdated: open it with the new program`,
+  unknown: () => "this node has a problem that raftbare cannot describe: keep its store, and report this as a bug",
+};
 
 /** Reads a status that the module has written. */
 export function readStatus(reader: ItemReader, current: number): Status {
-  const role = ROLES[reader.number()]!;
+  const role = reader.word(MemberRole);
   const leader = reader.number();
   const term = reader.number();
   const isOutdated = reader.number() === 1;
   const version = isOutdated ? undefined : current;
   const members = Array.from({ length: reader.number() }, () => reader.number());
-  const problems = Array.from({ length: reader.number() }, () => PROBLEMS[reader.number()]!(reader.number()));
+  const problems = Array.from({ length: reader.number() }, () => PROBLEMS[reader.word(ProblemCode)](reader.number()));
   return {
     role,
     leader: leader === 0 ? undefined : leader,

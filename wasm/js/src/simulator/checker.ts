@@ -7,8 +7,10 @@ import { Node, handleOf } from "../node-class.js";
 import { checkStored } from "../node-handle.js";
 import { type LogPosition, checkPosition } from "../position.js";
 import { show } from "../show.js";
-import { COMMIT_STATUSES, type CommitStatus } from "../status.js";
-import { type RawChecker, simulator } from "./binding.js";
+import type { CommitStatus } from "../status.js";
+import type { RawChecker } from "../wasm/classes.js";
+import { CommitStatusCode } from "../wasm/codes.js";
+import { simulator } from "./binding.js";
 import { Handle } from "./handle.js";
 import type { Violation } from "./state.js";
 
@@ -55,7 +57,7 @@ export class Checker extends Handle<RawChecker> {
     const { binding, raw } = handleOf(node);
     if (binding !== simulator()) throw new TypeError("node must be a Node of raftbare/simulator");
     this.#setStored(stored);
-    this.raw.checkNode(raw as never);
+    this.raw.checkNode(raw);
     return this.#violation;
   }
 
@@ -98,8 +100,8 @@ export class Checker extends Handle<RawChecker> {
    */
   checkStatus(position: LogPosition, status: CommitStatus): Violation | undefined {
     const { term, index } = checkPosition(position, "position");
-    const number = COMMIT_STATUSES.indexOf(status);
-    if (number < 0) throw new TypeError(`status must be one of ${COMMIT_STATUSES.join(", ")}`);
+    const number = CommitStatusCode.indexOf(status);
+    if (number < 0) throw new TypeError(`status must be one of ${CommitStatusCode.join(", ")}`);
     this.raw.checkStatus(term, index, number);
     return this.#violation;
   }

@@ -1,5 +1,6 @@
 import { boolean, count, object, text } from "../check.js";
 import { type NodeOptions, rawOptions, readOptions } from "../options.js";
+import { AsyncStorageFlawCode, FlawCode } from "../wasm/codes.js";
 
 /** The faults of a simulation. Probabilities are per thousand, times in microseconds. */
 export interface SimulationOptions {
@@ -102,8 +103,8 @@ export function readSimulationOptions(next: () => number): SimulationOptions {
 /** A deliberate bug in all simulated servers, to test that the checker finds it. */
 export type Flaw = (typeof FLAWS)[number];
 
-/** All flaws, in the order of `raftbare_sim::flaw::Flaw`. */
-export const FLAWS = [
+/** All flaws. */
+export const FLAWS: readonly [
   "voteNotStored",
   "termNotStored",
   "sendsBeforeStoring",
@@ -126,18 +127,18 @@ export const FLAWS = [
   "readsBeforeOwnTerm",
   "followersSleep",
   "neverSendsSnapshots",
-] as const;
+] = FlawCode;
 
 /** Bugs in the reports to nodes with asynchronous storage. */
 export type LateFlaw = (typeof LATE_FLAWS)[number];
 
-/** All flaws of asynchronous storage, in the order of `raftbare_sim::async_storage::AsyncStorageFlaw`. */
-export const LATE_FLAWS = [
+/** All flaws of asynchronous storage. */
+export const LATE_FLAWS: readonly [
   "logReportedEarly",
   "hardStateReportedEarly",
   "writesOutOfOrder",
   "reportedByIndex",
-] as const;
+] = AsyncStorageFlawCode;
 
 /** The number of a flaw for the module. Throws if it does not fit the kind of storage. */
 export function flawNumber(flaw: unknown, isAsynchronous: boolean): number {

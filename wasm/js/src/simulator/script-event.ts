@@ -8,8 +8,8 @@ export type Report =
   | { readonly type: "hardState"; readonly currentTerm: bigint; readonly votedFor: bigint | undefined }
   | { readonly type: "log"; readonly position: LogPosition };
 
-/** What can happen to a message, in the order of the module. `unheard` means that the receiver was down. */
-export const FATES = ["received", "lost", "held", "released", "duplicated", "truncated", "unheard"] as const;
+/** What can happen to a message. `unheard` means that the receiver was down. */
+type Fate = "received" | "lost" | "held" | "released" | "duplicated" | "truncated" | "unheard";
 
 /**
  * An event in a {@link ScriptWorld}.
@@ -24,7 +24,7 @@ export const FATES = ["received", "lost", "held", "released", "duplicated", "tru
  * ```
  */
 export type ScriptEvent =
-  | { readonly type: (typeof FATES)[number]; readonly message: Flying }
+  | { readonly type: Fate; readonly message: Flying }
   /** A node has executed these actions. */
   | { readonly type: "executed"; readonly node: bigint; readonly actions: readonly Action[] }
   /** A node has left out this action, because it has a bug. */

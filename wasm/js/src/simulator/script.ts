@@ -1,8 +1,10 @@
 import { isBytes, text, u64 } from "../check.js";
 import { type LogPosition, checkPosition } from "../position.js";
 import { show } from "../show.js";
-import { COMMIT_STATUSES, type CommitStatus } from "../status.js";
-import { type RawScriptWorld, simulator } from "./binding.js";
+import type { CommitStatus } from "../status.js";
+import type { RawScriptWorld } from "../wasm/classes.js";
+import { CommitStatusCode } from "../wasm/codes.js";
+import { simulator } from "./binding.js";
 import { Handle } from "./handle.js";
 import type { Failure, Outline, Played, Summary } from "./played.js";
 import type { Flying, ServerState } from "./state.js";
@@ -146,7 +148,7 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   /** The status of a proposal according to one node; `"unknown"` while that node is down. Does not change anything. */
   getCommitStatus(id: bigint, position: LogPosition): CommitStatus {
     const { term, index } = checkPosition(position, "position");
-    return COMMIT_STATUSES[this.raw.getCommitStatus(u64(id, "id"), term, index)]!;
+    return CommitStatusCode[this.raw.getCommitStatus(u64(id, "id"), term, index)]!;
   }
 
   /** Returns whether a link is cut, so that its messages are lost. */

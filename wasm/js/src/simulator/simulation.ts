@@ -1,7 +1,8 @@
 import { boolean, count, object, u64 } from "../check.js";
 import type { LogPosition } from "../position.js";
 import { show } from "../show.js";
-import { type RawSimulation, simulator } from "./binding.js";
+import type { RawSimulation } from "../wasm/classes.js";
+import { simulator } from "./binding.js";
 import { Handle } from "./handle.js";
 import {
   type Flaw,

@@ -1,26 +1,21 @@
 import type { Action } from "../action.js";
 import { Actions } from "../actions.js";
+import { assertNever } from "../check.js";
 import { readEvent } from "../event.js";
-import { ROLES } from "../status.js";
+import {
+  ActionKind,
+  Fate,
+  PayloadKind,
+  RecordedKind,
+  ReportKind,
+  RoleCode,
+  ScriptEventKind,
+  WriteKind,
+} from "../wasm/codes.js";
 import { Wire } from "../wire.js";
 import type { NodeSummary, Recorded, Summary } from "./played.js";
-import { FATES, type Report, type ScriptEvent } from "./script-event.js";
+import type { Report, ScriptEvent } from "./script-event.js";
 import type { Flying, NodeState, Payload, ServerState, Violation, Write } from "./state.js";
-
-/** The kinds of actions, in the order of their codes in {@link Wire.action}. The last code means no action. */
-const ACTION_TYPES: readonly (Action["type"] | undefined)[] = [
-  "setElectionTimeout",
-  "saveCurrentTerm",
-  "saveVotedFor",
-  "broadcastMessage",
-  "appendLogEntries",
-  "sendMessage",
-  "installSnapshot",
-  undefined,
-];
-
-/** The kinds of events in a recording, in the order of their numbers in the module. */
-const RECORDED_KINDS = ["start", "crash", "timeout", "propose", "send", "receive", "drop", "note"] as const;
 
 /** Reads the results of the simulator's classes; see `wasm/src/simulator/wire.rs`. */
 export class SimulatorWire extends Wire {
@@ -40,19 +35,22 @@ export class SimulatorWire extends Wire {
   }
 
   #write(): Write {
-    switch (this.byte()) {
-      case 0:
-        return { type: "hardState", currentTerm: this.integer(), votedFor: this.optional() };
-      case 1:
-        return { type: "entries", entries: this.entries() };
+    const type = this.word(WriteKind);
+    switch (type) {
+      case "hardState":
+        return { type, currentTerm: this.integer(), votedFor: this.optional() };
+      case "entries":
+        return { type, entries: this.entries() };
+      case "snapshot":
+        return { type, position: this.position(), config: this.config() };
       default:
-        return { type: "snapshot", position: this.position(), config: this.config() };
+        return assertNever(type);
     }
   }
 
   #node(): NodeState {
     return {
-      role: this.word(ROLES),
+      role: this.word(RoleCode),
       isPreCandidate: this.boolean(),
       currentTerm: this.integer(),
       votedFor: this.optional(),
@@ -73,19 +71,24 @@ export class SimulatorWire extends Wire {
 
   #nodeSummary(): NodeSummary {
     return {
-      role: this.word(ROLES),
+      role: this.word(RoleCode),
       isPreCandidate: this.boolean(),
       currentTerm: this.integer(),
       votedFor: this.optional(),
       leaderId: this.optional(),
       commitIndex: this.integer(),
-      next: this.word(ACTION_TYPES),
+      next: this.#actionType(),
       isAsynchronous: this.boolean(),
       waitingWrites: Number(this.integer()),
       lostTails: this.list(() => this.integer()),
       lastPosition: this.position(),
       applied: this.integer(),
     };
+  }
+
+  #actionType(): Action["type"] | undefined {
+    const type = this.word(ActionKind);
+    return type === "end" ? undefined : type;
   }
 
   flying(): Flying {
@@ -99,56 +102,62 @@ export class SimulatorWire extends Wire {
   }
 
   recorded(): Recorded {
-    return { node: this.integer(), did: this.word(RECORDED_KINDS), to: this.optional(), text: this.text() };
+    return { node: this.integer(), did: this.word(RecordedKind), to: this.optional(), text: this.text() };
   }
 
   /** An event; `undefined` for one that only prints a state. See `wasm/src/simulator/event.rs`. */
   scriptEvent(): ScriptEvent | undefined {
-    const word = this.byte();
-    const type = FATES[word];
-    if (type !== undefined) return { type, message: this.flying() };
-    switch (word) {
-      case 7:
-        return { type: "executed", node: this.integer(), actions: this.list(() => this.action()!) };
-      case 8:
-        return { type: "skipped", node: this.integer(), action: this.action()! };
-      case 9:
-        return { type: "wrote", node: this.integer(), writes: this.list(() => this.#write()) };
-      case 10:
-        return { type: "reported", node: this.integer(), reports: this.list(() => this.#report()) };
-      case 11:
-        return { type: "nodeEvent", node: this.integer(), text: this.text(), event: readEvent(this) };
-      case 12:
-        return { type: "noted", violation: this.violation()! };
-      case 13: {
+    const type = this.word(ScriptEventKind);
+    switch (type) {
+      case "message":
+        return { type: this.word(Fate), message: this.flying() };
+      case "executed":
+        return { type, node: this.integer(), actions: this.list(() => this.action()!) };
+      case "skipped":
+        return { type, node: this.integer(), action: this.action()! };
+      case "wrote":
+        return { type, node: this.integer(), writes: this.list(() => this.#write()) };
+      case "reported":
+        return { type, node: this.integer(), reports: this.list(() => this.#report()) };
+      case "nodeEvent":
+        return { type, node: this.integer(), text: this.text(), event: readEvent(this) };
+      case "noted":
+        return { type, violation: this.violation()! };
+      case "answered": {
         const [node, text] = [this.integer(), this.text()];
-        return { type: "answered", node, text, positions: this.list(() => this.position()) };
+        return { type, node, text, positions: this.list(() => this.position()) };
       }
-      case 15: {
+      case "witnessStored": {
         const node = this.integer();
         const record = { currentTerm: this.integer(), votedFor: this.optional(), lastPosition: this.position() };
         const alone = this.optional();
-        return { type: "witnessStored", node, record: { ...record, ...(alone !== undefined && { alone }) } };
+        return { type, node, record: { ...record, ...(alone !== undefined && { alone }) } };
       }
-      default:
+      case "printed":
         return undefined;
+      default:
+        return assertNever(type);
     }
   }
 
   #report(): Report {
-    return this.byte() === 0
-      ? { type: "hardState", currentTerm: this.integer(), votedFor: this.optional() }
-      : { type: "log", position: this.position() };
+    const type = this.word(ReportKind);
+    return type === "hardState"
+      ? { type, currentTerm: this.integer(), votedFor: this.optional() }
+      : { type, position: this.position() };
   }
 
   payload(): Payload | undefined {
-    switch (this.byte()) {
-      case 1:
-        return { type: "message", message: this.message() };
-      case 2:
-        return { type: "snapshot", position: this.position(), config: this.config() };
-      default:
+    const type = this.word(PayloadKind);
+    switch (type) {
+      case "message":
+        return { type, message: this.message() };
+      case "snapshot":
+        return { type, position: this.position(), config: this.config() };
+      case "none":
         return undefined;
+      default:
+        return assertNever(type);
     }
   }
 }
