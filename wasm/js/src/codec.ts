@@ -1,4 +1,5 @@
-import { bytes as checkBytes, count, object, u64 } from "./check.js";
+import type { Bytes } from "./bytes.js";
+import { bytes as checkBytes, count, describe, isArrayBuffer, isBytes, object, u64 } from "./check.js";
 import { type Limits, Reader } from "./codec/reader.js";
 import { Writer } from "./codec/writer.js";
 import { type ClusterConfig, checkConfig } from "./config.js";
@@ -22,7 +23,7 @@ export interface HardState {
  * encodeMessage({ type: "requestVoteReply", from: 2n, term: 1n, seqno: 9n, voteGranted: true }); // 22 02 01 09
  * ```
  */
-export function encodeMessage(message: Message): Uint8Array {
+export function encodeMessage(message: Message): Bytes {
   return write((writer) => writer.message(checkMessage(message)));
 }
 
@@ -31,10 +32,11 @@ export function encodeMessage(message: Message): Uint8Array {
  * message within the limits, and never uses more memory than these allow.
  *
  * ```ts
- * channel.onmessage = ({ data }) => node.handleMessage(decodeMessage(data));
+ * socket.binaryType = "arraybuffer";
+ * socket.onmessage = ({ data }) => node.handleMessage(decodeMessage(data));
  * ```
  */
-export function decodeMessage(bytes: Uint8Array, limits?: Limits): Message {
+export function decodeMessage(bytes: Uint8Array | ArrayBuffer, limits?: Limits): Message {
   return read(bytes, limits, (reader) => reader.message());
 }
 
@@ -49,7 +51,7 @@ export function decodeMessage(bytes: Uint8Array, limits?: Limits): Message {
  * send(encodeEnvelope(message, payloads));
  * ```
  */
-export function encodeEnvelope(message: Message, payloads: Iterable<Uint8Array> = []): Uint8Array {
+export function encodeEnvelope(message: Message, payloads: Iterable<Uint8Array> = []): Bytes {
   const all = Array.from(payloads, (payload) => checkBytes(payload, "payloads[]"));
   return write((writer) => {
     const checked = checkMessage(message);
@@ -73,10 +75,13 @@ export function encodeEnvelope(message: Message, payloads: Iterable<Uint8Array> 
  * node.handleMessage(message);
  * ```
  */
-export function decodeEnvelope(bytes: Uint8Array, limits?: Limits): { message: Message; payloads: Uint8Array[] } {
+export function decodeEnvelope(
+  bytes: Uint8Array | ArrayBuffer,
+  limits?: Limits,
+): { message: Message; payloads: Bytes[] } {
   return read(bytes, limits, (reader) => {
     const message = reader.message();
-    const payloads: Uint8Array[] = [];
+    const payloads: Bytes[] = [];
     for (let left = commandsOf(message); left > 0n; left -= 1n) payloads.push(reader.bytes(reader.number()));
     return { message, payloads };
   });
@@ -89,12 +94,12 @@ export function decodeEnvelope(bytes: Uint8Array, limits?: Limits): { message: M
  * writeAndSync("log", encodeEntries(stored));
  * ```
  */
-export function encodeEntries(entries: LogEntries): Uint8Array {
+export function encodeEntries(entries: LogEntries): Bytes {
   return write((writer) => writer.entries(checkEntries(entries, "entries")));
 }
 
 /** Decodes entries. All bytes are used. Throws a {@link DecodeError} if they are invalid. */
-export function decodeEntries(bytes: Uint8Array, limits?: Limits): LogEntries {
+export function decodeEntries(bytes: Uint8Array | ArrayBuffer, limits?: Limits): LogEntries {
   return read(bytes, limits, (reader) => reader.entries());
 }
 
@@ -105,12 +110,12 @@ export function decodeEntries(bytes: Uint8Array, limits?: Limits): LogEntries {
  * encodeConfig(new ClusterConfig({ voters: [1n, 2n, 5n] })); // 35 03 01 01 03 00 00
  * ```
  */
-export function encodeConfig(config: ClusterConfig): Uint8Array {
+export function encodeConfig(config: ClusterConfig): Bytes {
   return write((writer) => writer.config(checkConfig(config, "config")));
 }
 
 /** Decodes a configuration. All bytes are used. Throws a {@link DecodeError} if they are invalid. */
-export function decodeConfig(bytes: Uint8Array, limits?: Limits): ClusterConfig {
+export function decodeConfig(bytes: Uint8Array | ArrayBuffer, limits?: Limits): ClusterConfig {
   return read(bytes, limits, (reader) => reader.config());
 }
 
@@ -121,28 +126,35 @@ export function decodeConfig(bytes: Uint8Array, limits?: Limits): ClusterConfig 
  * writeAndSync("state", encodeHardState(node));
  * ```
  */
-export function encodeHardState(state: HardState): Uint8Array {
+export function encodeHardState(state: HardState): Bytes {
   const { currentTerm, votedFor } = object(state, "state");
   const vote = votedFor === undefined ? undefined : u64(votedFor, "votedFor");
   return write((writer) => writer.hardState(u64(currentTerm, "currentTerm"), vote));
 }
 
 /** Decodes a term and a vote. All bytes are used. Throws a {@link DecodeError} if they are invalid. */
-export function decodeHardState(bytes: Uint8Array, limits?: Limits): HardState {
+export function decodeHardState(bytes: Uint8Array | ArrayBuffer, limits?: Limits): HardState {
   return read(bytes, limits, (reader) => reader.hardState());
 }
 
-function write(what: (writer: Writer) => void): Uint8Array {
+function write(what: (writer: Writer) => void): Bytes {
   const writer = new Writer();
   what(writer);
   return writer.take();
 }
 
-function read<T>(bytes: Uint8Array, limits: Limits | undefined, what: (reader: Reader) => T): T {
-  const reader = new Reader(checkBytes(bytes, "bytes"), checkLimits(limits));
+function read<T>(bytes: Uint8Array | ArrayBuffer, limits: Limits | undefined, what: (reader: Reader) => T): T {
+  const reader = new Reader(checkInput(bytes), checkLimits(limits));
   const value = what(reader);
   reader.end();
   return value;
+}
+
+function checkInput(value: unknown): Uint8Array {
+  if (isBytes(value)) return value;
+  if (isArrayBuffer(value)) return new Uint8Array(value);
+  const hint = "for a Blob, await its arrayBuffer()";
+  throw new TypeError(`bytes must be a Uint8Array or an ArrayBuffer, got ${describe(value)} (${hint})`);
 }
 
 function checkLimits(value: unknown): Limits {

@@ -65,6 +65,12 @@ test("the codec and the simulator take bytes of another realm, and no other arra
     assert.throws(() => decodeMessage(other), /must be a Uint8Array/);
 });
 
+test("a decoder takes an ArrayBuffer, and says what to do with a Blob", () => {
+  const bytes = encodeMessage(VOTE);
+  for (const { buffer } of [bytes, foreign(bytes)]) assert.deepEqual(decodeMessage(buffer), VOTE);
+  assert.throws(() => decodeMessage(new Blob([bytes])), { name: "TypeError", message: /await its arrayBuffer\(\)/ });
+});
+
 test("packets, stored rows and saved states can be bytes of another realm", async (t) => {
   const network = new Network();
   const stores = [memory(), memory()];

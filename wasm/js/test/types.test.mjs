@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { here, installed, linkTool, run, typeRoots } from "./tools.mjs";
 
-async function compile(resolution, files, options = {}) {
+async function compile(resolution, files, options = {}, compiler = "typescript") {
   const project = join(here, `types/tsconfig.${resolution}.json`);
   const compilerOptions = {
     strict: true,
@@ -22,7 +22,7 @@ async function compile(resolution, files, options = {}) {
     ...options,
   };
   writeFileSync(project, JSON.stringify({ compilerOptions, files }));
-  return run("typescript", "tsc", "--project", project, "--pretty", "false");
+  return run(compiler, "tsc", "--project", project, "--pretty", "false");
 }
 
 for (const resolution of ["nodenext", "bundler"]) {
@@ -50,6 +50,24 @@ for (const resolution of ["nodenext", "bundler"]) {
     }
   });
 }
+
+const WEB = { lib: ["es2022", "dom"] };
+
+test("bytes fit the web's APIs", async () => {
+  const { code, output } = await compile("bundler", ["bytes.ts"], { ...WEB, declaration: true });
+  assert.equal(code, 0, output);
+});
+
+test("all entry points compile with the oldest TypeScript that the README names", async () => {
+  const read = (...path) => readFileSync(join(...path), "utf8");
+  const { version } = JSON.parse(read(process.env.RAFTBARE_JS, "node_modules/typescript-oldest/package.json"));
+  assert.ok(read(installed, "README.md").includes(`TypeScript ${version.replace(/\.\d+$/, "")} or newer`));
+  const { exports } = JSON.parse(read(installed, "package.json"));
+  const entries = Object.values(exports).flatMap(({ types }) => (types === undefined ? [] : join(installed, types)));
+  const options = { ...WEB, skipDefaultLibCheck: true, declaration: true };
+  const { code, output } = await compile("bundler", ["bytes.ts", "use.ts", ...entries], options, "typescript-oldest");
+  assert.equal(code, 0, output);
+});
 
 test("the script that packs the package compiles in strict mode", async () => {
   const options = { allowJs: true, checkJs: true, types: ["node"], typeRoots: [typeRoots] };

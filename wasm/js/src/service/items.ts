@@ -4,7 +4,7 @@ import { ItemKind, OutcomeCode, StopReasonCode } from "../wasm/codes.js";
 
 /** A piece of work that the module asks for; see `wasm/src/service/items.rs`. */
 export type Item =
-  | { readonly type: "send"; readonly to: number; readonly packet: Uint8Array<ArrayBuffer> }
+  | { readonly type: "send"; readonly to: number; readonly packet: Uint8Array }
   | {
       readonly type: "apply";
       readonly index: number;
@@ -56,7 +56,7 @@ export class ItemReader {
     return words[this.number()]!;
   }
 
-  #bytes(): Uint8Array<ArrayBuffer> {
+  #bytes(): Uint8Array {
     const length = this.number();
     const start = this.#view.byteOffset + this.#at;
     this.#at += length;

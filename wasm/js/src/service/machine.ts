@@ -1,3 +1,4 @@
+import type { Bytes } from "../bytes.js";
 import { ADVICE, Application, type Context, type Machine } from "./application.js";
 import { type Checksum, checksumOf } from "./checksum.js";
 import { type Decoded, type Encoded, decodeCommand, encodeCommand } from "./commands.js";
@@ -155,7 +156,7 @@ export class MachineState<State, Command> {
    * Encodes a snapshot. Rejections, if there are any, precede the state: their flag, the highest version, their length
    * and their table. Releases up to 0.1.4 ignore unknown flags, but that version makes them stop as outdated.
    */
-  save(): Uint8Array<ArrayBuffer> {
+  save(): Bytes {
     const [rejections, state] = [this.rejections.save(), this.#saveState()];
     if (rejections.length === 0) return state;
     const bytes = new Uint8Array(REJECTIONS_HEADER_BYTES + rejections.length + state.length);
@@ -167,7 +168,7 @@ export class MachineState<State, Command> {
   }
 
   /** Encodes flags, the application's version, the current version (with `needsVersion`), any serials, and the state. */
-  #saveState(): Uint8Array<ArrayBuffer> {
+  #saveState(): Bytes {
     const { needsVersion } = this.#machine;
     this.#dryRun.reset(); // Its copy can drift from the state.
     try {

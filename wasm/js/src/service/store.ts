@@ -1,3 +1,5 @@
+import type { Bytes } from "../bytes.js";
+
 /**
  * The durable storage of a node: a table from integer keys to bytes.
  *
@@ -15,7 +17,7 @@ export interface Store {
    * Makes the changes atomically, and resolves when they would survive a power failure. `undefined` removes a row.
    * Calls never overlap.
    */
-  write(changes: ReadonlyMap<number, Uint8Array | undefined>): Promise<void>;
+  write(changes: ReadonlyMap<number, Bytes | undefined>): Promise<void>;
   /** Closes the table. It can be opened again. */
   close(): Promise<void>;
 }

@@ -1,3 +1,5 @@
+import type { Bytes } from "../bytes.js";
+
 /** The broadcast address, which is not a node ID. A packet for it goes to all nodes that the transport reaches. */
 export const BROADCAST = 0;
 
@@ -31,7 +33,7 @@ export interface Transport {
    * If `to` is 0, or an ID for which the transport has no route, the packet should go to all nodes: that is how a new
    * node discovers its peers. Nodes with `firstNodes` never send to 0.
    */
-  send(to: number, packet: Uint8Array): void;
+  send(to: number, packet: Bytes): void;
   /**
    * Calls `receive` with each packet that arrives from now on. Returns a function that stops listening. The
    * service can call `listen` again after that.
