@@ -17,7 +17,7 @@ export interface HardState {
 
 /**
  * Encodes a message, in the same format as the Rust crate: browsers, servers and microcontrollers can form one cluster.
- * The payloads of commands are not included; see {@link encodeEnvelope}.
+ * The payloads of commands are not included. {@link encodeEnvelope} adds them, and shows how to limit a message's size.
  *
  * ```ts
  * encodeMessage({ type: "requestVoteReply", from: 2n, term: 1n, seqno: 9n, voteGranted: true }); // 22 02 01 09
@@ -43,12 +43,20 @@ export function decodeMessage(bytes: Uint8Array | ArrayBuffer, limits?: Limits):
 /**
  * Encodes a message with its payloads: one for each `command` among its entries, in order.
  *
+ * A leader puts all entries that a follower lacks into one message, but a decoder accepts 65,536 bytes by default. So
+ * truncate the entries until the envelope fits. If a single command can exceed that, also raise {@link Limits.bytes}.
+ *
  * ```ts
- * const payloads = [];
- * for (const [position, entry] of message.entries.iterWithPositions()) {
- *   if (entry.type === "command") payloads.push(commands.get(formatPosition(position)));
+ * function encode(message: Message, payloadAt: (position: LogPosition) => Uint8Array) {
+ *   if (message.type !== "appendEntriesCall") return encodeEnvelope(message);
+ *   for (let length = 128; ; length /= 2) {
+ *     message.entries.truncate(length); // the leader sends the rest when these have arrived
+ *     const commands = [...message.entries.iterWithPositions()].filter(([, entry]) => entry.type === "command");
+ *     const payloads = commands.map(([position]) => payloadAt(position));
+ *     const bytes = encodeEnvelope(message, payloads);
+ *     if (bytes.length <= 65_536 || length === 1) return bytes;
+ *   }
  * }
- * send(encodeEnvelope(message, payloads));
  * ```
  */
 export function encodeEnvelope(message: Message, payloads: Iterable<Uint8Array> = []): Bytes {
@@ -98,7 +106,14 @@ export function encodeEntries(entries: LogEntries): Bytes {
   return write((writer) => writer.entries(checkEntries(entries, "entries")));
 }
 
-/** Decodes entries. All bytes are used. Throws a {@link DecodeError} if they are invalid. */
+/**
+ * Decodes entries. All bytes are used. Throws a {@link DecodeError} if they are invalid or exceed the limits. Your own log
+ * can outgrow the default limits, so lift them:
+ *
+ * ```ts
+ * decodeEntries(read("log"), { bytes: Infinity, entries: Infinity, termsAndConfigs: Infinity, members: Infinity });
+ * ```
+ */
 export function decodeEntries(bytes: Uint8Array | ArrayBuffer, limits?: Limits): LogEntries {
   return read(bytes, limits, (reader) => reader.entries());
 }

@@ -24,7 +24,7 @@ export class DecodeError extends Error {
   }
 }
 
-/** The messages are those of the Rust core. */
+/** The messages are those of the Rust core; `tooLong` adds the limit and the remedy. */
 export const problem = {
   truncated: "the encoding ends too early",
   trailing: "trailing bytes after the value",
@@ -32,7 +32,9 @@ export const problem = {
   tag: (tag: number) => `tag 0x${tag.toString(16).padStart(2, "0")} is not that of the value`,
   notCanonical: "non-canonical encoding of a number or list",
   indexTooLarge: "an index is above the largest one",
-  tooLong: "a limit is exceeded",
+  tooLong: (name: string, limit: number) =>
+    `a limit is exceeded: limits.${name} is ${limit}. Raise it in the decoder's second argument` +
+    (name === "members" ? "" : ", or, for a message, call entries.truncate() at the sender"),
 };
 
 /** The only version of the format. */

@@ -39,7 +39,12 @@ export class Reader {
   constructor(bytes: Uint8Array, limits: Limits = {}) {
     this.#bytes = bytes;
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
-    if (bytes.length > this.#limits.bytes) this.#fail(problem.tooLong);
+    this.#checkLimit("bytes", bytes.length);
+  }
+
+  #checkLimit(name: keyof Limits, value: number): void {
+    const limit = this.#limits[name];
+    if (value > limit) this.#fail(problem.tooLong(name, limit));
   }
 
   #fail(what: string, offset = this.#at): never {
@@ -181,7 +186,7 @@ export class Reader {
       }
       if (isRun && isRunBefore) this.#fail(problem.notCanonical);
       isRunBefore = isRun;
-      if (entries.length > this.#limits.entries) this.#fail(problem.tooLong);
+      this.#checkLimit("entries", entries.length);
     }
     return entries;
   }
@@ -192,7 +197,7 @@ export class Reader {
     const last = entries.lastPosition;
     const term = isTerm ? wrap(last.term + this.number()) : 0n;
     const config = isTerm ? undefined : this.#config();
-    if (others > this.#limits.termsAndConfigs) this.#fail(problem.tooLong);
+    this.#checkLimit("termsAndConfigs", others);
     if (wrap(last.index + 1n) === 0n) this.#fail(problem.indexTooLarge);
     entries.push(config === undefined ? { type: "term", term } : { type: "clusterConfig", config });
   }
@@ -203,7 +208,7 @@ export class Reader {
 
   #set(): bigint[] {
     const length = this.number();
-    if (Number(length) > this.#limits.members) this.#fail(problem.tooLong);
+    this.#checkLimit("members", Number(length));
     const ids: bigint[] = [];
     for (let left = length; left > 0n; left -= 1n) {
       const above = this.number();
