@@ -6,6 +6,7 @@
 //! May import `setup` and `util`.
 
 pub(crate) mod bundlers;
+pub(crate) mod git;
 
 use crate::{
     setup::{
@@ -197,7 +198,9 @@ pub(crate) fn install_packages(directory: &Path) -> Result<()> {
     require_node()?;
     run(npm()
         .current_dir(directory)
-        .args(["ci", "--no-audit", "--no-fund"]))?;
+        .args(["ci", "--no-audit", "--no-fund"])
+        // An install from git passes on the user's settings, such as `--omit=dev` or `--no-package-lock`.
+        .args(["--include=dev", "--include=optional", "--package-lock"]))?;
     fs::write(done, wanted).context("cannot record that the packages are installed")
 }
 

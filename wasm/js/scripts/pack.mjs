@@ -116,13 +116,13 @@ cpSync(join(js, "examples"), join(target, "examples"), { recursive: true });
 cpSync(join(js, "README.md"), join(target, "README.md"));
 for (const licence of ["LICENSE-MIT", "LICENSE-APACHE"]) cpSync(join(root, licence), join(target, licence));
 
-const { devDependencies: _, ...manifest } = JSON.parse(readFileSync(join(js, "package.json"), "utf8"));
+const { scripts: _, ...manifest } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 // Parcel and other tools that ignore `exports` look for `raftbare/NAME` in a folder of that name.
 for (const [path, { types, default: main }] of Object.entries(manifest.exports)) {
   if (path === "." || main === undefined) continue;
   mkdirSync(join(target, path));
   writeFileSync(join(target, path, "package.json"), `${JSON.stringify({ types: `.${types}`, main: `.${main}` })}\n`);
-  manifest.files.push(path.slice(2));
+  if (!manifest.files.includes(`/${path.split("/")[1]}`)) fail(`add ${path} to "files" in package.json`);
 }
 writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 // On Windows, npm is a batch file, which only a shell can start.

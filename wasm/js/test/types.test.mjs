@@ -69,9 +69,10 @@ test("all entry points compile with the oldest TypeScript that the README names"
   assert.equal(code, 0, output);
 });
 
-test("the script that packs the package compiles in strict mode", async () => {
+test("the scripts that pack the package compile in strict mode", async () => {
   const options = { allowJs: true, checkJs: true, types: ["node"], typeRoots: [typeRoots] };
-  const { code, output } = await compile("nodenext", [join(process.env.RAFTBARE_JS, "scripts/pack.mjs")], options);
+  const scripts = ["pack.mjs", "prepare.mjs"].map((name) => join(process.env.RAFTBARE_JS, "scripts", name));
+  const { code, output } = await compile("nodenext", scripts, options);
   assert.equal(code, 0, output);
 });
 

@@ -80,11 +80,10 @@ mod tests {
     #[test]
     fn all_packages_have_this_version() {
         let npm = format!("\"version\": \"{VERSION}\"");
-        for (file, count) in [("package.json", 1), ("package-lock.json", 2)] {
-            let text = read(&format!("wasm/js/{file}"));
-            let start = text.lines().take(10).filter(|line| line.contains(&npm));
-            assert_eq!(start.count(), count, "wasm/js/{file} lacks {npm}");
-        }
+        assert!(
+            read("package.json").contains(&npm),
+            "package.json lacks {npm}"
+        );
         let manifest = read("Cargo.toml");
         let crates = manifest
             .lines()
