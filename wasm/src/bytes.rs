@@ -175,12 +175,14 @@ pub(crate) fn node_options(
     silent_timeouts: u8,
     switches: u8,
     transfer_timeouts: u8,
+    campaign_delay: u8,
 ) -> NodeOptions {
     let is_on = |switch: NodeSwitch| switches & (1 << switch as u8) != 0;
     let mut options = NodeOptions::default();
     options.stable_leadership =
         (silent_timeouts > 0).then_some(StableLeadership { silent_timeouts });
     options.transfer_timeouts = transfer_timeouts;
+    options.campaign_delay = campaign_delay;
     options.never_leads = is_on(NodeSwitch::NeverLeads);
     options.refuses_lost_tail = is_on(NodeSwitch::RefusesLostTail);
     options.asynchronous_storage = is_on(NodeSwitch::AsynchronousStorage);
@@ -190,7 +192,7 @@ pub(crate) fn node_options(
 
 /// The inverse of [`node_options`].
 #[cfg(feature = "simulator")]
-pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 3] {
+pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 4] {
     let stable = options.stable_leadership;
     let bit = |switch: NodeSwitch, is_on: bool| u8::from(is_on) << switch as u8;
     let switches = bit(NodeSwitch::NeverLeads, options.never_leads)
@@ -204,6 +206,7 @@ pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 3] {
         stable.map_or(0, |stable| stable.silent_timeouts),
         switches,
         options.transfer_timeouts,
+        options.campaign_delay,
     ]
 }
 

@@ -124,8 +124,14 @@ impl RawNode {
 
     /// [`Node::set_options`] with `node_options`.
     #[wasm_bindgen(js_name = setOptions)]
-    pub fn set_options(&mut self, silent_timeouts: u8, switches: u8, transfer_timeouts: u8) {
-        let options = node_options(silent_timeouts, switches, transfer_timeouts);
+    pub fn set_options(
+        &mut self,
+        silent_timeouts: u8,
+        switches: u8,
+        transfer_timeouts: u8,
+        campaign_delay: u8,
+    ) {
+        let options = node_options(silent_timeouts, switches, transfer_timeouts, campaign_delay);
         self.node.set_options(options);
     }
 

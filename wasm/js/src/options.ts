@@ -16,7 +16,24 @@ export interface NodeOptions {
    * majority.
    */
   readonly stableLeadership?: { readonly silentTimeouts: number } | undefined;
-  /** This node votes and stores entries, but does not start elections. */
+  /**
+   * Number of election timeouts that this node sits out before it campaigns, counted since it last knew a leader: 0 to
+   * 255, by default 0.
+   *
+   * With a delay of 3 or more, a slow or distant node usually leads only if no other node can. As an election priority,
+   * a shorter delay goes first: leave gaps of 2 or more, because timeouts are random. A leader stays until it fails or
+   * transfers its leadership. There is no delay for votes, for the only voter, for the target of a transfer, or in
+   * {@link RaftNode.createCluster}.
+   */
+  readonly campaignDelay?: number | undefined;
+  /**
+   * This node votes and stores entries, but does not start elections, except as the only voter and in
+   * {@link RaftNode.createCluster}. Prefer {@link campaignDelay}.
+   *
+   * **The cluster can stay without a leader, even with all nodes up.** One power cut can leave this node with the longest
+   * log, and it then refuses its vote to all others (§5.4.1). If they need that vote, nobody is elected until you turn
+   * this option off. No data is lost.
+   */
   readonly neverLeads?: boolean | undefined;
   /** Number of heartbeat intervals after which a leader abandons a transfer: 1 to 255, by default 8. */
   readonly transferTimeouts?: number | undefined;
@@ -34,11 +51,14 @@ export interface NodeOptions {
 
 const SWITCHES: readonly (keyof NodeOptions)[] = NodeSwitch;
 
-/** Encodes the options for the module: `silentTimeouts` (0 if off), the switches as bits, and `transferTimeouts`. */
-export function rawOptions(options: NodeOptions): [silentTimeouts: number, switches: number, transferTimeouts: number] {
+/** The options as the module takes them. `silentTimeouts` is 0 if off, and `switches` has a bit for each switch. */
+type RawOptions = [silentTimeouts: number, switches: number, transferTimeouts: number, campaignDelay: number];
+
+/** Validates the options, and encodes them for the module. */
+export function rawOptions(options: NodeOptions): RawOptions {
   const given = object(options, "options");
-  warnOfUnknown("a node", given, ["stableLeadership", "transferTimeouts", ...SWITCHES]);
-  const { stableLeadership: stable, transferTimeouts = 8 } = given;
+  warnOfUnknown("a node", given, ["stableLeadership", "transferTimeouts", "campaignDelay", ...SWITCHES]);
+  const { stableLeadership: stable, transferTimeouts = 8, campaignDelay = 0 } = given;
   const silent = stable === undefined ? 0 : object(stable, "options.stableLeadership").silentTimeouts;
   const silentTimeouts = count(silent, "options.stableLeadership.silentTimeouts", 255);
   if (stable !== undefined && silentTimeouts < 2) {
@@ -46,12 +66,17 @@ export function rawOptions(options: NodeOptions): [silentTimeouts: number, switc
   }
   const isOn = (name: string) => given[name] !== undefined && boolean(given[name], `options.${name}`);
   const switches = SWITCHES.reduce((bits, name, at) => bits | (isOn(name) ? 1 << at : 0), 0);
-  return [silentTimeouts, switches, count(transferTimeouts, "options.transferTimeouts", 255)];
+  return [
+    silentTimeouts,
+    switches,
+    count(transferTimeouts, "options.transferTimeouts", 255),
+    count(campaignDelay, "options.campaignDelay", 255),
+  ];
 }
 
 /** The reverse of {@link rawOptions}. Options that are off are left out. */
-export function readOptions(silentTimeouts: number, switches: number, transferTimeouts: number): NodeOptions {
+export function readOptions([silentTimeouts, switches, transferTimeouts, campaignDelay]: RawOptions): NodeOptions {
   const on = SWITCHES.filter((_, at) => (switches & (1 << at)) !== 0).map((name) => [name, true]);
   const stable = silentTimeouts > 0 ? { stableLeadership: { silentTimeouts } } : {};
-  return { ...stable, ...Object.fromEntries(on), transferTimeouts };
+  return { ...stable, ...Object.fromEntries(on), transferTimeouts, ...(campaignDelay > 0 && { campaignDelay }) };
 }

@@ -215,3 +215,15 @@ test("values: entries, logs, configurations, positions", () => {
   assert.deepEqual(sorted.map(formatPosition), ["1/4", "1/5", "3/4"]);
   assert.throws(() => entries.raftbare.assertNever({ type: "new" }), /new/);
 });
+
+test("a node sits out `campaignDelay` timeouts, and keeps that delay after an invalid one", () => {
+  const node = cluster(init.Node).nodes.get(2n);
+  node.setOptions({ campaignDelay: 2 });
+  for (const campaignDelay of [-1, 256, 1.5, "3", 3n, true, null]) {
+    assert.throws(() => node.setOptions({ campaignDelay }), /options\.campaignDelay must be/);
+  }
+  for (const role of ["follower", "follower", "candidate"]) {
+    node.handleElectionTimeout();
+    assert.equal(node.role, role);
+  }
+});

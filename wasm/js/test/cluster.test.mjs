@@ -382,6 +382,13 @@ test("options of nodes are lines of the script, and known at each time", () => {
   assert.deepEqual([...cluster.seek(SECOND).state.options], [[2, some]]);
 });
 
+test("a campaign delay is a word of the script", () => {
+  const cluster = elected();
+  cluster.setNodeOptions({ campaignDelay: 3 }, 2);
+  assert.equal(cluster.history.line(cluster.history.length - 1), "options 2 campaign-delay 3");
+  assert.deepEqual(cluster.state.options.get(2), { campaignDelay: 3 });
+});
+
 test("a violated guarantee ends the run", () => {
   const cluster = elected();
   cluster.act("flaw * VoteNotStored");

@@ -54,6 +54,7 @@ test("each option is taken up to its limit, and no further", () => {
   }
   const nodeOptions = {
     stableLeadership: { silentTimeouts: 7 },
+    campaignDelay: 3,
     neverLeads: true,
     refusesLostTail: true,
     asynchronousStorage: true,

@@ -27,9 +27,9 @@ pub(super) fn read(argument: &[u8]) -> (Options, NodeOptions) {
         membership: next() > 0,
         snapshots: next() > 0,
     };
-    let [silent_timeouts, switches, transfer_timeouts] =
-        [next(), next(), next()].map(|number| u8::try_from(number).unwrap_or(u8::MAX));
-    let nodes = node_options(silent_timeouts, switches, transfer_timeouts);
+    let [silent_timeouts, switches, transfer_timeouts, campaign_delay] =
+        [next(), next(), next(), next()].map(|number| u8::try_from(number).unwrap_or(u8::MAX));
+    let nodes = node_options(silent_timeouts, switches, transfer_timeouts, campaign_delay);
     (options, nodes)
 }
 

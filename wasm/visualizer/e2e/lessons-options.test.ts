@@ -84,6 +84,19 @@ test("a node that never leads calls for no votes", () =>
     await save(page, "never-leads");
   }));
 
+test("a node with a campaign delay sits out three timeouts", () =>
+  visit(DESKTOP, async (page) => {
+    const other = (await leader(page)) === "2" ? "3" : "2";
+    await options(page)
+      .getByLabel(/Campaign delay/)
+      .check();
+    await select(page, other);
+    for (const role of ["follower", "follower", "follower", "candidate"]) {
+      await page.getByRole("button", { name: "Time out now" }).click();
+      expect((await roles(page))[other]).toBe(role);
+    }
+  }));
+
 test.each(DEVICES)("on %s: a leader hands over", (name, device) =>
   visit(device, async (page) => {
     const first = await leader(page);

@@ -35,6 +35,8 @@ describe("options", () => {
     expect(commonOptions([all, { ...all, stableLeadership: { silentTimeouts: 4 } }])).toEqual(switches);
     expect(commonOptions([all, { neverLeads: true }])).toEqual({ neverLeads: true });
     expect(commonOptions([all, {}])).toEqual({});
+    expect(commonOptions([{ campaignDelay: 3 }, { campaignDelay: 3 }])).toEqual({ campaignDelay: 3 });
+    expect(commonOptions([{ campaignDelay: 3 }, { campaignDelay: 5 }])).toEqual({});
   });
 
   test("are known at every moment, and after a restart", () => {

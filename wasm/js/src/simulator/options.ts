@@ -97,7 +97,7 @@ export function readSimulationOptions(next: () => number): SimulationOptions {
     return [name, typeof DEFAULTS[name] === "boolean" ? value > 0 : value];
   });
   const world = Object.fromEntries(values) as unknown as World;
-  return { ...world, nodeOptions: readOptions(next(), next(), next()) };
+  return { ...world, nodeOptions: readOptions([next(), next(), next(), next()]) };
 }
 
 /** A deliberate bug in all simulated servers, to test that the checker finds it. */

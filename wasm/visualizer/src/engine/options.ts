@@ -7,7 +7,16 @@ const SWITCHES: readonly Switch[] = ["neverLeads", "refusesLostTail", "asynchron
 /** Returns the options that all given nodes have in common. */
 export function commonOptions(all: readonly NodeOptions[]): NodeOptions {
   const on = SWITCHES.filter((name) => all.every((one) => one[name])).map((name) => [name, true]);
-  const [first, ...others] = new Set(all.map(({ stableLeadership }) => stableLeadership?.silentTimeouts));
-  const silentTimeouts = others.length === 0 ? first : undefined;
-  return { ...Object.fromEntries(on), ...(silentTimeouts !== undefined && { stableLeadership: { silentTimeouts } }) };
+  const silentTimeouts = common(all.map(({ stableLeadership }) => stableLeadership?.silentTimeouts));
+  const campaignDelay = common(all.map((one) => one.campaignDelay));
+  return {
+    ...Object.fromEntries(on),
+    ...(silentTimeouts !== undefined && { stableLeadership: { silentTimeouts } }),
+    ...(campaignDelay !== undefined && { campaignDelay }),
+  };
+}
+
+/** Returns the value if all are equal. */
+function common(values: readonly (number | undefined)[]): number | undefined {
+  return new Set(values).size === 1 ? values[0] : undefined;
 }

@@ -9,13 +9,15 @@ const whom = signal<number | undefined>(undefined);
 /** The library's default, which is about one election timeout. */
 const DEFAULT_STABLE = { silentTimeouts: 8 };
 const CHOICES = [2, 4, 8, 16, 32];
+/** With this delay, a node usually leads only if no other node can. */
+const DEFAULT_DELAY = 3;
 
 /** The options that are on or off, in words. */
 const SWITCHES: readonly { readonly name: Switch; readonly label: string; readonly text: string }[] = [
   {
     name: "neverLeads",
     label: "Never leads",
-    text: "The node votes and stores entries, but never starts an election.",
+    text: "The node votes and stores entries, but never starts an election. If it has the longest log, the cluster can stay without a leader.",
   },
   {
     name: "asynchronousStorage",
@@ -37,6 +39,7 @@ const SWITCHES: readonly { readonly name: Switch; readonly label: string; readon
 function words(options: NodeOptions): string {
   const { stableLeadership: stable } = options;
   const said = stable === undefined ? [] : [`stable leadership, ${stable.silentTimeouts} timeouts`];
+  if (options.campaignDelay) said.push(`campaign delay ${options.campaignDelay}`);
   said.push(...SWITCHES.filter(({ name }) => options[name]).map(({ label }) => label.toLowerCase()));
   return said.join("; ") || "the basic algorithm";
 }
@@ -101,6 +104,17 @@ export function OptionsPanel() {
             heartbeat intervals without a majority.
           </label>
         )}
+        <label>
+          <input
+            type="checkbox"
+            checked={Boolean(present.campaignDelay)}
+            onChange={() => change({ campaignDelay: present.campaignDelay ? 0 : DEFAULT_DELAY })}
+          />
+          <span>
+            <b>Campaign delay</b> The node sits out {present.campaignDelay || DEFAULT_DELAY} of its timeouts before it
+            starts an election, so other nodes go first.
+          </span>
+        </label>
         {SWITCHES.map(({ name, label, text }) => (
           <label key={name}>
             <input type="checkbox" checked={present[name]} onChange={() => change({ [name]: !present[name] })} />

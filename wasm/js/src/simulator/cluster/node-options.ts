@@ -11,9 +11,10 @@ const NAMES = Object.keys(SWITCHES) as (keyof typeof SWITCHES)[];
 
 /** The line that gives these options to a node, or to all: `options 2 stable 8 never-leads`. */
 export function optionsLine(node: number | "*", options: NodeOptions): string {
-  const [silentTimeouts, , transferTimeouts] = rawOptions(options);
+  const [silentTimeouts, , transferTimeouts, campaignDelay] = rawOptions(options);
   const words = silentTimeouts > 0 ? [`stable ${silentTimeouts}`] : [];
   if (options.transferTimeouts !== undefined) words.push(`transfer-timeouts ${transferTimeouts}`);
+  if (campaignDelay > 0) words.push(`campaign-delay ${campaignDelay}`);
   words.push(...NAMES.filter((name) => options[name] === true).map((name) => SWITCHES[name]));
   return `options ${node} ${words.join(" ") || "default"}`;
 }
@@ -30,9 +31,11 @@ export function updateOptions(
     return at < 0 ? undefined : Number(words[at + 1]);
   };
   const [silentTimeouts, transferTimeouts] = [numberAfter("stable"), numberAfter("transfer-timeouts")];
+  const campaignDelay = numberAfter("campaign-delay");
   const options: NodeOptions = {
     ...(silentTimeouts !== undefined && { stableLeadership: { silentTimeouts } }),
     ...(transferTimeouts !== undefined && { transferTimeouts }),
+    ...(campaignDelay !== undefined && { campaignDelay }),
     ...Object.fromEntries(NAMES.filter((name) => words.includes(SWITCHES[name])).map((name) => [name, true])),
   };
   const targets = ids === "*" ? [...all] : ids.split(",").map(Number);
