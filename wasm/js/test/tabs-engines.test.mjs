@@ -10,7 +10,7 @@ const timeout = 3 * TIMEOUT;
 for (const role of ["guest", "host"]) {
   test(`a ${role} that returns by the Back button catches up, and can write`, { timeout }, async (t) => {
     const browser = await Browser.open(t);
-    const tabs = [await browser.tab(), await browser.tab()];
+    const tabs = [await browser.tab(), await browser.tab({ isEarliest: true })];
     const [leaving, staying] = role === "host" ? tabs : tabs.toReversed();
     await write(leaving, "milk");
     await leaving.goto(`${leaving.url()}?elsewhere`);
@@ -39,7 +39,7 @@ test("after the storage process is killed, tabs ask for a reload and keep their 
   ...needs("storage-process"),
 }, async (t) => {
   const browser = await Browser.open(t);
-  const tabs = [await browser.tab(), await browser.tab()];
+  const tabs = [await browser.tab(), await browser.tab({ isEarliest: true })];
   await write(tabs[1], "milk");
   browser.context.killStorageProcess();
   // WebKit never reconnects a page that has used IndexedDB.

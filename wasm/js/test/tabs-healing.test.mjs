@@ -26,7 +26,7 @@ async function lossyTab(browser, steals = false) {
       return [...items, text];
     };
   }, steals);
-  return browser.start(tab);
+  return browser.start(tab, { isEarliest: !steals });
 }
 
 async function pair(t) {

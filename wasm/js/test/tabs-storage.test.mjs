@@ -31,7 +31,7 @@ async function patientTab(browser) {
   await tab.evaluate(() => {
     navigator.locks.query = async () => ({ held: [] }); // A tab steals only a lock that is held.
   });
-  return browser.start(tab);
+  return browser.start(tab, { isEarliest: true });
 }
 
 /** Takes all room away. Chromium asks for the quota again only when a write is larger than the room that it remembers. */
@@ -41,15 +41,15 @@ async function fill(browser, tab) {
 }
 
 /**
- * In a page, makes the log entry with this text need more space than its pending command. Chromium only estimates the
+ * In a page, makes the log entry or snapshot with this text need more space than its pending command. Chromium only estimates the
  * free space, so no size of a real command is sure to fit once but not twice.
  */
 function inflateLogEntry([text, bytes]) {
   const { put } = IDBObjectStore.prototype;
   IDBObjectStore.prototype.put = function (row, key) {
-    // Pending commands have negative keys. The probe for free space must be as large as the entry.
+    // Pending commands have lower keys. The probe for free space must be as large as the entry.
     const isProbe = key === "probe" && row instanceof Uint8Array;
-    const isEntry = this.name === "rows" && key >= 0 && new TextDecoder().decode(row).includes(text);
+    const isEntry = this.name === "rows" && key >= -1 && new TextDecoder().decode(row).includes(text);
     if (isProbe || isEntry) put.call(this, Float64Array.from({ length: bytes / 8 }, Math.random), key);
     return put.call(this, row, key);
   };
@@ -102,6 +102,13 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     },
   );
 
+  test("a write for which a later tab takes over a full store is known to be refused", needs("quota"), async (t) => {
+    const { browser, tab } = await cramped(t);
+    await fill(browser, tab);
+    await hide(tab);
+    assert.deepEqual(codes(await write(await browser.tab(), "eggs")), ["busy", "storage-full"]);
+  });
+
   test("a command that is too large for the room is refused, and smaller ones follow", {
     ...LONG,
     ...needs("quota"),
@@ -132,7 +139,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     ...needs("quota", "freeze"),
   }, async (t) => {
     const { browser, tab } = await cramped(t);
-    const other = await browser.tab();
+    const other = await browser.tab({ isEarliest: true });
     await fill(browser, tab);
     await hide(other); // So it takes over only after its call.
     await freeze(tab);

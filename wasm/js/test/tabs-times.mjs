@@ -37,21 +37,21 @@ async function openTabs(t, count, size) {
 for (const size of SIZES) {
   for (const count of [1, 2, 5]) {
     test(`${size / 10} kB in ${count} tabs`, async (t) => {
-      const tab = (await openTabs(t, count, size)).at(-1);
+      const [tab] = await openTabs(t, count, size);
       const times = [];
       while (times.length < ROUNDS) times.push(await tab.evaluate(timeWrite, `${times.length}`));
-      t.diagnostic(`a write in the last tab takes ${median(times)} ms`);
+      t.diagnostic(`a write in the first tab takes ${median(times)} ms`);
     });
   }
 }
 
 test("the tab with the node closes", async (t) => {
-  const [last, ...others] = (await openTabs(t, 6, SIZES[0])).toReversed();
+  const tabs = await openTabs(t, 6, SIZES[0]);
   const times = [];
-  for (const host of others.toReversed()) {
+  while (tabs.length > 1) {
     const start = performance.now();
-    await host.close();
-    await write(last, "next");
+    await tabs.pop().close();
+    await write(tabs.at(-1), "next");
     times.push(performance.now() - start);
   }
   t.diagnostic(`the next write ends after ${median(times)} ms, in version ${browser.version()} of the browser`);

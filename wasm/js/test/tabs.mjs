@@ -5,15 +5,22 @@ import { here, serve, tool, until } from "./tools.mjs";
 /** The options of a test that only a long run executes. */
 export const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "slow: set RAFTBARE_LONG=1" };
 
-/** The page. `start(options)` sets `list`; `outcome(promise)` returns a result or an error as plain data. */
+/**
+ * The page. `start(options)` sets `list`; `outcome(promise)` returns a result or an error as plain data. With
+ * `isEarliest`, a tab seems to have started before all others, so it sends its writes to any host.
+ */
 const PROGRAM = `
   import * as raftbare from "raftbare/service";
   const machine = { initial: [], apply: (items, text) => [...items, text] };
   Object.assign(globalThis, raftbare, {
     machine,
-    async start({ relay, version = 1, ...options } = {}) {
+    async start({ relay, version = 1, isEarliest, ...options } = {}) {
       const transport = relay && raftbare.webSocket(relay);
-      globalThis.list = await raftbare.Service.start({ name: "list", machine: { ...machine, version }, transport, ...options });
+      const { now } = Date;
+      if (isEarliest) Date.now = () => 0;
+      const started = raftbare.Service.start({ name: "list", machine: { ...machine, version }, transport, ...options });
+      Date.now = now;
+      globalThis.list = await started;
     },
     outcome: (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message })),
   });`;

@@ -81,7 +81,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const first = await browser.tab();
     const [second] = await Promise.all([first.waitForEvent("popup"), first.evaluate(() => void open(location.href))]);
     await second.waitForLoadState();
-    await write(await browser.start(second), { text: "milk" });
+    await write(await browser.start(second, { isEarliest: true }), { text: "milk" });
     assert.deepEqual(await read(first), [{ text: "milk" }]);
     assert.ok(await second.evaluate(() => Object.isFrozen(list.state[0])));
   });
@@ -144,7 +144,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await visible.evaluate(() => {
       globalThis.setInterval = () => 0;
     }); // It cannot help itself by taking over.
-    assert.deepEqual(await write(await browser.start(visible), "milk"), ["milk"]);
+    assert.deepEqual(await write(await browser.start(visible, { isEarliest: true }), "milk"), ["milk"]);
     await show([hidden], "milk");
   });
 
@@ -154,7 +154,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   ]) {
     test(`no command is lost or doubled when the tab with the node is ${name} amid writes`, options, async (t) => {
       const browser = await Browser.open(t);
-      const [host, other] = [await browser.tab(), await browser.tab()];
+      const [host, other] = [await browser.tab(), await browser.tab({ isEarliest: true })];
       const [endHost, endOther] = [await keepWriting(host, "host"), await keepWriting(other, "other")];
       const wake = await interrupt(host);
       await write(other, "meanwhile");
@@ -175,7 +175,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       const address = await site(t);
       const [host, other] = [await freezableTab(t, address), await freezableTab(t, address)];
       await host.run("start()");
-      await other.run("start()");
+      await other.run("start({ isEarliest: true })");
       await host.run(`document.onfreeze = () => { globalThis.wasFrozen = true; };
       const writing = (async () => { for (let at = 0; !globalThis.isEnough; at += 1) await list.write(at); })();
       list.read()`);

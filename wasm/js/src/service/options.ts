@@ -10,10 +10,12 @@ export interface NamedOptions<State, Command, Saved = unknown> extends Joining {
   /**
    * The name of the state. All tabs and machines that share it need the same.
    *
-   * One tab runs the node, with its own options. A service that starts later takes the node over if it has another
-   * `apply`, `rejectOnError` or `label`, or the first `transport`. The new `apply` then replays the commands since the
-   * last snapshot. Another `ticket` takes over only while the node is `refused`, and another address only while it is
-   * `offline`.
+   * One tab runs the node, with its own options. A service that starts later takes the node over at once if it has
+   * another `apply`, `rejectOnError` or `label`, or the first `transport`. Another `ticket` takes over only while the
+   * node is `refused`, and another address only while it is `offline`.
+   *
+   * Otherwise the later service takes over before it writes, because its code can be newer. If the node has a transport,
+   * that requires the same address, `ticket` and `label`, so that the node can connect again.
    *
    * If the tab with the node freezes, the visible tab takes over after about a second, and fences it off from the
    * store. A hidden tab takes over later, and only if it has a call waiting. A tab that has missed messages, as in the

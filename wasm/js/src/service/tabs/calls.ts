@@ -5,6 +5,8 @@ type WithoutId<T> = T extends unknown ? Omit<T, "id"> : never;
 
 interface OpenCall<State, Command> {
   call: Call<Command>;
+  /** The tab to whose host the call was last sent. */
+  sentTo?: string | undefined;
   readonly result: Promise<CallResult<State>>;
   resolve(result: CallResult<State>): void;
   reject(error: ServiceError): void;
@@ -20,21 +22,28 @@ export class Calls<State, Command> {
   #acknowledged: string[] = [];
   #queue: Request<Command>[] = [];
   #send: (requests: readonly Request<Command>[]) => void = () => {};
+  /** Defined if the host must not get this guest's writes. */
+  #takeOver: (() => void) | undefined;
+  #isWithholding = false;
+
+  /** Whether a write waits for the next host. So do all later calls, to keep their order. */
+  get isWithholding(): boolean {
+    return this.#isWithholding;
+  }
 
   get isEmpty(): boolean {
     return this.#open.size === 0;
   }
 
-  /** Switches to a new host, which runs in the tab of the guest `tab`. */
-  connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
-    for (const open of this.#open.values()) {
-      if (open.call.type === "write" && tab !== this.#tab) open.call = { ...open.call, wasElsewhere: true };
-    }
+  /** Switches to a new host, which runs in the tab of the guest `tab`. With `takeOver`, a write calls that instead. */
+  connect(tab: string, send: (requests: readonly Request<Command>[]) => void, takeOver?: () => void): void {
+    this.#takeOver = takeOver;
+    this.#isWithholding = false;
     this.#tab = tab;
     this.#send = send;
     this.#queue = [];
     this.#enqueue({ type: "poll", acknowledged: this.#acknowledged });
-    for (const { call } of this.#open.values()) this.#enqueue(call);
+    for (const open of this.#open.values()) this.#submit(open);
   }
 
   begin(request: WithoutId<Call<Command>>): { readonly id: string; readonly result: Promise<CallResult<State>> } {
@@ -44,9 +53,23 @@ export class Calls<State, Command> {
     const result = new Promise<CallResult<State>>((resolve, reject) => {
       resolvers = { resolve, reject };
     });
-    this.#open.set(call.id, { call, result, ...resolvers });
-    this.#enqueue(call);
+    const open = { call, result, ...resolvers };
+    this.#open.set(call.id, open);
+    this.#submit(open);
     return { id: call.id, result };
+  }
+
+  #submit(open: OpenCall<State, Command>): void {
+    const { call, sentTo = this.#tab } = open;
+    if (this.#isWithholding) return;
+    if (call.type === "write" && this.#takeOver !== undefined) {
+      this.#isWithholding = true;
+      this.#takeOver();
+      return;
+    }
+    if (call.type === "write" && sentTo !== this.#tab) open.call = { ...call, wasElsewhere: true };
+    open.sentTo = this.#tab;
+    this.#enqueue(open.call);
   }
 
   /** Queues a request. All requests of one microtask are sent together. */

@@ -3,6 +3,7 @@
 // calls, as it does for a new host. Tabs of release 0.1.4 send no counts, and ignore them.
 import type { Count, Message } from "./channel.js";
 import type { Guest } from "./guest.js";
+import type { Request } from "./protocol.js";
 
 /** After this number of unanswered pings, the guest cannot tell whether its view is current. */
 const MAX_UNANSWERED = 4;
@@ -13,17 +14,26 @@ export class HostConnection<State, Command> {
   readonly #host: string;
   readonly #epoch: number;
   readonly #send: (message: Message<Command>) => void;
+  readonly #takeOver: (() => void) | undefined;
   #connection = 0;
   #sent = 0;
   #received = 0;
   #unanswered = 0;
   #isUncounted = false;
 
-  constructor(guest: Guest<State, Command>, host: string, epoch: number, send: (message: Message<Command>) => void) {
+  /** With `takeOver`, the guest sends no writes, and calls that function instead. */
+  constructor(
+    guest: Guest<State, Command>,
+    host: string,
+    epoch: number,
+    send: (message: Message<Command>) => void,
+    takeOver: (() => void) | undefined,
+  ) {
     this.#guest = guest;
     this.#host = host;
     this.#epoch = epoch;
     this.#send = send;
+    this.#takeOver = takeOver;
   }
 
   /** Opens a new connection, whose first frame has the whole view. */
@@ -32,10 +42,11 @@ export class HostConnection<State, Command> {
     this.#connection += 1;
     this.#sent = 0;
     this.#received = 0;
-    this.#guest.connect(this.#host, (requests) => {
+    const send = (requests: readonly Request<Command>[]): void => {
       this.#sent += 1;
       this.#send({ type: "requests", epoch: this.#epoch, requests, count: [this.#connection, this.#sent] });
-    });
+    };
+    this.#guest.connect(this.#host, send, this.#takeOver);
   }
 
   ping(): void {

@@ -71,9 +71,14 @@ export class Guest<State, Command> implements Backend<State, Command> {
     return this.#status === undefined || !this.#calls.isEmpty;
   }
 
-  /** Switches to a new host, which runs in the tab of the guest `tab`. */
-  connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
-    this.#calls.connect(tab, send);
+  /** Whether a write waits until this tab has taken the node over. */
+  get isWithholding(): boolean {
+    return this.#calls.isWithholding;
+  }
+
+  /** Switches to a new host; see {@link Calls.connect}. */
+  connect(tab: string, send: (requests: readonly Request<Command>[]) => void, takeOver?: () => void): void {
+    this.#calls.connect(tab, send, takeOver);
     this.setCurrent(false);
   }
 

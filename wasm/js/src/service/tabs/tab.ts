@@ -12,7 +12,15 @@ import { ALL, HOST, type Count, type Here, type Message, TabChannel } from "./ch
 import { type Frame, mapStates } from "./protocol.js";
 import { runRestartLoop } from "./restart-loop.js";
 import { type HostHandle, STOP, type HostSession } from "./host-session.js";
-import { type OptionsSummary, hasOtherApply, summarize, supersedes } from "./takeover.js";
+import {
+  type OptionsSummary,
+  assumedHost,
+  hasOtherApply,
+  mustHostWrites,
+  orderAfter,
+  summarize,
+  supersedes,
+} from "./takeover.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
@@ -30,7 +38,7 @@ interface Hosted<State, Command> {
 /** Links a guest to the tab that holds the lock of its name, and runs the node while this tab holds it. */
 export class Tab<State, Command> implements HostLink {
   readonly #options: NamedOptions<State, Command>;
-  readonly #summary: OptionsSummary;
+  #summary: OptionsSummary;
   readonly #name: string;
   readonly #guest: Guest<State, Command>;
   readonly #channel: TabChannel<Command>;
@@ -132,10 +140,17 @@ export class Tab<State, Command> implements HostLink {
     if (epoch === 0 || epoch < this.#epoch) return;
     const deleted = deletionError(this.#epoch, deletedEpoch);
     if (deleted !== undefined) return this.#fail(deleted);
+    if (options !== undefined && this.#epoch === 0) this.#summary = orderAfter(this.#summary, options);
     if (options !== undefined && this.#takeOver(from, options)) return;
-    if (epoch === this.#epoch) return this.#connection?.onAlive(count);
+    if (epoch === this.#epoch) {
+      if (this.#guest.isWithholding) this.#steal(); // The last attempt has not ended this host.
+      return this.#connection?.onAlive(count);
+    }
     this.#epoch = epoch;
-    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#channel.send(HOST, message));
+    const send = (message: Message<Command>): void => this.#channel.send(HOST, message);
+    const host = options ?? assumedHost(this.#summary);
+    const takeOver = mustHostWrites(this.#summary, host) ? () => this.#steal() : undefined;
+    this.#connection = new HostConnection(this.#guest, from, epoch, send, takeOver);
     this.#connection.open();
     // The store is fenced, even if the browser has not reported the loss of the lock.
     if (this.#hosted !== undefined) this.#holding?.abort();
@@ -146,7 +161,7 @@ export class Tab<State, Command> implements HostLink {
     const own = this.#summary;
     if (this.#superseded.has(host) || !(this.#needsHost || own.page === options.page)) return false;
     if (!supersedes(own, options, this.#guest.status?.condition)) return false;
-    if (hasOtherApply(own, options)) {
+    if (own.address !== undefined && hasOtherApply(own, options)) {
       console.warn(
         `raftbare: "${this.#options.name}" has another \`apply\` with the same \`version\`, which now replays the log, ` +
           "so its state can differ from that of other machines. Before you deploy a change, raise `version`, and keep " +
@@ -224,7 +239,8 @@ export class Tab<State, Command> implements HostLink {
       },
       onReady: (host) => {
         this.#hosted = { host, store, guests };
-        this.#watchdog.reset();
+        // The backoff stays: a later tab that is slow to start takes the node again for its writes.
+        this.#watchdog.onAlive();
         this.#announce(ALL);
         if (store.epoch < this.#epoch) return holding.abort();
         this.#epoch = store.epoch;

@@ -1,4 +1,5 @@
-// The node runs with the options of its host. A tab that starts later with other options takes the node over.
+// The node runs with the options of its host. A tab that starts later takes the node over: at once if its options
+// are known to differ, and otherwise before it writes.
 import type { Condition } from "../members/status.js";
 import type { NamedOptions } from "../options.js";
 
@@ -38,6 +39,27 @@ export function supersedes(own: OptionsSummary, host: OptionsSummary, condition:
   if (condition === "refused" && isNew("ticket")) return true;
   if (condition === "offline" && isNew("address")) return true;
   return isNew("label") || isNew("rejectOnError") || hasOtherApply(own, host);
+}
+
+/**
+ * Returns whether a guest must run the node itself before it writes. An earlier page can have older code even if its
+ * `apply` has the same source, and would store the wrong result.
+ */
+export function mustHostWrites(own: OptionsSummary, host: OptionsSummary): boolean {
+  if (own.startedAt <= host.startedAt || own.applyId === host.applyId) return false;
+  if (host.address === undefined) return true;
+  // A takeover must not cut a member off from its cluster.
+  return own.address !== "" && own.address === host.address && own.ticket === host.ticket && own.label === host.label;
+}
+
+/** Stands for a host of release 0.1.4, which sends no options: another page that started long ago with the same ones. */
+export function assumedHost(own: OptionsSummary): OptionsSummary {
+  return { ...own, startedAt: 0, applyId: Number.NaN };
+}
+
+/** Returns the summary of a tab that meets its first host. A start in the future shows that the clock was set back. */
+export function orderAfter(own: OptionsSummary, host: OptionsSummary): OptionsSummary {
+  return host.startedAt > Date.now() ? { ...own, startedAt: host.startedAt + 1 } : own;
 }
 
 export function hasOtherApply(own: OptionsSummary, host: OptionsSummary): boolean {

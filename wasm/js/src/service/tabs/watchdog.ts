@@ -30,7 +30,7 @@ export class Watchdog {
     this.#unanswered = 0;
   }
 
-  /** Records that a node has started, which also resets the backoff. */
+  /** Records that the node of another tab works, which also resets the backoff. */
   reset(): void {
     this.#unanswered = 0;
     this.#allowedMisses = INITIAL_MISSED_PINGS;
