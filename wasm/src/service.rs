@@ -111,6 +111,13 @@ impl RawService {
         self.member.iter_mut().for_each(Member::stored);
     }
 
+    /// Makes the next turn request a snapshot, unless the last snapshot covers all applied entries.
+    pub fn save_soon(&mut self) {
+        if let Some(member) = &mut self.member {
+            member.engine.save_soon();
+        }
+    }
+
     /// Completes the snapshot that the last turn has requested, with the state in the buffer.
     pub fn save(&mut self) {
         if let Some(member) = &mut self.member {

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Browser, discard, freeze, isHost, read, show, site, write } from "./tabs.mjs";
+import { Browser, discard, freeze, hide, isHost, read, show, site, write } from "./tabs.mjs";
 import { here, installed, tool } from "./tools.mjs";
 
 const { build } = await tool("esbuild");
@@ -21,11 +21,15 @@ const contents = `
   import * as today from "raftbare/service";
   function apply(items, text) {
     if (text === "tea" && items.includes(text)) throw new raftbare.Rejection("tea is listed");
-    return [...items, text];
+    return [...items, text === "eggs" ? text + (globalThis.suffix ?? "") : text];
   }
-  globalThis.start = async ({ age }) => {
+  globalThis.start = async ({ age, isEarliest }) => {
     globalThis.raftbare = { released, today }[age];
-    globalThis.list = await raftbare.Service.start({ name: "list", machine: { initial: [], apply } });
+    const { now } = Date;
+    if (isEarliest) Date.now = () => 0; // A later tab would take over for its writes.
+    const started = raftbare.Service.start({ name: "list", machine: { initial: [], apply } });
+    Date.now = now;
+    globalThis.list = await started;
   };
   globalThis.outcome = (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message }));`;
 const { outputFiles } = await build({
@@ -45,7 +49,7 @@ async function open(t, ...ages) {
       const query = navigator.locks.query.bind(navigator.locks);
       navigator.locks.query = async () => (globalThis.maySteal ? query() : { held: [] });
     });
-    tabs.push(await browser.start(tab, { age }));
+    tabs.push(await browser.start(tab, { age, isEarliest: true }));
   }
   return tabs;
 }
@@ -71,6 +75,18 @@ async function keepWriting(tab) {
   });
   return () => tab.evaluate("globalThis.isEnough = true; writing");
 }
+
+test("a later tab takes over from a released tab for its write, and the released tab continues", async (t) => {
+  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const old = await browser.tab({ age: "released" });
+  await hide(old);
+  await write(old, "milk");
+  const later = await browser.blankTab();
+  await later.evaluate("globalThis.suffix = '!'");
+  assert.deepEqual(await write(await browser.start(later, { age: "today" }), "eggs"), ["milk", "eggs!"]);
+  await later.close();
+  assert.deepEqual(await write(old, "rice"), ["milk", "eggs!", "rice"]);
+});
 
 for (const [first, second] of [
   ["released", "today"],

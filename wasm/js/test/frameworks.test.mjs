@@ -160,10 +160,11 @@ test("edits of a component and of `apply` take effect in three tabs without a re
   for (const file of Object.values(COMPONENTS)) edit(file, "Book a seat", "Choose a seat");
   await allShow("h1", /^Choose a seat$/);
   edit("seats.ts", "{ seat, name }]", "{ seat, name: name.toUpperCase() }]");
-  await allShow("li", /^A1: ME$/);
+  edit("seats.ts", "undefined,\n});", "undefined,\n}).finally(() => Object.assign(globalThis, { isEdited: true }));");
+  for (const page of pages) await until(() => page.evaluate(() => globalThis.isEdited));
   for (const [at, page] of pages.entries()) {
     await book(page, `B${at}`);
-    await allShow("li", new RegExp(`B${at}: ME$`));
+    await allShow("li", new RegExp(`^A1: me, .*B${at}: ME$`));
   }
   assert.deepEqual(errors, []);
 });

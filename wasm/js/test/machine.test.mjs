@@ -1,5 +1,5 @@
 // Machines as web developers write them, and the checks that find their mistakes, in simulated time.
-import { ended, list, start, stop, until } from "./simulated.mjs";
+import { ended, list, start, startMember, stop, until } from "./simulated.mjs";
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { runInNewContext } from "node:vm";
@@ -68,7 +68,8 @@ describe("a machine with `save` that mutates", () => {
       return map;
     };
     const load = t.mock.fn(votes.load);
-    const service = await alone(t, { ...votes, apply, load });
+    const service = await startMember({ machine: { ...votes, apply, load } });
+    t.after(() => stop([service]));
     const writes = ["add", "tick", "remove", "tick"].map((verb) => service.write([verb, "a"]));
     const [, ticked, , refused] = await ended(Promise.allSettled(writes));
     assert.deepEqual(ticked.value.get("a"), { ticks: 1 });
@@ -152,7 +153,7 @@ describe("the JSON check", () => {
 
   test("only warns at a stored command, whose value then blocks no write", async (t) => {
     const [store, warned] = [memory(), warnings(t)];
-    const before = await alone(t, list, store);
+    const before = await startMember({ machine: list, store });
     await all(before, ["zero", "date"]);
     await stop([before]);
     const apply = (items, name) => (name === "shift" ? items.slice(1) : immer.apply(items, name));

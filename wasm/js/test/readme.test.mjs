@@ -49,6 +49,10 @@ test("a new cluster begins in the version of its program", () => {
   assert.deepEqual(run("versions.mjs"), ['version 2: ["milk"]']);
 });
 
+test("the guide's `load` converts an old state", () => {
+  assert.deepEqual(run("conversion.mjs"), ['[{"text":"milk","done":false},{"text":"eggs","done":false}]']);
+});
+
 test("a snapshot shortens the log, and a new node begins with it", () => {
   assert.deepEqual(run("snapshots.mjs"), ["ready 42", "{1,2,4} 42"]);
 });

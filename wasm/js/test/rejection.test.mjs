@@ -1,14 +1,10 @@
 // Commands that `apply` rejects, and its other exceptions, in simulated time.
-import { Network, ended, randomFrom, seedNodes, start, stop, until } from "./simulated.mjs";
+import { Network, ended, randomFrom, seedNodes, start, startMember, stop, until } from "./simulated.mjs";
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync } from "node:fs";
-import { join } from "node:path";
 import test from "node:test";
-import { pathToFileURL } from "node:url";
 import { Rejection, Service, memory } from "raftbare/service";
 import { World, pass } from "./members.mjs";
-import { here, installed, tool } from "./tools.mjs";
+import { importReleased } from "./tools.mjs";
 
 /** A text books a seat, and `{ free }` frees one. */
 const seatsWith = (Refusal) => ({
@@ -118,21 +114,6 @@ test("another exception stops the service and names `Rejection`, and the correct
   await stop([corrected]);
 });
 
-/** Imports a file of a release's `service` directory, with today's WebAssembly module. */
-async function importReleased(commit, file) {
-  const sources = mkdtempSync(join(here, "released-"));
-  const input = execFileSync("git", ["archive", `${commit}:wasm/js/src`], {
-    cwd: process.env.RAFTBARE_ROOT,
-    maxBuffer: Infinity,
-  });
-  execFileSync("tar", ["-x"], { cwd: sources, input });
-  cpSync(join(installed, "dist/wasm"), join(sources, "wasm"), { recursive: true });
-  const outfile = join(sources, "bundle.mjs");
-  const entryPoints = [join(sources, "service", file)];
-  (await tool("esbuild")).buildSync({ entryPoints, bundle: true, format: "esm", outfile });
-  return import(pathToFileURL(outfile));
-}
-
 test("release 0.1.4 reads a snapshot without rejections, and stops as outdated at one with rejections", async () => {
   const released = new (await importReleased("626cd8a", "machine.ts")).MachineState(seatsWith(Error));
   const today = new (await import(new URL("machine.js", import.meta.resolve("raftbare/service")))).MachineState(
@@ -167,7 +148,7 @@ const lenient = { ...todos, rejectOnError: true };
 
 test("with `rejectOnError`, a race costs one write, whose error has the stack, and a replay agrees", async () => {
   const store = memory();
-  const service = await alone({ store, machine: lenient });
+  const service = await startMember({ store, machine: lenient });
   const writes = [{ add: "a" }, { tick: "a" }, { remove: "a" }, { tick: "a" }, { add: "b" }].map(
     service.write,
     service,
@@ -195,7 +176,7 @@ test("with `rejectOnError`, an `apply` that has changed and fails at confirmed c
     for (const count of [0, 1, 2, 5]) {
       const store = memory();
       const old = { initial: [], apply: reading("text"), rejectOnError: 1, ...versions[0] };
-      const first = await alone({ store, machine: old });
+      const first = await startMember({ store, machine: old });
       for (let left = count; left > 0; left -= 1) await ended(first.write({ text: "eggs", title: "eggs" }));
       const confirmed = await ended(first.write({ text: "milk" }));
       await stop([first]);

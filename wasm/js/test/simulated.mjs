@@ -177,5 +177,13 @@ export async function start({
   return { services, network, stores };
 }
 
+/** Starts the only member of a cluster. Unlike a service without a transport, it replays its log at each start. */
+export async function startMember(options) {
+  const transport = { send() {}, listen: () => () => {} };
+  const service = await ended(Service.start({ name: "list", store: memory(), transport, ...options }));
+  await ended(service.create());
+  return service;
+}
+
 /** Stops services. */
 export const stop = (services) => ended(Promise.all(services.map((service) => service.stop())));

@@ -8,7 +8,7 @@ import { describe, test } from "node:test";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
 import { TIMEOUT, newContext } from "./browser.mjs";
-import { Browser, read, show, state, write } from "./tabs.mjs";
+import { Browser, isHost, read, show, state, write } from "./tabs.mjs";
 import { here, installed, linkTool, reservePorts, serve, tool, until } from "./tools.mjs";
 
 const reach = (tab, condition) => until(async () => (await tab.evaluate(() => list.status.condition)) === condition);
@@ -71,14 +71,33 @@ describe("everyday use", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
     await until(async () => vite.ws.clients.size > 0 && tab.evaluate(() => globalThis.list !== undefined));
     await tab.evaluate(() => {
       globalThis.first = list;
-      console.warn = (text) => Object.assign(globalThis, { warning: text });
       return list.write("a");
     });
     save("new");
     await until(() => tab.evaluate(() => list !== first));
-    await show([tab], "new a");
-    assert.deepEqual(await tab.evaluate(() => list.write("b")), ["new a", "new b"]);
-    assert.match(await tab.evaluate(() => globalThis.warning), /keep the old behaviour/);
+    assert.deepEqual(await tab.evaluate(() => list.write("b")), ["old a", "new b"]);
+  });
+
+  test("a member warns of another `apply`, and a later tab takes over for a write only if it can connect", async (t) => {
+    const { url } = await server(t);
+    const browser = await Browser.open(t, { relay: `${url}/good`, ticket: "good" });
+    const open = async (options) => {
+      const tab = await browser.blankTab();
+      await tab.evaluate("setInterval = () => 0; undefined"); // No tab takes the node from a slow host.
+      return browser.start(tab, options);
+    };
+    await write(await open(), "milk");
+    for (const options of [{ relay: undefined }, { relay: `${url}/expired` }, { ticket: "expired" }, undefined]) {
+      const tab = await open(options);
+      await write(tab, "eggs");
+      assert.equal(await isHost(tab), options === undefined);
+    }
+    const edited = await browser.blankTab();
+    await edited.evaluate(() => {
+      console.warn = (text) => Object.assign(globalThis, { warning: text });
+      machine.apply = (items, text) => items.concat(text);
+    });
+    assert.match(await (await browser.start(edited)).evaluate(() => globalThis.warning), /keep the old behaviour/);
   });
 
   test("the address, ticket and label of a later tab take effect", async (t) => {

@@ -20,7 +20,7 @@
 export { broadcastChannel } from "./transports/broadcast-channel.js";
 export { Rejection, ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
 export { indexedDb } from "./stores/indexed-db.js";
-export type { Context, Machine } from "./machine.js";
+export type { Backup, Context, Machine } from "./machine.js";
 export { memory } from "./stores/memory.js";
 export { type Port, messagePort } from "./transports/message-port.js";
 export type { Applicant, Joining } from "./members/options.js";

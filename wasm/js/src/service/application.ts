@@ -25,8 +25,12 @@ export interface Context {
  * A replicated state, and how commands change it.
  *
  * `apply` must be deterministic: it must use no clock, no random numbers and no outside variables. It runs on every
- * node, and again after a restart. Nodes compare checksums of their states, and report a difference in
+ * node, and can run again after a restart. Nodes compare checksums of their states, and report a difference in
  * `status.problems`.
+ *
+ * A standalone service, which has a `name` but no transport and no other members, stores a state of up to 128 kB before
+ * `write` resolves or rejects. New code then continues from that state. Other nodes replay commands after a restart.
+ * The guide "Browsers" lists all cases under "When commands are replayed".
  *
  * Commands and the state are stored as JSON, so use plain objects, arrays, strings, numbers and booleans. For a state of
  * another kind, add `save` and `load`.
@@ -35,7 +39,10 @@ export interface Context {
  * `write` catches most exceptions in a dry run, but not those of a race.
  */
 export interface Machine<State, Command, Saved = unknown> {
-  /** The state before the first command. */
+  /**
+   * The state before the first command. A standalone service stores it as soon as its {@link version} is in effect:
+   * version 1 at the first start. A stored state gets no new fields from here, so add them in {@link load}.
+   */
   readonly initial: State;
   /**
    * Returns the state after a command. Only a machine with {@link save} may mutate the old state. If nothing changes,
@@ -62,8 +69,9 @@ export interface Machine<State, Command, Saved = unknown> {
    * The version of this application, from 1. Increase it when `apply` treats a command differently, or when the shape
    * of the state changes.
    *
-   * `apply` gets the version of each command, and must treat old commands as that version did. Without
-   * {@link needsVersion}, a node stops at the first command of a newer version.
+   * `apply` gets the version of each command. It must judge an old command by the rules of that version, but always
+   * gets and returns the state in its newest shape. Without {@link needsVersion}, a node stops at the first command of a
+   * newer version, so you can roll back until that command.
    */
   readonly version?: number;
   /**
@@ -77,8 +85,8 @@ export interface Machine<State, Command, Saved = unknown> {
    * version in the data. With it, a node that is older than its data votes and stores, but rejects calls and does not
    * compact its log. Without it, that node stops, or does not start.
    *
-   * Nodes take a snapshot after 1,000 commands, so an old node that falls far behind can be outdated before the new
-   * version is finalized.
+   * Members of a cluster take a snapshot after 1,000 commands, so an old node that falls far behind can be outdated
+   * before the new version is finalized.
    */
   readonly needsVersion?: (command: Command) => number;
   /**
@@ -97,21 +105,48 @@ export interface Machine<State, Command, Saved = unknown> {
    * The service also uses `save` and `load` to copy the state: for the dry run of a write, and for listeners if `apply`
    * has returned the old object. Above 64 kB, it can notify them of a command that has changed nothing, and `write`
    * resolves to the object that later commands mutate.
+   *
+   * If that copy differs from the state, a standalone service warns, and keeps its log for up to 1,000 commands.
+   * **It cannot see a private field or a closure that `save` omits.**
    */
   readonly save?: (state: State) => Saved;
   /**
    * Returns the state that `save` was given. `version` is the version of the application that saved it.
    *
-   * Without `save`, it gets the state as JSON, and can convert the state of an earlier version.
+   * Without `save`, it gets the state as JSON, and can convert the state of an earlier version. It must be
+   * deterministic, and must not change a state of the current version: the service also calls it to make copies.
    *
-   * Each node converts at a different log index. So give new fields their initial values, and leave them unchanged
-   * until their version is finalized.
+   * A standalone service stores the converted state with the next write, or when {@link needsVersion} finalizes the
+   * version. It keeps the original until the next conversion, and passes it as `backup` whenever `version` is an earlier
+   * one. So a new version can repair a faulty conversion. That repair is itself a conversion, and replaces the backup.
+   *
+   * In a cluster, there is no backup, and each node converts at a different log index. So give new fields their initial
+   * values, and leave them unchanged until their version is finalized.
    */
-  readonly load?: (saved: Saved, version: number) => State;
+  readonly load?: (saved: Saved, version: number, backup?: Backup) => State;
+}
+
+/** The arguments with which {@link Machine.load} has last converted the stored state. */
+export interface Backup {
+  /** The state before that conversion, as it was saved. */
+  readonly saved: unknown;
+  /** The version of the application that saved it. */
+  readonly version: number;
 }
 
 /** A saved state: JSON text, or bytes. It shares no memory with any state. */
 export type SavedState = string | Uint8Array;
+
+/** A saved state, and the version of the application that saved it. */
+export interface VersionedState {
+  readonly saved: SavedState;
+  readonly version: number;
+}
+
+/** Returns a saved state as `load` gets it. */
+export function parseSaved(saved: SavedState): unknown {
+  return typeof saved === "string" ? JSON.parse(saved) : saved.slice();
+}
 
 /** The result of {@link checkMachine}. Tabs compare `apply` by identity and source, so it is not bound to `owner`. */
 type CheckedMachine<State, Command> = Machine<State, Command> & { readonly owner?: object };
@@ -179,10 +214,10 @@ export class Application<State, Command> {
     return JSON.stringify(saved);
   }
 
-  load(saved: SavedState, version = this.#machine.version ?? 1): State {
-    const { load } = this.#machine;
-    const value: unknown = typeof saved === "string" ? JSON.parse(saved) : saved.slice();
-    return this.#check(load === undefined ? (value as State) : load(value, version), "the loaded state");
+  load(saved: SavedState, version = this.#machine.version ?? 1, backup?: VersionedState): State {
+    const { load = (value) => value as State } = this.#machine;
+    const state = load(parseSaved(saved), version, backup && { ...backup, saved: parseSaved(backup.saved) });
+    return this.#check(state, "the loaded state");
   }
 
   /** Loads the result of `save`. A failure only warns: the node can run until it must take a snapshot. */

@@ -26,7 +26,7 @@ const BYTES_PER_MS = 100;
 const MAX_POINTS = 8;
 
 const DETERMINISM = "`apply` must use no clock, no random numbers and no outside variables";
-const REPLAY_DIFFERS = `a replay gives another state, and so will a restart: ${DETERMINISM}, and \`load\` must restore the whole state`;
+const REPLAY_DIFFERS = `a replay gives another state, and so can a restart: ${DETERMINISM}, and \`load\` must restore the whole state`;
 
 /**
  * Finds out whether this node's state differs from that of other nodes, or from a replay. It only reports.

@@ -1,36 +1,88 @@
-// Compares a state with its copy through `save` and `load`.
+// Compares a state with its copy through `save` and `load`. This can run at each write, so paths are built on demand.
+import { isPlainObject } from "./json.js";
 
-/** The parts of an object by name. Keys and members that are objects have no name, so their order counts. */
-function partsOf(value: object): Map<string, unknown> {
-  const parts = new Map<string, unknown>();
-  const nameOf = (key: unknown, at: number): string => {
-    if (Object(key) === key) return `[entry ${at}]`;
-    return `[${typeof key === "string" ? JSON.stringify(key) : String(key)}]`;
-  };
-  if (value instanceof Map || value instanceof Set) {
-    for (const [key, part] of value.entries()) parts.set(nameOf(key, parts.size), part);
+/** A part of the state, and the part of the copy in the same place. */
+interface Pair {
+  readonly original: unknown;
+  readonly copy: unknown;
+  readonly parent: Pair | undefined;
+  /** A property name, an array index, or the key of an entry in a `Map` or `Set`. */
+  readonly key: unknown;
+  readonly isEntry: boolean;
+}
+
+type Visit = (key: unknown, original: unknown, copy: unknown, isEntry: boolean) => void;
+type Collection = Map<unknown, unknown> | Set<unknown>;
+
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
+
+function pathOf(last: Pair): string {
+  let path = "";
+  for (let pair = last; pair.parent !== undefined; pair = pair.parent) {
+    const { key, isEntry } = pair;
+    path = (isEntry ? `[${typeof key === "string" ? JSON.stringify(key) : String(key)}]` : `.${key}`) + path;
   }
-  if (value instanceof Date) parts.set(".getTime()", value.getTime());
-  for (const [key, part] of Object.entries(value)) parts.set(`.${key}`, part);
-  return parts;
+  return path;
+}
+
+/** Keys and members that are objects have no name, so their order counts. */
+function entriesOf(collection: Collection): Map<unknown, unknown> {
+  const entries = new Map<unknown, unknown>();
+  for (const [key, value] of collection.entries()) {
+    if (Object(key) === key) entries.set(`entry ${entries.size}`, { key, value });
+    else entries.set(key, value);
+  }
+  return entries;
+}
+
+function haveSameClass(original: object, copy: object): boolean {
+  if (Object.getPrototypeOf(original) === Object.getPrototypeOf(copy)) return true;
+  // Objects of another realm, or from before a hot reload, have other prototypes.
+  return isPlainObject(original) ? isPlainObject(copy) : original.constructor?.name === copy.constructor?.name;
+}
+
+/** Visits the parts of two objects of the same class. */
+function visitParts(original: Record<string, unknown>, copy: Record<string, unknown>, visit: Visit): void {
+  if (original instanceof Map || original instanceof Set) {
+    const [before, after] = [entriesOf(original), entriesOf(copy as unknown as Collection)];
+    for (const [key, part] of before) visit(key, part, after.get(key), true);
+    for (const [key, part] of after) if (!before.has(key)) visit(key, undefined, part, true);
+  } else if (original instanceof Date) {
+    visit("getTime()", Number(original), Number(copy), false);
+  } else if (ArrayBuffer.isView(original)) {
+    visit("length", original.length, copy.length, false);
+    for (let at = 0; at < Number(original.length); at += 1) visit(at, original[at], copy[at], false);
+    return;
+  }
+  for (const key of Object.keys(original)) visit(key, original[key], copy[key], false);
+  for (const key of Object.keys(copy)) if (!Object.hasOwn(original, key)) visit(key, undefined, copy[key], false);
 }
 
 /**
- * Returns the path of a part in which a copy differs from the original, such as `["milk"].tags`. Private fields and
- * functions are not compared, and a part that is `undefined` counts as missing.
+ * Returns the path of a part in which a copy differs from the original, such as `["milk"].tags`. A mutable object that
+ * is in two places must be one object in the copy too. Private fields and the code of functions are not compared, and a
+ * part that is `undefined` counts as missing.
  */
-export function findDifference(original: unknown, copy: unknown): string | undefined {
-  const pending = [{ path: "", original, copy }];
-  const visited = new Set<object>();
-  for (const { path, original, copy } of pending) {
-    if (original === copy || Object.is(original, copy) || typeof original === "function") continue;
-    if (typeof original !== "object" || typeof copy !== "object" || original === null || copy === null) return path;
-    if (visited.has(original)) continue;
-    visited.add(original);
-    if (Object.prototype.toString.call(original) !== Object.prototype.toString.call(copy)) return path;
-    const [before, after] = [partsOf(original), partsOf(copy)];
-    for (const name of new Set([...before.keys(), ...after.keys()]))
-      pending.push({ path: path + name, original: before.get(name), copy: after.get(name) });
+export function findDifference(state: unknown, restored: unknown): string | undefined {
+  const pending: Pair[] = [];
+  const copies = new Map<object, object>();
+  let parent: Pair | undefined;
+  const visit: Visit = (key, original, copy, isEntry) => {
+    if (original !== copy && !Object.is(original, copy)) pending.push({ original, copy, parent, key, isEntry });
+  };
+  visit("", state, restored, false);
+  for (const pair of pending) {
+    const { original, copy } = pair;
+    if (typeof original === "function" && typeof copy === "function") continue;
+    if (!isObject(original) || !isObject(copy) || !haveSameClass(original, copy)) return pathOf(pair);
+    const earlier = copies.get(original);
+    if (earlier === undefined) {
+      copies.set(original, copy);
+      parent = pair;
+      visitParts(original, copy, visit);
+    } else if (earlier !== copy && !Object.isFrozen(original)) {
+      return pathOf(pair);
+    }
   }
   return undefined;
 }

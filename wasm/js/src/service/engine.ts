@@ -151,6 +151,11 @@ export class Engine {
     this.#raw.stored();
   }
 
+  /** Makes the next turn request a snapshot. */
+  saveSoon(): void {
+    this.#raw.save_soon();
+  }
+
   /** Supplies the state for the snapshot that a `save` item has requested. */
   save(state: Uint8Array): void {
     this.#put(state);

@@ -6,6 +6,7 @@ import { callError, stopError, storeError } from "./failures.js";
 import type { Changes, Item, Outcome } from "./items.js";
 import type { Encoded, MachineState } from "./machine.js";
 import { UNTAGGED } from "./rejections.js";
+import type { Standalone } from "./standalone.js";
 import type { Status } from "./status.js";
 import type { Store } from "./store.js";
 import { Timer } from "./timer.js";
@@ -17,6 +18,13 @@ interface Waiter {
   readonly command: Encoded | undefined;
   /** Called when the entry at this index is applied. */
   complete(index: number): void;
+  reject(error: ServiceError): void;
+}
+
+/** The result of a call, which its caller does not know yet. */
+export interface Report {
+  deliver(): void;
+  /** Called instead if the node stops first. */
   reject(error: ServiceError): void;
 }
 
@@ -33,6 +41,8 @@ const DEFAULT_HOOKS: LoopHooks = { mayRun: () => true, onError: (error) => conso
 
 /** The loop yields to the page's other tasks after this many turns. A turn applies at most 256 commands. */
 const MAX_TURNS = 8;
+/** A standalone node cannot yield between a command and its snapshot. This is far more than all requests need. */
+const MAX_STANDALONE_TURNS = 1_000;
 /** How long a stopping node waits to apply the commands that the leader has already confirmed. */
 const DRAIN_MS = 1_000;
 
@@ -48,6 +58,9 @@ export class EventLoop<State, Command> {
   readonly #transport: Transport;
   readonly #publish: () => void;
   readonly #hooks: LoopHooks;
+  readonly #standalone: Standalone<State, Command> | undefined;
+  /** Defined from the start of a standalone node's run until its changes are durable. No other run starts meanwhile. */
+  #heldReports: Report[] | undefined;
   readonly #consistency: ConsistencyCheck<State, Command>;
   readonly #startedMs = performance.now();
   /** The requests that have no response yet, by request ID. */
@@ -61,6 +74,8 @@ export class EventLoop<State, Command> {
   #isRunQueued = false;
   /** When {@link stop} was first called. */
   #leavingMs: number | undefined;
+  /** Whether a graceful shutdown is complete. */
+  #mayClose = false;
   #isRunning = false;
   /** Set when the node has stopped. Resolves when its store is closed. */
   #closed: Promise<void> | undefined;
@@ -77,6 +92,7 @@ export class EventLoop<State, Command> {
     transport: Transport,
     publish: () => void,
     hooks = DEFAULT_HOOKS,
+    standalone?: Standalone<State, Command>,
   ) {
     this.#engine = engine;
     this.#machine = machine;
@@ -84,6 +100,7 @@ export class EventLoop<State, Command> {
     this.#transport = transport;
     this.#publish = publish;
     this.#hooks = hooks;
+    this.#standalone = standalone;
     this.#consistency = new ConsistencyCheck(machine, transport, () => engine.view());
     this.#status = this.#statusAt(0);
   }
@@ -106,6 +123,7 @@ export class EventLoop<State, Command> {
       this.wake();
     });
     this.#run();
+    if (this.#heldReports !== undefined) await this.#lastWrite;
     const { error } = this.#status;
     if (error !== undefined) {
       await this.#closed;
@@ -131,25 +149,69 @@ export class EventLoop<State, Command> {
 
   #run(): void {
     this.#isRunQueued = false;
-    if (this.#closed !== undefined || !this.#hooks.mayRun()) return;
-    let now = this.#now();
+    if (this.#closed !== undefined || this.#heldReports !== undefined || !this.#hooks.mayRun()) return;
+    if (this.#standalone !== undefined) this.#heldReports = [];
+    const failure = this.#advance();
+    const changes = this.#standalone?.takeChanges();
+    if (changes === undefined || changes.size === 0) return this.#finishRun(failure);
+    this.#lastWrite = this.#write(this.#lastWrite, changes, false).then(() => {
+      this.#finishRun(failure);
+      this.wake(); // Input may have arrived during the write.
+    });
+  }
+
+  /** Handles all input. Returns the error with which the node must stop, if any. */
+  #advance(): ServiceError | undefined {
     try {
-      for (let turns = 0; turns < MAX_TURNS; turns += 1) {
-        for (const item of this.#engine.turn(now)) this.#execute(item);
-        if (this.#closed !== undefined) return;
-        now = this.#now();
-        if (this.#engine.deadline(now) > now) break;
+      let now = this.#turn();
+      const isSnapshotDue = this.#standalone?.pollSnapshot(now, this.#leavingMs !== undefined);
+      if (isSnapshotDue && !this.#statusAt(now).isOutdated) {
+        this.#engine.saveSoon();
+        now = this.#turn();
       }
+      if (this.#closed !== undefined) return undefined;
       this.#consistency.step(this.applied, this.#status, now);
       this.#status = this.#statusAt(now);
       // An outdated node applies nothing more, so its requests would never resolve.
       if (this.#status.isOutdated) this.#rejectAll(() => callError("outdated"));
+      this.#timer.set(this.#engine.deadline(now) - now);
+      return undefined;
     } catch (error) {
-      this.#fail(error instanceof ServiceError ? error : new ServiceError("stopped", reason(error), error));
-      return;
+      return error instanceof ServiceError ? error : new ServiceError("stopped", reason(error), error);
     }
-    this.#timer.set(this.#engine.deadline(now) - now);
-    this.#publish();
+  }
+
+  /** Turns the engine until it is idle, or the loop must yield. Returns the time after that. */
+  #turn(): number {
+    const maxTurns = this.#standalone === undefined ? MAX_TURNS : MAX_STANDALONE_TURNS;
+    let now = this.#now();
+    for (let turns = 0; turns < maxTurns; turns += 1) {
+      for (const item of this.#engine.turn(now)) this.#execute(item);
+      now = this.#now();
+      if (this.#closed !== undefined || this.#engine.deadline(now) > now) break;
+    }
+    return now;
+  }
+
+  /** Makes the results of a run visible. */
+  #finishRun(failure: ServiceError | undefined): void {
+    if (this.#closed !== undefined) return;
+    if (failure !== undefined) return this.#fail(failure);
+    for (const report of this.#takeReports()) report.deliver();
+    if (this.#mayClose) this.#close();
+    else this.#publish();
+  }
+
+  /** Delivers a result that follows from the current state, as soon as a restart cannot change that result. */
+  report(report: Report): void {
+    if (this.#heldReports === undefined) report.deliver();
+    else this.#heldReports.push(report);
+  }
+
+  #takeReports(): Report[] {
+    const reports = this.#heldReports ?? [];
+    this.#heldReports = undefined;
+    return reports;
   }
 
   #execute(item: Item): void {
@@ -160,25 +222,26 @@ export class EventLoop<State, Command> {
       case "apply":
         this.#machine.apply(item.index, item.timeMs, item.agreed, item.command);
         this.#consistency.onCommand(item.index, this.#now());
+        this.#standalone?.onCommand(this.#now());
         return this.#onApplied(item.index);
       case "agreed":
         this.#machine.versions.current = item.version;
         return undefined;
       case "load":
-        return this.#machine.load(item.state);
+        (this.#standalone ?? this.#machine).load(item.state);
+        return undefined;
       case "applied":
         return this.#onApplied(item.index);
       case "answer":
         return this.#onResponse(item.request, item.outcome, item.index);
       case "store":
-        this.#lastWrite = this.#write(this.#lastWrite, item.changes, item.isBatch);
-        return undefined;
+        return this.#onChanges(item.changes, item.isBatch);
       case "save":
         return this.#engine.save(this.#machine.save());
       case "stop":
         throw stopError(item.reason, item.version, this.#machine.versions);
       case "mayStop":
-        if (this.#awaitingApply.size === 0 || this.#now() > this.#leavingMs! + DRAIN_MS) this.#close();
+        if (this.#awaitingApply.size === 0 || this.#now() > this.#leavingMs! + DRAIN_MS) this.#mayClose = true;
     }
   }
 
@@ -200,8 +263,9 @@ export class EventLoop<State, Command> {
       if (typeof id !== "number") return reject(callError(id as Exclude<Outcome, "done">));
       const complete = (index: number): void => {
         const error = command && this.#machine.rejections.errorOf(UNTAGGED, index);
-        if (error === undefined) resolve(command === undefined ? this.#machine.state : this.#machine.result);
-        else reject(error);
+        if (error !== undefined) return this.report({ deliver: () => reject(error), reject });
+        const state = command === undefined ? this.#machine.state : this.#machine.result;
+        this.report({ deliver: () => resolve(state), reject });
       };
       this.#requests.set(id, { command, complete, reject });
       this.wake();
@@ -226,6 +290,15 @@ export class EventLoop<State, Command> {
       this.#awaitingApply.delete(index);
       for (const waiter of waiters) waiter.complete(index);
     }
+  }
+
+  #onChanges(changes: Changes, isBatch: boolean): void {
+    if (this.#standalone === undefined) {
+      this.#lastWrite = this.#write(this.#lastWrite, changes, isBatch);
+      return;
+    }
+    this.#standalone.stage(changes);
+    if (isBatch) this.#engine.stored();
   }
 
   /** Writes changes after the earlier ones. */
@@ -280,6 +353,7 @@ export class EventLoop<State, Command> {
     this.#resolveEnd(this.#closed);
     // After a trap, the node's memory is inconsistent and cannot be freed.
     if (!(error?.cause instanceof WebAssembly.RuntimeError)) this.#engine.free();
+    for (const report of this.#takeReports()) report.reject(this.#stoppedError());
     this.#rejectAll(() => this.#stoppedError());
     this.#publish();
   }

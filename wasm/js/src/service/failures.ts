@@ -99,8 +99,8 @@ export const CHANGED_APPLY =
 
 /** The warning for an exception that has rejected a command. */
 export const KEEP_REJECTING =
-  "an exception has rejected a command. When you correct `apply`, raise `version` and keep rejecting such commands of " +
-  "earlier versions, or a replay applies them";
+  "an exception has rejected a command. If commands are replayed, as in a cluster, a corrected `apply` applies it. " +
+  "To prevent that, raise `version`, and keep rejecting such commands of earlier versions";
 
 /** Returns the error with which a node stops when `apply` has thrown at a committed command. */
 export function applyError(index: number, command: unknown, error: unknown, advice = applyAdvice(error)): ServiceError {

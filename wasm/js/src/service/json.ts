@@ -4,7 +4,7 @@ import { describe } from "../check.js";
 export class InvalidValue extends TypeError {}
 
 /** Whether an object is neither an array nor an instance of a class. */
-function isPlainObject(value: object): boolean {
+export function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }

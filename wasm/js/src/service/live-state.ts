@@ -1,11 +1,18 @@
-import type { Application, SavedState } from "./application.js";
+import { type Application, type SavedState, parseSaved } from "./application.js";
+import { findDifference } from "./difference.js";
 
 /** Up to this saved length, a state is cheap enough to be saved after each change. */
 const SMALL_LENGTH = 1 << 16;
+const NOT_RESTORED = "`load` does not restore what `save` was given, so a snapshot changes it";
 
 function isSame(a: SavedState, b: SavedState | undefined): boolean {
   if (typeof a === "string" || typeof b !== "object") return a === b;
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
+}
+
+/** Like {@link isSame}, whatever the order of the keys. */
+function isEquivalent(a: SavedState, b: SavedState): boolean {
+  return isSame(a, b) || findDifference(parseSaved(a), parseSaved(b)) === undefined;
 }
 
 /**
@@ -17,7 +24,7 @@ function isSame(a: SavedState, b: SavedState | undefined): boolean {
 export class LiveState<State, Command> {
   readonly #application: Application<State, Command>;
   #state: State;
-  /** The saved form of `#state`, if that is small and was needed since the last change. */
+  /** The saved form of `#state`, if that was needed since the last change. */
   #saved: SavedState | undefined;
   /** The length of the last saved form. */
   #length = 0;
@@ -38,13 +45,18 @@ export class LiveState<State, Command> {
     return this.#state;
   }
 
+  /** The length of the state when it was last saved or loaded. */
+  get savedLength(): number {
+    return this.#length;
+  }
+
   get isSmall(): boolean {
     return this.#length <= SMALL_LENGTH;
   }
 
-  /** The saved form, if it is at hand. */
+  /** The saved form, if it is small and at hand. */
   get lastSaved(): SavedState | undefined {
-    return this.#saved;
+    return this.isSmall ? this.#saved : undefined;
   }
 
   /** Records the state after a command, also after a rejected command. */
@@ -58,7 +70,7 @@ export class LiveState<State, Command> {
   save(): SavedState {
     const saved = this.#saved ?? this.#application.save(this.#state);
     this.#length = saved.length;
-    if (this.isSmall) this.#saved = saved;
+    this.#saved = saved;
     return saved;
   }
 
@@ -71,6 +83,36 @@ export class LiveState<State, Command> {
   differsFrom(earlier: SavedState): boolean {
     const saved = this.#trySave();
     return saved !== undefined && !isSame(saved, earlier);
+  }
+
+  /** Returns whether the state is known to have this saved form. */
+  savesAs(expected: SavedState): boolean {
+    const saved = this.#trySave();
+    return saved !== undefined && isEquivalent(saved, expected);
+  }
+
+  get canBeSaved(): boolean {
+    return this.#trySave() !== undefined;
+  }
+
+  /** Returns a copy through `save` and `load`. If they fail or change the state, warns and returns `undefined`. */
+  exactCopy(): State | undefined {
+    const copy = this.#application.tryCopy(() => this.save());
+    const path = copy === undefined ? undefined : findDifference(this.#state, copy);
+    if (path === undefined) return copy;
+    this.#application.warn(NOT_RESTORED, `state${path}`);
+    return undefined;
+  }
+
+  /** Returns whether `save` and `load` restore the state, and warns otherwise. */
+  survivesLoad(): boolean {
+    const application = this.#application;
+    const copy = this.exactCopy();
+    if (copy === undefined) return false;
+    // Only `save` can see private fields.
+    if (!application.isMutable || new LiveState(application, copy).savesAs(this.save())) return true;
+    application.warn(NOT_RESTORED, "`save` has another result for the loaded state");
+    return false;
   }
 
   /** The state for the application: a new object after each change. */

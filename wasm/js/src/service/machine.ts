@@ -1,5 +1,12 @@
 import type { Bytes } from "../bytes.js";
-import { ADVICE, Application, type Context, type Machine } from "./application.js";
+import {
+  ADVICE,
+  Application,
+  type Context,
+  type Machine,
+  type SavedState,
+  type VersionedState,
+} from "./application.js";
 import { type Checksum, checksumOf } from "./checksum.js";
 import { type Decoded, type Encoded, decodeCommand, encodeCommand } from "./commands.js";
 import { type Applied, DryRun } from "./dry-run.js";
@@ -12,7 +19,7 @@ import { ReplayCheck } from "./replay-check.js";
 import { Serials } from "./serials.js";
 import { Versions, versionUpTo } from "./versions.js";
 
-export { type Context, type Machine, checkMachine, checkNotApplying } from "./application.js";
+export { type Backup, type Context, type Machine, checkMachine, checkNotApplying } from "./application.js";
 export type { Encoded };
 
 /** Flags in the first byte of a saved state. */
@@ -34,6 +41,8 @@ export class MachineState<State, Command> {
   #serials = new Serials();
   readonly #onApplied: (writer: number) => void;
   #last: Applied = { index: 0, timeMs: 0 };
+  /** Whether a command has added a value that JSON does not keep, and that can still be in the state. */
+  #mayHaveLoss = false;
   /** The state includes all entries up to this index, also those that are no commands. */
   appliedIndex = 0;
 
@@ -55,6 +64,11 @@ export class MachineState<State, Command> {
   /** The state to which a write resolves. */
   get result(): State {
     return this.#live.result;
+  }
+
+  /** The length of the state when it was last saved or loaded. */
+  get savedLength(): number {
+    return this.#live.savedLength;
   }
 
   /** Returns the serial of this writer's last applied command, or 0. */
@@ -140,7 +154,22 @@ export class MachineState<State, Command> {
         application.warn("a rejected command has changed the state, so throw before any change", error);
     }
     const loss = application.findLoss(live.value, before);
-    if (loss !== undefined) application.warn("a snapshot will change the state", loss);
+    if (loss === undefined) return;
+    this.#mayHaveLoss = true;
+    application.warn("a snapshot will change the state", loss);
+  }
+
+  /** Returns whether a snapshot would restore the state. Otherwise, only the log has all the data. */
+  survivesSnapshot(): boolean {
+    const live = this.#live;
+    this.#mayHaveLoss &&= this.#application.findLoss(live.value) !== undefined;
+    if (this.#mayHaveLoss) return false;
+    return this.#machine.load === undefined ? live.canBeSaved : live.survivesLoad();
+  }
+
+  /** Returns whether `load` has changed the state that it has just loaded. */
+  wasConvertedFrom(saved: SavedState): boolean {
+    return this.#machine.load !== undefined && !this.#live.savesAs(saved);
   }
 
   checksum(): Checksum {
@@ -194,15 +223,15 @@ export class MachineState<State, Command> {
     }
   }
 
-  /** Replaces the state by one that {@link save} has written. */
-  load(bytes: Uint8Array): void {
+  /** Replaces the state by one that {@link save} has written. Returns the state as it was saved. */
+  load(bytes: Uint8Array, readBackup?: () => VersionedState | undefined): VersionedState {
     const header = new DataView(bytes.buffer, bytes.byteOffset);
     const stateAt = bytes[0] === HAS_REJECTIONS ? REJECTIONS_HEADER_BYTES + header.getUint32(5) : 0;
     this.rejections.load(bytes.subarray(REJECTIONS_HEADER_BYTES, stateAt));
-    this.#loadState(bytes.subarray(stateAt));
+    return this.#loadState(bytes.subarray(stateAt), readBackup);
   }
 
-  #loadState(bytes: Uint8Array): void {
+  #loadState(bytes: Uint8Array, readBackup?: () => VersionedState | undefined): VersionedState {
     const header = new DataView(bytes.buffer, bytes.byteOffset);
     const [flags, version] = [header.getUint8(0), header.getUint32(1)];
     const current = flags & HAS_CURRENT ? header.getUint32(5) : version;
@@ -214,8 +243,10 @@ export class MachineState<State, Command> {
     this.#dryRun.reset();
     this.#replayCheck.reset();
     try {
-      const state = this.#application.load(flags & IS_BYTES ? content : new TextDecoder().decode(content), version);
+      const saved = flags & IS_BYTES ? content : new TextDecoder().decode(content);
+      const state = this.#application.load(saved, version, version < this.versions.own ? readBackup?.() : undefined);
       this.#live = new LiveState(this.#application, state, content.length);
+      return { saved, version };
     } catch (error) {
       throw new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error);
     }

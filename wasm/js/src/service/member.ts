@@ -27,7 +27,7 @@ export class Member<State, Command> {
   readonly #supervisor: Supervisor<State, Command>;
   readonly #outbox = new Outbox<State, Command>(() => this.#supervisor.node);
   /** The state and status as of the last run of the node. Defined once the member has started. */
-  #published: { readonly state: State; readonly status: MemberStatus } | undefined;
+  #published: { readonly state: State; readonly status: MemberStatus; readonly applied: number } | undefined;
   #stopped: Promise<void> | undefined;
 
   private constructor(options: MemberOptions<State, Command>) {
@@ -62,7 +62,7 @@ export class Member<State, Command> {
 
   /** The applied index. Indexes of different clusters are not comparable. */
   get applied(): number {
-    return this.#supervisor.node.loop.applied;
+    return this.#published!.applied;
   }
 
   /** Returns the result of a command, if this member has applied or rejected it. */
@@ -221,12 +221,12 @@ export class Member<State, Command> {
   #refresh(): boolean {
     const {
       node: {
-        machine: { state },
+        machine: { state, appliedIndex },
       },
       status,
     } = this.#supervisor;
     const before = this.#published;
-    this.#published = { state, status };
+    this.#published = { state, status, applied: appliedIndex };
     const hasStopped = status.role === "stopped";
     if (hasStopped || status.isOutdated === true) this.#outbox.rejectAll(this.#unavailableError()!);
     else this.#outbox.send();

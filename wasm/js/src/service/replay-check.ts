@@ -1,7 +1,6 @@
 import type { Application, Context, SavedState } from "./application.js";
 import { checksumOf } from "./checksum.js";
 import { decodeCommand } from "./commands.js";
-import { findDifference } from "./difference.js";
 import type { LiveState } from "./live-state.js";
 
 /** Longer runs of commands are not replayed. */
@@ -49,7 +48,8 @@ export class ReplayCheck<State, Command> {
     this.reset();
     const restored = recording && application.tryCopy(recording.save);
     if (recording === undefined || restored === undefined) return false;
-    if (application.isMutable) this.#checkCopy(live);
+    // Only for the warning, because a state can have parts that need no saving, such as a cache.
+    if (application.isMutable && live.isSmall) live.exactCopy();
     let state: State = restored;
     for (const { bytes, context } of recording.commands) {
       try {
@@ -61,13 +61,5 @@ export class ReplayCheck<State, Command> {
     const expected = checksumOf(application, () => live.save()).value;
     const replayed = checksumOf(application, () => application.save(state)).value;
     return expected !== undefined && replayed !== undefined && expected !== replayed;
-  }
-
-  /** Only warns, because a state can have parts that need no saving, such as a cache. */
-  #checkCopy(live: LiveState<State, Command>): void {
-    const copy = live.isSmall ? live.copy() : undefined;
-    const path = copy === undefined ? undefined : findDifference(live.value, copy);
-    if (path !== undefined)
-      this.#application.warn("`load` does not restore what `save` was given, so a snapshot changes it", `state${path}`);
   }
 }

@@ -34,6 +34,14 @@ const MIXED_TESTS: [(&str, &str); 2] = [
 /// A test of versions 0.1.2 to 0.1.4 that runs no example, and compares an error that was reworded.
 const PID_LOCK_TEST: &str = "one process at a time";
 
+/// Tests of versions 0.1.5 and 0.1.6 that expect a hot reload to change saved data: the file, the beginning of the name, and
+/// the changed data.
+#[rustfmt::skip]
+const REPLAYS: [(&str, &str, &str); 2] = [
+    ("frameworks.test.mjs", "edits of a component", "A1: ME"),
+    ("tabs-everyday.test.mjs", "after Vite's hot reload", "\"new a\""),
+];
+
 /// The tests for the examples that need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
 const EXAMPLES: [(&str, &[&str]); 15] = [
@@ -149,6 +157,12 @@ fn install(release: Release, packed: &Path) -> Result<PathBuf> {
     let service = directory.join("service-node.test.mjs");
     if service.exists() && read(&service)?.contains(PID_LOCK_TEST) {
         remove_test(&service, PID_LOCK_TEST)?;
+    }
+    for (file, name, changed) in REPLAYS {
+        let file = directory.join(file);
+        if file.exists() && read(&file)?.contains(changed) {
+            remove_test(&file, name)?;
+        }
     }
     let (web_rtc, (old, new)) = (directory.join("ways-namespace.mjs"), NO_INVITATION);
     if web_rtc.exists() && read(&web_rtc)?.contains(old) {

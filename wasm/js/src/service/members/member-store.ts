@@ -1,3 +1,4 @@
+import { BACKUP_KEY } from "../backup.js";
 import type { Changes } from "../items.js";
 import type { Store } from "../store.js";
 import {
@@ -26,6 +27,8 @@ export class MemberStore {
   #identity = existingCluster(0);
   /** Whether a member has used the store before. */
   wasUsed = false;
+  /** The row with the state from before the last conversion, as of when the store was opened. */
+  backup: Uint8Array | undefined;
 
   constructor(store: Store) {
     this.#store = store;
@@ -36,6 +39,8 @@ export class MemberStore {
     this.#rows = new Map(rows);
     const row = rows.get(IDENTITY_KEY);
     this.#rows.delete(IDENTITY_KEY);
+    this.#rows.delete(BACKUP_KEY);
+    this.backup = rows.get(BACKUP_KEY);
     this.wasUsed = row !== undefined;
     if (row !== undefined) this.#identity = decodeIdentity(row);
   }
@@ -62,7 +67,9 @@ export class MemberStore {
    */
   saveIdentity(identity: ClusterIdentity, rows?: Rows): Promise<void> {
     this.#identity = identity;
-    const removed = rows === undefined ? [] : [...this.#rows.keys()].map((key) => [key, undefined] as const);
+    if (rows !== undefined) this.backup = undefined;
+    const removed =
+      rows === undefined ? [] : [...this.#rows.keys(), BACKUP_KEY].map((key) => [key, undefined] as const);
     return this.#write(new Map([...removed, ...(rows ?? []), [IDENTITY_KEY, encodeIdentity(identity)]]));
   }
 
@@ -71,7 +78,7 @@ export class MemberStore {
       if (this.#abortError !== undefined) throw this.#abortError;
       await this.#store.write(changes);
       for (const [key, row] of changes) {
-        if (row === undefined || key === IDENTITY_KEY) this.#rows.delete(key);
+        if (row === undefined || key === IDENTITY_KEY || key === BACKUP_KEY) this.#rows.delete(key);
         else this.#rows.set(key, row);
       }
     });

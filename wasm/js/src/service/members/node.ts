@@ -1,8 +1,9 @@
 import { Engine } from "../engine.js";
 import { ServiceError, reason } from "../error.js";
-import { EventLoop } from "../event-loop.js";
+import { EventLoop, type Report } from "../event-loop.js";
 import { storeError } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
+import { Standalone } from "../standalone.js";
 import type { Status } from "../status.js";
 import { type MemberView, type NodeView, votersOf } from "../view.js";
 import { type ClusterIdentity, type MemberRecord, existingCluster } from "./cluster-identity.js";
@@ -56,7 +57,10 @@ export class Node<State, Command> {
     this.discovery = new Discovery(link, options);
     const transport = link.forNode({ id: this.#view.id, cluster: store.identity.cluster });
     const hooks = { mayRun: () => fence.isOpen(), onError: () => {} };
-    this.loop = new EventLoop(engine, machine, store.forNode, transport, () => this.#onRun(), hooks);
+    // In a cluster, early snapshots would make a difference between the members' code permanent.
+    const hasPeers = link.hasTransport || this.#view.members.some(({ id }) => id !== this.#view.id);
+    const standalone = hasPeers ? undefined : new Standalone(machine, store.backup);
+    this.loop = new EventLoop(engine, machine, store.forNode, transport, () => this.#onRun(), hooks, standalone);
   }
 
   /** Creates a node from the store, without starting it. `id` is used only if the store is empty. */
@@ -109,6 +113,10 @@ export class Node<State, Command> {
 
   request(command: Encoded): Promise<State> {
     return this.loop.request(command);
+  }
+
+  report(report: Report): void {
+    this.loop.report(report);
   }
 
   #state(): NodeState {

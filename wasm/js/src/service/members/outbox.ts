@@ -1,4 +1,5 @@
 import { ServiceError, isRejection } from "../error.js";
+import type { Report } from "../event-loop.js";
 import { callError, invalidCommand } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
 import { withTag } from "../serials.js";
@@ -26,6 +27,7 @@ export interface ActiveNode<State, Command> {
   readonly machine: MachineState<State, Command>;
   readonly hasLeader: boolean;
   request(command: Encoded): Promise<unknown>;
+  report(report: Report): void;
 }
 
 interface Entry<State> {
@@ -74,7 +76,11 @@ export class Outbox<State, Command> {
   add(command: Command, { writer, serial, isRepeat = false, version }: CommandId): Promise<WriteResult<State>> {
     const { machine } = this.#activeNode();
     const known = resultIn(machine, { writer, serial });
-    if (known !== undefined) return Promise.resolve(known);
+    if (known !== undefined) {
+      return new Promise((resolve, reject) => {
+        this.#activeNode().report({ deliver: () => resolve(known), reject });
+      });
+    }
     const queue = this.#queues.get(writer) ?? [];
     if (serial <= (queue.at(-1)?.serial ?? 0)) {
       const same = queue.find((entry) => entry.serial === serial);
@@ -149,7 +155,7 @@ export class Outbox<State, Command> {
     const index = queue.indexOf(entry);
     if (index >= 0) queue.splice(index, 1);
     if (queue.length === 0) this.#queues.delete(writer);
-    entry.resolve(result);
+    this.#activeNode().report({ deliver: () => entry.resolve(result), reject: entry.reject });
   }
 
   rejectAll(error: ServiceError): void {

@@ -1,9 +1,12 @@
+import { BACKUP_KEY } from "../backup.js";
 import type { Changes } from "../items.js";
 import { storageError } from "../storage-error.js";
 import type { Store } from "../store.js";
 
 /** The highest key that does not belong to the node. */
 export const FIRST_KEY = -1_000;
+
+export const isNodeKey = (key: number): boolean => key > FIRST_KEY || key === BACKUP_KEY;
 
 /** An open store whose keys are split between the node and the journal of pending commands. */
 export interface SplitStore {
@@ -19,7 +22,7 @@ export interface SplitStore {
 
 export async function openSplit(store: Store): Promise<SplitStore> {
   const all = [...(await store.open().catch(throwStorageError))];
-  const nodeRows = new Map(all.filter(([key]) => key > FIRST_KEY));
+  const nodeRows = new Map(all.filter(([key]) => isNodeKey(key)));
   let lastWrite = Promise.resolve();
   const write = (changes: Changes): Promise<void> => {
     lastWrite = lastWrite.then(() => store.write(changes)).catch(throwStorageError);
@@ -33,7 +36,7 @@ export async function openSplit(store: Store): Promise<SplitStore> {
   const close = (): Promise<void> => store.close();
   return {
     node: { open, write, close: async () => {} },
-    rows: new Map(all.filter(([key]) => key <= FIRST_KEY)),
+    rows: new Map(all.filter(([key]) => !isNodeKey(key))),
     write,
     close: () => lastWrite.then(close, close),
   };

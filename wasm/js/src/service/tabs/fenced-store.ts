@@ -1,7 +1,7 @@
 import { ServiceError } from "../error.js";
 import { ROWS, commit, openDatabase, putRows, readRows, result } from "../stores/database.js";
 import type { Changes } from "../items.js";
-import { FIRST_KEY } from "../pending/split-store.js";
+import { isNodeKey } from "../pending/split-store.js";
 import type { Store } from "../store.js";
 
 /** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */
@@ -149,7 +149,7 @@ export class FencedStore implements Store {
         if (this.#commitsEarly) transaction.commit();
       }),
     ).catch(async (error: unknown) => {
-      this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? (row?.length ?? 0) : 0), 0);
+      this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (isNodeKey(key) ? (row?.length ?? 0) : 0), 0);
       await this.check();
       throw error;
     });

@@ -1,0 +1,25 @@
+// The format of the row with the state from before the last conversion by `load`.
+import type { VersionedState } from "./application.js";
+
+/**
+ * Releases up to 0.1.6 refuse unknown keys, except among the pending commands. So the row has the key of serial 1,
+ * which no command has. They take the row for a discarded command, which never expires because it has no date.
+ */
+export const BACKUP_KEY = -1_001;
+const DISCARDED_COMMAND = { id: "backup", serial: 1, status: "discarded" };
+
+type Row = { readonly version: number } & ({ readonly json: string } | { readonly base64: string });
+
+export function encodeBackup({ saved, version }: VersionedState): Uint8Array {
+  const row: Row =
+    typeof saved === "string"
+      ? { version, json: saved }
+      : { version, base64: btoa(Array.from(saved, (byte) => String.fromCharCode(byte)).join("")) };
+  return new TextEncoder().encode(JSON.stringify({ ...DISCARDED_COMMAND, ...row }));
+}
+
+export function decodeBackup(bytes: Uint8Array): VersionedState {
+  const row = JSON.parse(new TextDecoder().decode(bytes)) as Row;
+  const saved = "json" in row ? row.json : Uint8Array.from(atob(row.base64), (byte) => byte.charCodeAt(0));
+  return { saved, version: row.version };
+}

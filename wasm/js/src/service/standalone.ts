@@ -1,0 +1,70 @@
+import { BACKUP_KEY, decodeBackup, encodeBackup } from "./backup.js";
+import type { Changes } from "./items.js";
+import type { MachineState } from "./machine.js";
+
+/** The key of the snapshot; see `wasm/src/service/disk.rs`. */
+const SNAPSHOT_KEY = -1;
+/** Up to this saved length, each command is stored as a snapshot. */
+const MAX_EAGER_LENGTH = 1 << 17;
+/** A larger state waits until writes have paused for this long, and for a second for each megabyte. */
+const MIN_PAUSE_MS = 250;
+const BYTES_PER_MS = 1_000;
+
+/**
+ * The storage policy of a node without a transport and without peers. It stores states instead of commands, so that
+ * no later deployment replays a command.
+ *
+ * No peer relies on this node's log. So the event loop lets the engine run ahead of the store, and writes all changes
+ * of a run atomically: a snapshot then costs no further transaction. The loop reports nothing until that write is
+ * durable.
+ */
+export class Standalone<State, Command> {
+  readonly #machine: MachineState<State, Command>;
+  readonly #storedBackup: Uint8Array | undefined;
+  /** The backup that must be stored together with the next snapshot, which overwrites the unconverted state. */
+  #nextBackup: Uint8Array | undefined;
+  #changes = new Map<number, Uint8Array | undefined>();
+  /** When the state has last changed, until a snapshot was attempted. A new store lacks even `initial`. */
+  #changedMs: number | undefined = 0;
+
+  constructor(machine: MachineState<State, Command>, storedBackup: Uint8Array | undefined) {
+    this.#machine = machine;
+    this.#storedBackup = storedBackup;
+  }
+
+  /** Loads the stored snapshot. A conversion alone is not stored, so a corrected `load` gets the same state again. */
+  load(snapshot: Uint8Array): void {
+    const original = this.#machine.load(snapshot, () => this.#storedBackup && decodeBackup(this.#storedBackup));
+    if (this.#machine.wasConvertedFrom(original.saved)) this.#nextBackup = encodeBackup(original);
+    this.#changedMs = undefined;
+  }
+
+  onCommand(nowMs: number): void {
+    this.#changedMs = nowMs;
+  }
+
+  /** Returns whether the node must take a snapshot now. It does so at most once for each state. */
+  pollSnapshot(nowMs: number, isStopping: boolean): boolean {
+    const { versions, savedLength } = this.#machine;
+    // The previous version cannot read a snapshot of this version, which would prevent a rollback.
+    if (this.#changedMs === undefined || versions.current < versions.own) return false;
+    const hasPaused = isStopping || nowMs - this.#changedMs >= Math.max(MIN_PAUSE_MS, savedLength / BYTES_PER_MS);
+    if (savedLength > MAX_EAGER_LENGTH && !hasPaused) return false;
+    this.#changedMs = undefined;
+    return this.#machine.survivesSnapshot();
+  }
+
+  /** Adds changes to the write of the current run. */
+  stage(changes: Changes): void {
+    for (const [key, row] of changes) this.#changes.set(key, row);
+    if (this.#nextBackup === undefined || !changes.has(SNAPSHOT_KEY)) return;
+    this.#changes.set(BACKUP_KEY, this.#nextBackup);
+    this.#nextBackup = undefined;
+  }
+
+  takeChanges(): Changes {
+    const changes = this.#changes;
+    this.#changes = new Map();
+    return changes;
+  }
+}

@@ -1,0 +1,91 @@
+// Deployments of a page whose old tabs stay open.
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { TIMEOUT } from "./browser.mjs";
+import { Browser, hide, isHost, read, write } from "./tabs.mjs";
+import { until } from "./tools.mjs";
+
+/** Opens a tab with the machine that `create` returns. As with Immer, the source of `apply` is always the same. */
+async function deploy(browser, create, prepare = () => {}) {
+  const tab = await browser.blankTab();
+  await hide(tab); // On a busy machine, a visible tab would take the node from a slow host.
+  await tab.evaluate(prepare);
+  await tab.evaluate(`globalThis.code = (${create})()`);
+  await tab.evaluate(() => start({ machine: { ...code, rejectOnError: true, apply: (...all) => code.apply(...all) } }));
+  return tab;
+}
+
+const adding = () => ({ initial: [], apply: (items, { add }) => (add ? [...items, add] : items) });
+const removing = () => ({
+  initial: [],
+  apply: (items, { add, remove }) => (add ? [...items, add] : items.filter((item) => item !== remove)),
+});
+
+describe("deployments", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
+  test("a new tab applies its own writes, also after an old tab had the node again", async (t) => {
+    const browser = await Browser.open(t);
+    const old = await deploy(browser, adding);
+    for (const add of ["milk", "eggs", "rice"]) await write(old, { add });
+    const fresh = await deploy(browser, removing);
+    assert.deepEqual(await write(fresh, { remove: "milk" }), ["eggs", "rice"]);
+    await old.evaluate(() => navigator.locks.request("raftbare-tabs:list", { steal: true }, () => {}));
+    await until(() => isHost(old));
+    assert.deepEqual(await read(fresh), ["eggs", "rice"]);
+    assert.deepEqual(await write(fresh, { remove: "eggs" }), ["rice"]);
+    await fresh.close();
+    assert.deepEqual(await write(old, { add: "tea" }), ["rice", "tea"]);
+  });
+
+  test("a new tab takes over although the clock was set back, and its first attempt fails", async (t) => {
+    const browser = await Browser.open(t);
+    await write(await deploy(browser, adding), { add: "milk" });
+    const fresh = await deploy(browser, removing, () => {
+      const { now } = Date;
+      Date.now = () => now() - 3_600_000;
+    });
+    await fresh.evaluate(() => {
+      navigator.locks.query = async () => delete navigator.locks.query && { held: [] };
+    });
+    assert.deepEqual(await write(fresh, { remove: "milk" }), []);
+  });
+
+  test("the data of the first day outlasts five deployments", async (t) => {
+    const browser = await Browser.open(t);
+    const first = await deploy(browser, () => ({ initial: ["welcome"], apply: (all, text) => [...all, text.trim()] }));
+    await write(first, "chocolate");
+    assert.equal((await write(first, 7)).detail, "rejected");
+    const fix = () => ({ initial: [], apply: (all, text) => [...all, `${text}`.trim()] });
+    const rule = () => ({ initial: [], apply: (all, text) => (text.length > 4 ? all : [...all, text]) });
+    const shape = () => ({
+      version: 2,
+      initial: { items: [] },
+      apply: ({ items }, text) => ({ items: [...items, text] }),
+      load: (saved, version) => (version < 2 ? { items: saved } : saved),
+    });
+    const faulty = () => ({
+      version: 3,
+      initial: { texts: [] },
+      apply: ({ texts }, text) => ({ texts: [...texts, text] }),
+      load: (saved) => ({ texts: saved.texts ?? [] }),
+    });
+    const repair = () => ({
+      version: 4,
+      initial: { texts: [] },
+      apply: ({ texts }, text) => ({ texts: [...texts, text] }),
+      load: (saved, version, backup) => (version === 3 ? { texts: [...backup.saved.items, ...saved.texts] } : saved),
+    });
+    for (const [create, command] of [
+      [fix, 8],
+      [rule, "milk"],
+      [shape, "eggs"],
+      [faulty, "rice"],
+      [repair, "tea"],
+    ]) {
+      const tab = await deploy(browser, create);
+      await write(tab, command);
+      await tab.close();
+    }
+    const { texts } = await read(await deploy(browser, repair));
+    assert.deepEqual(texts, ["welcome", "chocolate", "8", "milk", "eggs", "rice", "tea"]);
+  });
+});
