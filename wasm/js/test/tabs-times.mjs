@@ -45,6 +45,34 @@ for (const size of SIZES) {
   }
 }
 
+/** Runs in a tab. Writes in turn to a standalone service, and to the only member of a cluster, which stores commands. */
+async function compareWithMember(size) {
+  const initial = Array.from({ length: size }, (_, index) => `${index}`.padStart(97));
+  const machine = { initial, apply: (items, text) => items.with(0, text) };
+  const services = {
+    standalone: await Service.start({ name: "standalone", machine }),
+    member: await Service.start({ name: "member", machine, transport: messagePort({}) }),
+  };
+  await services.member.create();
+  const times = { standalone: [], member: [] };
+  for (let round = 0; round < 101; round += 1) {
+    for (const [name, service] of Object.entries(services)) {
+      const start = performance.now();
+      await service.write(`${round}`);
+      times[name].push(performance.now() - start);
+      await service.read(); // This waits for the store.
+    }
+  }
+  return times.standalone.map((time, round) => (100 * time) / times.member[round]);
+}
+
+for (const size of [5, 100, 600, 1_000]) {
+  test(`storing a state of ${size / 10} kB`, async (t) => {
+    const tab = await (await Browser.open(t)).blankTab();
+    t.diagnostic(`a write takes ${median(await tab.evaluate(compareWithMember, size))} % of a member's time`);
+  });
+}
+
 test("the tab with the node closes", async (t) => {
   const tabs = await openTabs(t, 6, SIZES[0]);
   const times = [];

@@ -6,6 +6,7 @@ import type { Store } from "../store.js";
 /** The highest key that does not belong to the node. */
 export const FIRST_KEY = -1_000;
 
+/** Returns whether a row belongs to the node, which has one key among those of the journal. */
 export const isNodeKey = (key: number): boolean => key > FIRST_KEY || key === BACKUP_KEY;
 
 /** An open store whose keys are split between the node and the journal of pending commands. */
