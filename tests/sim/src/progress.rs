@@ -20,6 +20,8 @@ pub enum Exception {
     DisruptiveNode,
     /// The other nodes commit, and compact the log faster than a follower receives a snapshot.
     WritesOutpaceSnapshot,
+    /// The leader gets more writes than it can commit, and does not take them from the nodes in turn.
+    LeaderOverloaded,
     /// Each voter with the newest log of the majority has `never_leads`.
     WinnerNeverLeads,
     /// A node holds more commands than its `max_log`, which was lowered, so it cannot take the leader's next entry.

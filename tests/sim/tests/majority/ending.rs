@@ -41,7 +41,8 @@ impl Site {
         if self.writes_at(majority) {
             return Ok(None);
         }
-        match self.find_exception(majority) {
+        let exception = self.find_exception(majority);
+        match exception.or_else(|| self.is_overloaded().then_some(Exception::LeaderOverloaded)) {
             Some(
                 exception @ (Exception::LeaderOutsideMajority | Exception::WritesOutpaceSnapshot),
             ) => {
@@ -58,6 +59,16 @@ impl Site {
                 is_cured
                     .then_some(Some(exception))
                     .ok_or_else(|| self.describe(&all))
+            }
+            Some(exception @ Exception::LeaderOverloaded) => {
+                self.switch_off_others(majority);
+                let is_cured = majority.iter().all(|&id| {
+                    self.only_writer = Some(id);
+                    self.writes_at(&[id])
+                });
+                is_cured
+                    .then_some(Some(exception))
+                    .ok_or_else(|| self.describe(majority))
             }
             Some(exception) => Ok(Some(exception)),
             None => Err(self.describe(majority)),
@@ -156,6 +167,22 @@ impl Site {
                 && self.has_written_since(node.id().get(), self.cluster.now_ms - LIMIT_MS / 2)
         };
         running.any(|id| !majority.contains(&id)) && healed.iter().any(is_outpaced)
+    }
+
+    /// Watches whether the leader commits, and yet reaches `max_uncommitted`.
+    fn is_overloaded(&mut self) -> bool {
+        let old_commit = self.commit_index;
+        self.pass_until(500, |site| {
+            let leader = site
+                .cluster
+                .leader()
+                .and_then(|id| site.cluster.running(id));
+            leader.is_some_and(|leader| {
+                let (replica, commit) = (leader.engine.replica(), site.commit_index);
+                let end = replica.node().log().last_position().index.get();
+                commit > old_commit && end >= commit.get() + replica.options().max_uncommitted
+            })
+        })
     }
 
     fn is_log_above_limit(&self, node: &Node) -> bool {

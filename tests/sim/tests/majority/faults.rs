@@ -19,7 +19,7 @@ impl Site {
             3 => self.cluster.network.loss_per_mille = self.cluster.random.below(200),
             4 if id != WITNESS => self.cluster.host(id).config.disk_ms = 300,
             5 if self.cluster.running(id).is_some() => {
-                self.cluster.process(id).thread = Thread::Stopped
+                self.cluster.process(id).thread = Thread::Stopped;
             }
             6 => self.outlive_session(id, other),
             7 => {

@@ -64,6 +64,8 @@ pub(crate) struct Site {
     pub(crate) cluster: Cluster<Ballast>,
     /// The interval between two writes at a node. A write does not wait for the previous one.
     pub(crate) write_every_ms: u64,
+    /// While this is set, the applications of all other nodes are idle.
+    pub(crate) only_writer: Option<u64>,
     /// When each pending write began, by node.
     pending: BTreeMap<(u64, RequestId), u64>,
     /// When the latest successful write of each node began.
@@ -97,6 +99,7 @@ impl Site {
         let mut site = Self {
             write_every_ms: 10 << cluster.random.below(4),
             cluster,
+            only_writer: None,
             pending: BTreeMap::new(),
             successes: BTreeMap::new(),
             commit_index: LogIndex::ZERO,
@@ -150,6 +153,7 @@ impl Site {
         let now_ms = self.cluster.now_ms;
         let is_member = |node: &Node| node.config().contains(node.id());
         if (now_ms + id).is_multiple_of(self.write_every_ms)
+            && self.only_writer.is_none_or(|writer| writer == id)
             && self.node(id).is_some_and(is_member)
             && let Ok(request) = self
                 .cluster
