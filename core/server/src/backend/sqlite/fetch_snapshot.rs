@@ -4,17 +4,20 @@
 //! full-text index. It is several times slower if the copy does not fit into the page cache. If the copy is damaged, the member
 //! keeps its file, names the sender in its status and log, and tries the other members, with pauses of up to 30 s.
 
+mod backoff;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{self, JoinHandle};
 
-use raftbare::NodeId;
+use raftbare::{NodeId, Term};
 use tokio::sync::mpsc::channel;
 use tokio::task::AbortHandle;
 use tracing::{info, warn};
 
+use self::backoff::Backoff;
 use crate::backend::state_transfer;
 use crate::net::peers::Peers;
 use crate::storage::database::backlog::{Backlog, Limit};
@@ -22,8 +25,6 @@ use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::receive_snapshot::{self, Part};
 use crate::storage::database::{files, transfer};
 
-/// The bounds of the exponential backoff after a failure.
-const BACKOFF_MS: (u64, u64) = (500, 30_000);
 /// The number of frames buffered between the network and the disk.
 const BUFFERED: usize = 8;
 
@@ -33,9 +34,7 @@ pub(super) struct Fetcher {
     /// The directory for the temporary file of a backlog.
     store_dir: Arc<Path>,
     running: Option<Transfer>,
-    /// The number of failed transfers in a row. It selects the donor and the backoff.
-    attempts: u32,
-    not_before_ms: u64,
+    backoff: Backoff,
     /// The members whose last copy was damaged, while this node needs a copy.
     damaged: BTreeSet<NodeId>,
 }
@@ -67,8 +66,7 @@ impl Fetcher {
             path,
             store_dir,
             running: None,
-            attempts: 0,
-            not_before_ms: 0,
+            backoff: Backoff::default(),
             damaged: BTreeSet::new(),
         }
     }
@@ -86,7 +84,7 @@ impl Fetcher {
     /// Starts a transfer from this member at once, in place of a running transfer.
     pub(super) fn restart(&mut self, donor: NodeId, now_ms: u64) {
         self.cancel();
-        self.not_before_ms = 0;
+        self.backoff.reset();
         self.begin(&[donor], false, now_ms);
     }
 
@@ -98,13 +96,13 @@ impl Fetcher {
             self.cancel();
         }
         self.damaged.retain(|it| donors.contains(it));
-        if donors.is_empty() && now_ms > self.not_before_ms + BACKOFF_MS.1 {
-            self.attempts = 0;
+        if donors.is_empty() {
+            self.backoff.forget_old_failures(now_ms);
         }
-        if self.running.is_some() || now_ms < self.not_before_ms || donors.is_empty() {
+        if self.running.is_some() || !self.backoff.has_expired(now_ms) || donors.is_empty() {
             return;
         }
-        let from = donors[self.attempts as usize % donors.len()];
+        let from = donors[self.backoff.failures() as usize % donors.len()];
         info!(%from, "fetching the database of another member");
         let ((sender, parts), peers, path) =
             (channel(BUFFERED), self.peers.clone(), self.path.clone());
@@ -120,7 +118,7 @@ impl Fetcher {
             .name("raft-fetch".into())
             .spawn(store)
         else {
-            return self.back_off(now_ms);
+            return self.backoff.record_failure(now_ms);
         };
         let backlog = Arc::new(Backlog::new(self.store_dir.clone()));
         let weak_backlog = Arc::downgrade(&backlog);
@@ -170,7 +168,7 @@ impl Fetcher {
         match disk.join() {
             Ok(Ok(fetched)) if fetched > index => {
                 info!(%from, index = fetched, "has fetched a database");
-                self.attempts = 0;
+                self.backoff.reset();
                 return Ok(Some(Outcome::Fetched { from, backlog }));
             }
             // Each further attempt would fill the disk again, and hold back the checkpoints of that member.
@@ -192,14 +190,14 @@ impl Fetcher {
             _ => info!(%from, "the database of that member is not new enough"),
         }
         let _ = files::remove(&self.path);
-        self.back_off(now_ms);
+        self.backoff.record_failure(now_ms);
         let limit = backlog.limit();
         Ok(Some(Outcome::Failed { from, limit }))
     }
 
-    fn back_off(&mut self, now_ms: u64) {
-        self.not_before_ms = now_ms + (BACKOFF_MS.0 << self.attempts.min(6)).min(BACKOFF_MS.1);
-        self.attempts += 1;
+    /// Call this while this node knows the leader of this term.
+    pub(super) fn record_leader(&mut self, term: Term) {
+        self.backoff.record_leader(term);
     }
 
     /// Cancels the running transfer, and waits for its thread. The network thread must still be running.

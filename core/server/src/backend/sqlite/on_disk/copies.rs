@@ -49,6 +49,10 @@ impl<D: Database> SqliteBackend<D> {
         }
         let mut donors = self.donors(engine, check, snapshot_index)?;
         donors.retain(|id| !check.has_diverged(*id));
+        let node = engine.replica().node();
+        if node.leader_id().is_some() {
+            self.fetcher.record_leader(node.current_term());
+        }
         if self.resync != Some(Poll::Pending) {
             let wants_log = self.catch_up.needs_copy_from().is_some();
             self.fetcher.begin(&donors, wants_log, now_ms);
