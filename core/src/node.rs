@@ -104,7 +104,8 @@ pub struct Node {
     seqno: MessageSeqNo,
     /// Whether this node has heard from the leader of this term since its last timeout.
     has_contact: bool,
-    /// How much of [`NodeOptions::campaign_delay`] has passed. It restarts when a contact ends or this node leads.
+    /// How much of [`NodeOptions::campaign_delay`] has passed. It restarts when a contact ends, a pre-vote fails, or
+    /// this node leads.
     timeouts_sat_out: u8,
     role: RoleState,
     actions: Actions,

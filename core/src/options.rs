@@ -20,7 +20,7 @@ pub struct NodeOptions {
     /// Protects a working leader from needless elections and makes an isolated one step down.
     pub stable_leadership: Option<StableLeadership>,
     /// Number of election timeouts that this node sits out before it campaigns, counted since it last knew a leader.
-    /// Default 0.
+    /// With stable leadership, it sits them out again when a majority returns after an outage. Default 0.
     ///
     /// Use this for slow hardware or a distant site: with a delay of 3 or more, the node usually leads only if no other
     /// node can. It is also an election priority, where a shorter delay goes first. Leave a gap of 2 or more between
@@ -29,7 +29,8 @@ pub struct NodeOptions {
     ///
     /// The node votes without delay. A longer election timeout would not do that: with stable leadership, a node refuses
     /// pre-votes until its own timer fires. There is no delay for the only voter, for the target of a transfer, or in
-    /// [`create_cluster`](crate::Node::create_cluster).
+    /// the first election of [`create_cluster`](crate::Node::create_cluster). Other nodes do not know this option, so
+    /// choose the successor yourself before you [remove](crate::replica::Replica::remove_member) a leader.
     ///
     /// ```
     /// # use raftbare::{ClusterConfig, Log, LogEntries, LogPosition, Node, NodeId, NodeOptions, Term};

@@ -96,3 +96,21 @@ fn the_only_voter_and_the_target_of_a_transfer_do_not_wait() {
     assert!(node.role().is_candidate());
     assert_eq!(timeouts_sat_out(&mut node), 0);
 }
+
+#[test]
+fn nodes_that_return_after_an_outage_still_go_first() {
+    let grant = |node: &mut Node| {
+        let call = node.actions().broadcast_message.clone().expect("it asks");
+        let mut voter = follower(2, 2, None, LOG);
+        voter.handle_message(call);
+        node.handle_message(voter.actions().send_messages[&id(1)].clone());
+    };
+    let mut node = delayed(stable(follower(1, 2, None, LOG), 8), 3);
+    assert_eq!(timeouts_sat_out(&mut node), 3);
+    assert_eq!(timeouts_sat_out(&mut node), 0);
+    grant(&mut node);
+    assert_eq!(node.current_term().get(), 2);
+    assert_eq!(timeouts_sat_out(&mut node), 3);
+    grant(&mut node);
+    assert_eq!(node.current_term().get(), 3);
+}

@@ -204,7 +204,7 @@ impl Node {
             return;
         }
         let has_storage = self.has_storage_to_campaign();
-        if self.delays_campaign() {
+        if matches!(self.role, RoleState::Follower) && self.delays_campaign() {
             self.timeouts_sat_out = self.timeouts_sat_out.saturating_add(1);
         } else if has_storage && self.may_campaign() && !self.declines_to_campaign() {
             match self.options.stable_leadership {

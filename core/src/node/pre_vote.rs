@@ -14,6 +14,10 @@ impl Node {
         let Some(term) = self.current_term.checked_next() else {
             return;
         };
+        if let RoleState::PreCandidate(_) = self.role {
+            // The last round has found no majority, so the other nodes may have been down during the delay.
+            self.timeouts_sat_out = 0;
+        }
         let call = MessageKind::PreVote.number(self.next_seqno());
         let mut votes = Votes::new(call);
         votes.insert(self.id);
@@ -110,12 +114,19 @@ impl Node {
         *vote_granted && header.term > self.current_term && header.seqno != votes.call()
     }
 
-    /// thesis §9.6: starts an election once a majority would vote for this node.
+    /// thesis §9.6: starts an election once a majority would vote for this node. If that majority has only just
+    /// returned, a node with a campaign delay first gives it time to elect another node.
     fn count_pre_votes(&mut self) {
         let RoleState::PreCandidate(votes) = &self.role else {
             return;
         };
-        if votes.are_majority(self.config()) {
+        if !votes.are_majority(self.config()) {
+            return;
+        }
+        if self.delays_campaign() {
+            self.become_follower(self.current_term);
+            self.actions.set_election_timeout = true;
+        } else {
             self.start_election(MessageKind::Ordinary);
         }
     }

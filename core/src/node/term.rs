@@ -104,12 +104,10 @@ impl Node {
         self.options.never_leads && !self.is_only_voter()
     }
 
-    /// §5.2: whether this follower sits out its timeout, so that other nodes campaign first. To the algorithm, that is
+    /// §5.2: whether this node has timeouts to sit out, so that other nodes campaign first. To the algorithm, that is
     /// only a longer timeout.
     pub(super) fn delays_campaign(&self) -> bool {
-        self.timeouts_sat_out < self.options.campaign_delay
-            && matches!(self.role, RoleState::Follower)
-            && !self.is_only_voter()
+        self.timeouts_sat_out < self.options.campaign_delay && !self.is_only_voter()
     }
 
     fn is_only_voter(&self) -> bool {

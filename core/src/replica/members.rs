@@ -71,7 +71,8 @@ impl<P: Payload> Replica<P> {
     /// and returns [`Refusal::Transferring`]. If that voter does not take over, for example because it
     /// [never leads](crate::NodeOptions::never_leads), the next call tries another voter. Each failed attempt pauses
     /// proposals for the length of a [transfer](crate::NodeOptions::transfer_timeouts), so limit your attempts: if no other
-    /// voter can lead, none succeeds.
+    /// voter can lead, none succeeds. The leader does not know the [priorities](crate::NodeOptions::campaign_delay) of
+    /// others: to choose its successor, [transfer the leadership](Self::transfer_leadership) first.
     ///
     /// The leader refuses a removal that would leave no working majority. But it notices a failed voter only after some
     /// heartbeats, and a removal in that time stops the cluster until the voter is back.
