@@ -18,7 +18,7 @@ export interface NodeOptions {
   readonly stableLeadership?: { readonly silentTimeouts: number } | undefined;
   /**
    * Number of election timeouts that this node sits out before it campaigns, counted since it last knew a leader: 0 to
-   * 255, by default 0.
+   * 255, by default 0. With stable leadership, it sits them out again when a majority returns after an outage.
    *
    * With a delay of 3 or more, a slow or distant node usually leads only if no other node can. As an election priority,
    * a shorter delay goes first: leave gaps of 2 or more, because timeouts are random. A leader stays until it fails or
