@@ -251,3 +251,34 @@ describe("the log", () => {
     assert.deepEqual((await open(shouting)).state, ["milk", "EGGS"]);
   });
 });
+
+const warnings = () => console.warn.mock.calls.map((call) => call.arguments[0]).join("\n");
+
+test("a conversion with a forgotten `version` warns of that, and a raised `version` converts once", async (t) => {
+  for (const convert of [todo, (text) => todo(text.trim())]) {
+    const open = user(t);
+    await write(await open(list), "milk");
+    const machine = { ...todos, load: (items, version) => (version < 2 ? items.map(convert) : items) };
+    await write(await open({ ...machine, version: 1 }), "tea");
+    assert.match(warnings(), /converts an old state, raise `version`/);
+    assert.deepEqual((await open(machine)).state, [todo("milk"), todo("tea")]);
+  }
+});
+
+test("a new field with a forgotten `load` is repaired as the warning says", async (t) => {
+  const open = user(t);
+  await write(await open({ initial: { sum: 0 }, apply: ({ sum }, more) => ({ sum: sum + more }) }), 7);
+  const apply = (state, tag) => ({ ...state, tags: [...state.tags, tag] });
+  const machine = { version: 2, rejectOnError: true, initial: { sum: 0, tags: [] }, apply };
+  await assert.rejects(write(await open(machine), "a"), Rejection);
+  assert.match(warnings(), /raise `version` anew, and add it in `load`/);
+  const page = await open({ ...machine, version: 3, load: (state) => ({ tags: [], ...state }) });
+  assert.deepEqual(await write(page, "b"), { sum: 7, tags: ["b"] });
+});
+
+test("the error for a `load` without a result names `load`", async (t) => {
+  const open = user(t);
+  await write(await open(list), "milk");
+  await assert.rejects(open({ ...todos, load: () => {} }), /`load` must return the state/);
+  await assert.rejects(open({ ...todos, load: async () => [] }), /`load` must not be async/);
+});

@@ -153,6 +153,8 @@ type CheckedMachine<State, Command> = Machine<State, Command> & { readonly owner
 
 export const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
+/** With a forgotten `version`, a conversion also gets the states that it has already converted. */
+export const RAISE_VERSION = "(if `load` converts an old state, raise `version`)";
 
 let isApplying = false;
 
@@ -190,9 +192,9 @@ export class Application<State, Command> {
     }
   }
 
-  #check(state: State, name: string): State {
-    if (state === undefined) throw new InvalidValue(`${name} is undefined: \`apply\` must return the state`);
-    if (state instanceof Promise) throw new InvalidValue(`${name} is a promise: \`apply\` must not be async`);
+  #check(state: State, name: string, source = "apply"): State {
+    if (state === undefined) throw new InvalidValue(`${name} is undefined: \`${source}\` must return the state`);
+    if (state instanceof Promise) throw new InvalidValue(`${name} is a promise: \`${source}\` must not be async`);
     return this.isMutable ? state : freezeJson(state, name, SAVE_ADVICE);
   }
 
@@ -217,7 +219,7 @@ export class Application<State, Command> {
   load(saved: SavedState, version = this.#machine.version ?? 1, backup?: VersionedState): State {
     const { load = (value) => value as State } = this.#machine;
     const state = load(parseSaved(saved), version, backup && { ...backup, saved: parseSaved(backup.saved) });
-    return this.#check(state, "the loaded state");
+    return this.#check(state, "the loaded state", "load");
   }
 
   /** Loads the result of `save`. A failure only warns: the node can run until it must take a snapshot. */
@@ -225,7 +227,7 @@ export class Application<State, Command> {
     try {
       return this.load(save());
     } catch (error) {
-      this.warn("`save` or `load` fails, which will stop this node at a snapshot", error);
+      this.warn(`\`save\` or \`load\` fails, which will stop this node at or after a snapshot ${RAISE_VERSION}`, error);
       return undefined;
     }
   }

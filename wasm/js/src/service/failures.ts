@@ -99,7 +99,8 @@ export const CHANGED_APPLY =
 
 /** The warning for an exception that has rejected a command. */
 export const KEEP_REJECTING =
-  "an exception has rejected a command. If commands are replayed, as in a cluster, a corrected `apply` applies it. " +
+  "an exception has rejected a command. If the saved state lacks a field, raise `version` anew, and add it in `load`. " +
+  "If commands are replayed, as in a cluster, a corrected `apply` applies it. " +
   "To prevent that, raise `version`, and keep rejecting such commands of earlier versions";
 
 /** Returns the error with which a node stops when `apply` has thrown at a committed command. */

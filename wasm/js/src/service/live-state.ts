@@ -1,9 +1,9 @@
-import { type Application, type SavedState, parseSaved } from "./application.js";
+import { type Application, RAISE_VERSION, type SavedState, parseSaved } from "./application.js";
 import { findDifference } from "./difference.js";
 
 /** Up to this saved length, a state is cheap enough to be saved after each change. */
 const SMALL_LENGTH = 1 << 16;
-const NOT_RESTORED = "`load` does not restore what `save` was given, so a snapshot changes it";
+const NOT_RESTORED = `\`load\` does not restore the state that was saved, so a snapshot changes it ${RAISE_VERSION}`;
 
 function isSame(a: SavedState, b: SavedState | undefined): boolean {
   if (typeof a === "string" || typeof b !== "object") return a === b;
