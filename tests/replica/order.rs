@@ -10,8 +10,8 @@ fn a_broadcast_leaves_in_a_batch_of_its_own_before_the_append() {
     let batch = cluster.member(1).out.as_ref().expect("it is out");
     assert!(batch.is_empty() && batch.records().next().is_none());
     let calls: Vec<_> = cluster.give(1);
-    assert_eq!(calls.len(), 3, "{calls:?}"); // the timer and two calls
-    assert!(calls[1].starts_with("to 2: ") && calls[2].starts_with("to 3: "));
+    assert_eq!(calls.len(), 2, "{calls:?}");
+    assert!(calls[0].starts_with("to 2: ") && calls[1].starts_with("to 3: "));
     assert!(cluster.take(1));
     let batch = cluster.member(1).out.as_ref().expect("it is out");
     assert_eq!(batch.records().count(), 1);

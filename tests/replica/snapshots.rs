@@ -259,3 +259,16 @@ fn after_a_restart_the_state_is_loaded_if_and_only_if_it_is_older() {
     assert_eq!(cluster.said(1), ["load 1/22"]);
     assert_eq!(join(&cluster.member(1).state).len(), 40);
 }
+
+/// Lost chunks and repairs are sent again at timeouts, which a leader under steady writes must therefore reach.
+#[test]
+fn writes_do_not_postpone_the_timeouts_of_a_leader() {
+    let mut cluster = behind();
+    assert_eq!(cluster.replica(1).options().node.stable_leadership, None);
+    for number in 0..5 {
+        cluster.propose(1, &[number]);
+        let outputs = cluster.run(1);
+        assert!(!outputs.contains(&"timer Leader".into()), "{outputs:?}");
+        cluster.settle();
+    }
+}

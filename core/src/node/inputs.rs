@@ -31,6 +31,7 @@ impl Node {
             seqno: MessageSeqNo::ZERO,
             has_contact: false,
             timeouts_sat_out: 0,
+            has_periodic_timer: false,
             role: RoleState::Follower,
             actions: Actions::default(),
             options: NodeOptions::default(),

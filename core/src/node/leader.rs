@@ -457,11 +457,16 @@ impl Node {
     /// Not with stable leadership: there the leader measures silence in its own timeouts, so it needs them under load
     /// too, and while only a minority answers.
     fn postpone_timeout(&mut self) {
-        if self.options.stable_leadership.is_some() {
+        if self.options.stable_leadership.is_some() || self.has_periodic_timer {
             return;
         }
         if let RoleState::Leader(leader) = &mut self.role {
             self.actions.set_election_timeout |= leader.take_timer_reset();
         }
+    }
+
+    /// Lets this node time out in each heartbeat interval while it leads, however busy it is.
+    pub(crate) fn make_timer_periodic(&mut self) {
+        self.has_periodic_timer = true;
     }
 }
