@@ -22,6 +22,8 @@ pub(super) struct Majority {
     frozen: Options,
     /// Whether another server has led in the second half of the allowed time.
     was_led_from_outside: bool,
+    /// The commit index at the beginning of that half.
+    half_time_commit: Option<LogIndex>,
     exception: Option<Exception>,
 }
 
@@ -99,6 +101,7 @@ impl<I: Integration> Simulation<I> {
             ids,
             frozen: self.options.clone(),
             was_led_from_outside: false,
+            half_time_commit: None,
             exception: None,
         });
         self.stop_new_faults();
@@ -174,7 +177,7 @@ impl<I: Integration> Simulation<I> {
         let mut goal = None;
         let verdict = self.run_until(limit_us, |this| {
             if this.now >= half_time {
-                this.record_outside_leader();
+                this.watch_second_half();
             }
             goal = goal.or_else(|| this.committed_proposal());
             goal.is_some_and(|index| this.has_majority_applied(index))
@@ -192,13 +195,16 @@ impl<I: Integration> Simulation<I> {
         leaders.max_by_key(|node| node.current_term())
     }
 
-    fn record_outside_leader(&mut self) {
+    fn watch_second_half(&mut self) {
         let follows_outsider = |node: &Node| {
             !self.is_outside(node.id()) && node.leader_id().is_some_and(|id| self.is_outside(id))
         };
         let is_led = self.nodes().any(follows_outsider);
         if let Some(majority) = &mut self.majority {
             majority.was_led_from_outside |= is_led;
+            majority
+                .half_time_commit
+                .get_or_insert(self.checker.commit_index());
         }
     }
 
@@ -222,29 +228,31 @@ impl<I: Integration> Simulation<I> {
     }
 
     fn find_exception(&self) -> Option<Exception> {
-        let (others, healed): (Vec<&Node>, Vec<&Node>) =
-            self.nodes().partition(|node| self.is_outside(node.id()));
+        let majority = self.majority.as_ref()?;
+        let healed = Vec::from_iter(self.nodes().filter(|node| !self.is_outside(node.id())));
+        let is_gone = |id| self.stays_down(id) && self.servers[Self::index_of(id)].node().is_none();
+        let has_others = self
+            .ids()
+            .into_iter()
+            .any(|id| self.is_outside(id) && !is_gone(id));
         let has_leader = healed.iter().any(|node| node.role().is_leader());
         if !has_leader && with_newest_log(&healed).all(|node| node.options().never_leads) {
             return Some(Exception::WinnerNeverLeads);
         }
-        if self.majority.as_ref()?.was_led_from_outside {
+        if majority.was_led_from_outside {
             return Some(Exception::LeaderOutsideMajority);
         }
-        let needs_snapshot = |leader: &Node| {
-            healed
-                .iter()
-                .any(|node| node.log().last_position().index < leader.log_start().index)
-        };
-        if !others.is_empty()
-            && self.committed_proposal().is_some()
-            && self.newest_leader().is_some_and(needs_snapshot)
+        let log_start = healed.iter().map(|node| node.log_start().index).max()?;
+        let needs_snapshot = |node: &&Node| node.log().last_position().index < log_start;
+        if has_others
+            && majority.half_time_commit? < self.checker.commit_index()
+            && healed.iter().any(needs_snapshot)
         {
             return Some(Exception::WritesOutpaceSnapshot);
         }
         let is_stable = self
             .nodes()
             .all(|node| node.options().stable_leadership.is_some());
-        (!is_stable && !others.is_empty()).then_some(Exception::DisruptiveNode)
+        (!is_stable && has_others).then_some(Exception::DisruptiveNode)
     }
 }
