@@ -96,13 +96,19 @@ fn witness_settings(
         // A grant needs a leader that stays alone for several heartbeats.
         options.fault_every_us *= random.between(1, 4);
     }
-    WitnessSettings {
+    let mut settings = WitnessSettings {
         ids,
         patience: random.below(4) as u8,
         limits: random.below(2) * 100,
         probes: random.below(2) * 200,
         renewals: random.below(2) * 50,
+    };
+    // A leader needs a position again that it has sent before if that call is lost, and its limit falls and rises.
+    if has_witnesses && random.chance(150) {
+        options.loss = 300;
+        settings.limits = 900;
     }
+    settings
 }
 
 impl World {
