@@ -31,7 +31,6 @@ impl Node {
             seqno: MessageSeqNo::ZERO,
             has_contact: false,
             timeouts_sat_out: 0,
-            has_periodic_timer: false,
             role: RoleState::Follower,
             actions: Actions::default(),
             options: NodeOptions::default(),
@@ -189,7 +188,6 @@ impl Node {
     /// ```
     pub fn handle_election_timeout(&mut self) {
         self.begin_input();
-        self.end_contact();
         self.actions.set_election_timeout = true;
         if let RoleState::Leader(leader) = &mut self.role {
             leader.on_timeout();
@@ -204,9 +202,11 @@ impl Node {
             }
             return;
         }
+        self.end_contact();
         let has_storage = self.has_storage_to_campaign();
         if matches!(self.role, RoleState::Follower) && self.delays_campaign() {
-            self.timeouts_sat_out = self.timeouts_sat_out.saturating_add(1);
+            // This is below the delay, so it cannot wrap.
+            self.timeouts_sat_out = self.timeouts_sat_out.wrapping_add(1);
         } else if has_storage && self.may_campaign() && !self.declines_to_campaign() {
             match self.options.stable_leadership {
                 Some(_) => self.start_pre_vote(),

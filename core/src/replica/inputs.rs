@@ -59,6 +59,8 @@ impl<P: Payload> Replica<P> {
                 }
             }
         }
+        // Retransmissions of chunks and repairs count the leader's timeouts, so a busy leader must reach them too.
+        self.node.keep_timeout();
         self.continue_change();
         Ok(())
     }
