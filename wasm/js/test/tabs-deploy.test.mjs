@@ -49,6 +49,38 @@ describe("deployments", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await write(fresh, { remove: "milk" }), []);
   });
 
+  test("each write resolves to the state right after it, while later tabs take the node over", async (t) => {
+    const browser = await Browser.open(t);
+    const old = await deploy(browser, adding);
+    const wrongAnswers = old.evaluate(async () => {
+      const wrong = [];
+      for (let round = 0; !globalThis.isOver; round += 1) {
+        const texts = [`${round} a`, `${round} b`];
+        const states = await Promise.all(texts.map((add) => list.write({ add })));
+        wrong.push(...texts.filter((text, at) => states[at].at(-1) !== text));
+      }
+      return wrong;
+    });
+    for (const add of "abcdefgh") assert.equal((await write(await deploy(browser, adding), { add })).at(-1), add);
+    await old.evaluate("globalThis.isOver = true");
+    assert.deepEqual(await wrongAnswers, []);
+  });
+
+  test("a host resumes if its successor closes before the takeover", async (t) => {
+    const browser = await Browser.open(t);
+    const old = await deploy(browser, adding);
+    const fresh = await deploy(browser, adding);
+    await fresh.evaluate(
+      () =>
+        new Promise((resolve) => {
+          navigator.locks.query = () => new Promise(() => resolve());
+          void list.write({ add: "never stored" });
+        }),
+    );
+    await fresh.close();
+    assert.deepEqual(await write(old, { add: "tea" }), ["tea"]);
+  });
+
   test("the data of the first day outlasts five deployments", async (t) => {
     const browser = await Browser.open(t);
     const first = await deploy(browser, () => ({ initial: ["welcome"], apply: (all, text) => [...all, text.trim()] }));

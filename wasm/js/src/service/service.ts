@@ -123,7 +123,8 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    *
    * Resolves to the state after this command. With a `name`, it waits as long as the page runs, and the command is in
    * {@link pending} meanwhile. Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
-   * If `apply` rejects the command, that error is a `Rejection`.
+   * If `apply` rejects the command, that error is a `Rejection`. If the tab with the node closes, freezes or is replaced by
+   * other code just then, the result can include later commands.
    *
    * The service copies the command, so you can pass reactive data, and change it afterwards.
    */

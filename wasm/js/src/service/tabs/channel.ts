@@ -21,12 +21,16 @@ export interface Here {
   /** The epoch in which the state was last deleted. */
   readonly deletedEpoch?: number | undefined;
   readonly options?: OptionsSummary;
+  /** Whether the host answers `drain`, which releases up to 0.1.6 do not. */
+  readonly drains?: boolean;
   readonly count?: Count | undefined;
 }
 
 export type Message<Command> = { readonly count?: Count | undefined } & (
   | { readonly type: "hello" | "ping" | "bye"; readonly epoch?: number }
   | Here
+  // A guest asks the host to drain, and the host answers that the guest may take the node.
+  | { readonly type: "drain" | "drained"; readonly epoch: number }
   | { readonly type: "requests"; readonly epoch: number; readonly requests: readonly Request<Command>[] }
   | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> }
 );

@@ -2,6 +2,7 @@ import { failureOf } from "../error.js";
 import type { Member } from "../member.js";
 import { CommandQueue } from "../pending/command-queue.js";
 import type { Journal } from "../pending/journal.js";
+import { Handover } from "./handover.js";
 import { type CallResult, type Call, type Frame, type Request, type ServiceView, guestOf } from "./protocol.js";
 
 const PARTS = ["state", "status", "pending"] as const;
@@ -30,6 +31,9 @@ export class Host<State, Command> {
   readonly #guests = new Map<string, GuestState<State>>();
   /** The unacknowledged calls that must not run again if their guest resends them, by ID. */
   readonly #operations = new Map<string, Promise<CallResult<State>>>();
+  /** The IDs of the writes whose answers are in no frame yet. */
+  readonly #unansweredWrites = new Set<string>();
+  readonly #handover = new Handover();
   #view: ServiceView<State, Command> | undefined;
   #revision = 0;
   /** The revision in which each part of the view has last changed. */
@@ -59,19 +63,32 @@ export class Host<State, Command> {
         }
         guestState.isPolling = true;
         this.wake();
-      } else if (request.type === "write") {
-        const { type: _, ...submission } = request;
-        this.#queue.submit(submission);
       } else {
-        const { id } = request;
-        const operation = this.#operations.get(id) ?? this.#execute(request);
-        if (request.type !== "read") this.#operations.set(id, operation);
-        operation.then(
-          (result) => this.#respond(result),
-          (error) => this.#respond({ id, failure: failureOf(error) }),
-        );
+        this.#handover.admit(() => this.#begin(request));
       }
     }
+  }
+
+  #begin(call: Call<Command>): void {
+    const { id } = call;
+    if (call.type === "write") {
+      const { type: _, ...submission } = call;
+      this.#unansweredWrites.add(id);
+      this.#queue.submit(submission);
+      return;
+    }
+    const operation = this.#operations.get(id) ?? this.#execute(call);
+    if (call.type !== "read") this.#operations.set(id, operation);
+    operation.then(
+      (result) => this.#respond(result),
+      (error) => this.#respond({ id, failure: failureOf(error) }),
+    );
+  }
+
+  /** Begins no more calls. Calls `onDrained` when the writes in progress are answered, or cannot be committed for now. */
+  handOver(successor: string, onDrained: () => void): void {
+    this.#handover.request(successor, onDrained);
+    this.wake();
   }
 
   async #execute(call: Exclude<Call<Command>, { type: "write" }>): Promise<CallResult<State>> {
@@ -115,16 +132,21 @@ export class Host<State, Command> {
       if (changes.length === 0 && answers.length === 0) continue;
       this.#guests.set(guest, { isPolling: false, revision: this.#revision, answers: [] });
       this.#events.send(guest, { ...Object.fromEntries(changes), applied, answers });
+      for (const { id } of answers) this.#unansweredWrites.delete(id);
     }
+    const canCommit = status.condition === "ready" || status.condition === "joining";
+    if (this.#unansweredWrites.size === 0 || !canCommit) this.#handover.recordDrained();
   }
 
   /** Forgets a guest that has stopped. */
   removeGuest(guest: string): void {
     this.#guests.delete(guest);
+    for (const id of this.#unansweredWrites) if (guestOf(id) === guest) this.#unansweredWrites.delete(id);
   }
 
   /** Stops sending frames. The guests resend their calls to the next host. */
   end(): void {
     this.#isEnded = true;
+    this.#handover.end();
   }
 }

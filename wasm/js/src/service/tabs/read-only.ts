@@ -55,6 +55,7 @@ export async function runReadOnly<State, Command>({
       send(guest, { ...(isNew ? stored.view : {}), applied: stored.applied, answers });
     },
     removeGuest: (guest) => void informed.delete(guest),
+    handOver: (_successor, onDrained) => onDrained(),
   });
   await ended;
 }

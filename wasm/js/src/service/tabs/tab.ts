@@ -24,6 +24,8 @@ import {
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
+/** A tab repeats `drain` with each ping, and takes the node anyway after this many: about two seconds. */
+const MAX_DRAIN_REQUESTS = 8;
 
 /** Returns the name of a state's lock, database and channels. */
 export const sharedName = (name: string): string => `raftbare-tabs:${name}`;
@@ -55,6 +57,8 @@ export class Tab<State, Command> implements HostLink {
   #connection: HostConnection<State, Command> | undefined;
   /** The tabs whose options this tab has replaced. It does so only once, or a slow tab would never keep the node. */
   readonly #superseded = new Set<string>();
+  /** How often this tab may still ask the newest host to drain. */
+  #drainRequestsLeft = 0;
   readonly #ended = new AbortController();
 
   constructor(options: NamedOptions<State, Command>, guest: Guest<State, Command>) {
@@ -87,6 +91,13 @@ export class Tab<State, Command> implements HostLink {
 
   #steal(): void {
     this.#lock.steal().catch((error: unknown) => this.#fail(error));
+  }
+
+  /** Takes the node for this tab's writes, if possible after the host has answered those of the other tabs. */
+  #requestHandover(): void {
+    if (this.#drainRequestsLeft === 0) return this.#steal();
+    this.#drainRequestsLeft -= 1;
+    this.#channel.send(HOST, { type: "drain", epoch: this.#epoch });
   }
 
   /** Pings the host. Returns whether this tab depends on a response. */
@@ -123,6 +134,11 @@ export class Tab<State, Command> implements HostLink {
         if (hosted?.guests.accept(from, count, () => hosted.host.removeGuest(from)))
           hosted.host.receive(from, message.requests);
         return;
+      case "drain":
+        return hosted?.host.handOver(from, () => this.#channel.send(from, { type: "drained", epoch: message.epoch }));
+      case "drained":
+        if (message.epoch === this.#epoch) this.#steal();
+        return;
       case "here":
         return this.#onHostAlive(from, message);
       case "frame":
@@ -132,10 +148,10 @@ export class Tab<State, Command> implements HostLink {
 
   #announce(to: string, count?: Count): void {
     const { epoch = 0, deletedEpoch } = this.#hosted?.store ?? {};
-    this.#channel.send(to, { type: "here", epoch, deletedEpoch, options: this.#summary, count });
+    this.#channel.send(to, { type: "here", epoch, deletedEpoch, options: this.#summary, drains: true, count });
   }
 
-  #onHostAlive(from: string, { epoch, deletedEpoch, options, count }: Here): void {
+  #onHostAlive(from: string, { epoch, deletedEpoch, options, drains, count }: Here): void {
     if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.onAlive();
     if (epoch === 0 || epoch < this.#epoch) return;
     const deleted = deletionError(this.#epoch, deletedEpoch);
@@ -143,13 +159,14 @@ export class Tab<State, Command> implements HostLink {
     if (options !== undefined && this.#epoch === 0) this.#summary = orderAfter(this.#summary, options);
     if (options !== undefined && this.#takeOver(from, options)) return;
     if (epoch === this.#epoch) {
-      if (this.#guest.isWithholding) this.#steal(); // The last attempt has not ended this host.
+      if (this.#guest.isWithholding) this.#requestHandover(); // The last attempt has not ended this host.
       return this.#connection?.onAlive(count);
     }
     this.#epoch = epoch;
+    this.#drainRequestsLeft = drains ? MAX_DRAIN_REQUESTS : 0;
     const send = (message: Message<Command>): void => this.#channel.send(HOST, message);
     const host = options ?? assumedHost(this.#summary);
-    const takeOver = mustHostWrites(this.#summary, host) ? () => this.#steal() : undefined;
+    const takeOver = mustHostWrites(this.#summary, host) ? () => this.#requestHandover() : undefined;
     this.#connection = new HostConnection(this.#guest, from, epoch, send, takeOver);
     this.#connection.open();
     // The store is fenced, even if the browser has not reported the loss of the lock.
