@@ -1,5 +1,6 @@
 //! The work that a node does while its file operations are recorded.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::Path;
@@ -101,11 +102,29 @@ pub(crate) async fn late_copy() -> Cluster {
             .is_ok_and(|it| it.len() > 0)
     };
     until("the copy has begun", has_begun).await;
-    cluster.write(12, FOR_LOG).await;
+    // The leader's first snapshot can be as old as the copy. By the third, it has offered the second.
+    let leader = cluster.node(2).directory().to_owned();
+    for _ in 0..3 {
+        let old = snapshots_in(&leader);
+        while snapshots_in(&leader).is_subset(&old) {
+            assert!(cluster.written < 500, "the leader takes no snapshot");
+            cluster.write(1, FOR_LOG).await;
+        }
+    }
+    let old = snapshots_in(&directory);
     fs::remove_file(hold_of(&directory)).unwrap();
+    // The node can answer a read from its copy before it has the leader's snapshot.
+    let has_snapshot = || !snapshots_in(&directory).is_subset(&old);
+    until("the node has stored the snapshot", has_snapshot).await;
     cluster.lead(2);
     cluster.node(3).kill();
     cluster
+}
+
+fn snapshots_in(directory: &Path) -> BTreeSet<String> {
+    let files = directory.join("store").read_dir().unwrap().flatten();
+    let names = files.filter_map(|file| file.file_name().into_string().ok());
+    names.filter(|name| name.starts_with("snapshot-")).collect()
 }
 
 /// Kills node 3, and writes without it. A leader keeps its log for node 3, so the other node takes over.
