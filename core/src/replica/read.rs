@@ -9,7 +9,7 @@ impl<P: Payload> Replica<P> {
     /// Starts a linearizable read (§8, thesis §6.4).
     ///
     /// You get `ReadReady` or `ReadLost` with the ticket, see [`Output`](super::Output). A hundred reads
-    /// before the next batch cost one message to each follower.
+    /// before the next batch cost one message to each follower. To let a follower answer the read, see [`ReadTicket::index`].
     ///
     /// ```
     /// # use raftbare::replica::{Output, Replica, ReplicaOptions};

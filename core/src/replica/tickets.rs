@@ -30,7 +30,10 @@ impl Ticket {
 /// Identifies a read. Its outcome is returned once, as [`ReadReady`](super::Output::ReadReady) or
 /// [`ReadLost`](super::Output::ReadLost). Unique until the replica is restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ReadTicket(u64);
+pub struct ReadTicket {
+    number: u64,
+    index: LogIndex,
+}
 
 impl fmt::Display for Ticket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -42,13 +45,22 @@ impl ReadTicket {
     /// The number of the read, counted from 1.
     #[must_use]
     pub fn number(self) -> u64 {
-        self.0
+        self.number
+    }
+
+    /// thesis §6.4: the read index. Once [`ReadReady`](super::Output::ReadReady) has returned this ticket, any member that has
+    /// [applied](super::Replica::applied) the log up to here can answer the read.
+    ///
+    /// The commit index at the start of the read is no substitute: that of a new leader can lag behind acknowledged writes.
+    #[must_use]
+    pub fn index(self) -> LogIndex {
+        self.index
     }
 }
 
 impl fmt::Display for ReadTicket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "read {}", self.0)
+        write!(f, "read {}", self.number)
     }
 }
 
@@ -69,6 +81,10 @@ impl Proposals {
 
     pub(crate) fn len(&self) -> usize {
         self.waiting.len()
+    }
+
+    pub(crate) fn shrink_to_fit(&mut self) {
+        self.waiting.shrink_to_fit();
     }
 
     /// Adds the proposal at this position. If too many wait at its index, the oldest one is removed and returned.
@@ -159,8 +175,9 @@ impl Hasher for IndexHasher {
 /// Reads that wait, oldest first: they become ready in this order.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Reads {
-    waiting: VecDeque<(ReadToken, ReadTicket)>,
-    begun: u64,
+    waiting: VecDeque<ReadToken>,
+    /// The number of the last read that has ended. The waiting reads have the next numbers.
+    ended: u64,
 }
 
 impl Reads {
@@ -169,18 +186,24 @@ impl Reads {
     }
 
     pub(crate) fn insert(&mut self, token: ReadToken) -> ReadTicket {
-        self.begun = self.begun.saturating_add(1);
-        let ticket = ReadTicket(self.begun);
-        self.waiting.push_back((token, ticket));
-        ticket
+        self.waiting.push_back(token);
+        ReadTicket {
+            number: self.ended.saturating_add(self.waiting.len() as u64),
+            index: token.index,
+        }
     }
 
     pub(crate) fn first(&self) -> Option<ReadToken> {
-        self.waiting.front().map(|&(token, _)| token)
+        self.waiting.front().copied()
     }
 
     pub(crate) fn take_first(&mut self) -> Option<ReadTicket> {
-        self.waiting.pop_front().map(|(_, ticket)| ticket)
+        let token = self.waiting.pop_front()?;
+        self.ended = self.ended.saturating_add(1);
+        Some(ReadTicket {
+            number: self.ended,
+            index: token.index,
+        })
     }
 }
 
