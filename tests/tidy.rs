@@ -79,6 +79,7 @@ const LAYERS: &[&[&str]] = &[
     &["codec"],
     // On top: the node with everything around it, first the values.
     &[
+        "replica::catch_up",
         "replica::contacts",
         "replica::exclusion",
         "replica::options",
@@ -100,18 +101,20 @@ const LAYERS: &[&[&str]] = &[
     &["replica"],
     // Then the methods of a replica.
     &[
+        "replica::bootstrap",
         "replica::compaction",
         "replica::inputs",
         "replica::members",
         "replica::propose",
         "replica::queries",
         "replica::read",
+        "replica::retention",
         "replica::runtime_support",
         "replica::start",
         "replica::store",
         "replica::witnesses",
     ],
-    &["defmt"],
+    &["defmt", "defmt::replica"],
     // Text only.
     &["guide"],
 ];

@@ -73,6 +73,7 @@
 //! ```
 //!
 //! `docs/tutorials/runtime.md` in the repository builds a complete runtime, with sockets, a store and snapshots.
+//! `docs/guides/databases.md` covers large states, a state on disk, reads at followers and many groups.
 //!
 //! # Mistakes that do not compile
 //!
@@ -152,12 +153,13 @@
 //!
 //! | Subject | Methods of `Replica` | Their values |
 //! |---|---|---|
-//! | start, restart, recovery | `start.rs` | `options.rs`, `stored.rs` |
+//! | start, restart, recovery | `start.rs`, `bootstrap.rs` | `options.rs`, `stored.rs` |
 //! | envelopes and timeouts | `inputs.rs` | `envelope.rs`, `contacts.rs`, `exclusion.rs` |
 //! | commands, transfers of leadership | `propose.rs` | `payloads.rs`, `tickets.rs` |
 //! | linearizable reads | `read.rs` | `tickets.rs` |
 //! | storing, then sending, applying and answering | `store.rs` | `batch.rs`, `outputs.rs`, `flow.rs`, `window.rs` |
 //! | snapshots | `compaction.rs` | `snapshot.rs`, `chunks.rs`, `send_snapshot.rs` |
+//! | the log that stays in memory | `retention.rs` | `catch_up.rs` |
 //! | adding and removing members | `members.rs` | `member_change.rs` |
 //! | voters without the data | `witnesses.rs` | [`witness`](crate::witness) |
 //! | getters and problems | `queries.rs` | `problem.rs` |
@@ -174,6 +176,8 @@ use crate::{LogPosition, Node, NodeId};
 // merge all their temporaries into one stack frame of about 7 kB. On other targets, inlining saves instructions.
 mod start;
 
+mod bootstrap;
+
 mod inputs;
 
 mod store;
@@ -183,6 +187,8 @@ mod propose;
 mod read;
 
 mod compaction;
+
+mod retention;
 
 mod members;
 
@@ -194,6 +200,7 @@ mod runtime_support;
 
 // The values that these methods work on. They do not know `Replica`.
 mod batch;
+mod catch_up;
 mod chunks;
 mod contacts;
 mod envelope;

@@ -79,6 +79,9 @@ impl Node {
     /// Call this on one node only, and [start](Self::start) the others. If this node is not among the voters it can
     /// never lead, and one of the voters must call `create_cluster` with the same list.
     ///
+    /// The state must be empty, because a later member can get just the log. To begin with data, [restart](Self::restart) the
+    /// voters from a snapshot of it.
+    ///
     /// Returns the position of the configuration's entry, (0, 1), or [`LogPosition::INVALID`] if
     /// `initial_voters` is empty, or this node has log entries, a snapshot or a configuration.
     ///

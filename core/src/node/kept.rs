@@ -41,6 +41,12 @@ impl Node {
         is_installed
     }
 
+    /// Drops the kept entries up to `start`.
+    pub(crate) fn keep_after(&mut self, start: LogIndex) {
+        let kept = self.entries_between(start, self.log.snapshot_position());
+        self.kept = kept.map(Box::new);
+    }
+
     /// Returns whether this node still has the entry at `position`, kept ones included.
     pub(crate) fn has_position(&self, position: LogPosition) -> bool {
         let kept = self.kept.as_ref();

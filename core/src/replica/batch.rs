@@ -68,7 +68,8 @@ impl<P> Batch<P> {
     }
 
     /// The snapshot that now replaces the log up to its position. All of its bytes are stored: by you, or as chunks,
-    /// the last of which is in this batch.
+    /// the last of which is in this batch. A [marker](Snapshot::is_marker) has no bytes, and the snapshot after a marker can have the
+    /// same position.
     #[must_use]
     pub fn snapshot(&self) -> Option<&Snapshot> {
         self.snapshot.as_ref()

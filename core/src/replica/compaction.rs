@@ -7,13 +7,15 @@ use super::envelope::{Chunk, ChunkReply, Notice};
 use super::outputs::Answer;
 use super::payloads::Payload;
 use super::snapshot::{NewSnapshot, OwnSnapshot, Snapshot};
-use crate::{ClusterConfig, LogPosition};
+use crate::{ClusterConfig, LogIndex, LogPosition};
 
 /// # Snapshots
 impl<P: Payload> Replica<P> {
     /// Returns whether it is time for a snapshot: [`snapshot_after`](super::ReplicaOptions::snapshot_after)
     /// entries or [`snapshot_after_bytes`](super::ReplicaOptions::snapshot_after_bytes) were applied since the last one, or
     /// the log has the length [`max_log`](super::ReplicaOptions::max_log), and a snapshot can begin now.
+    ///
+    /// A state on disk can call [`compact_log`](Self::compact_log) instead.
     #[must_use]
     pub fn wants_snapshot(&self) -> bool {
         let since = self.node.log().snapshot_position().index;
@@ -21,7 +23,7 @@ impl<P: Payload> Replica<P> {
         let is_due = self.output.applied.distance_from(since) >= options.snapshot_after
             || self.output.applied_bytes >= options.snapshot_after_bytes
             || self.log_len() >= options.max_log;
-        is_due && self.own_snapshot == OwnSnapshot::None && self.may_begin_snapshot()
+        is_due && self.own_snapshot == OwnSnapshot::None && self.may_compact()
     }
 
     /// Starts a snapshot of the state with all entries that were returned to be applied so far (§7).
@@ -32,7 +34,8 @@ impl<P: Payload> Replica<P> {
     ///
     /// Returns `None` if nothing was applied since the last snapshot, or while another snapshot is being received or
     /// stored. Also returns `None` while a snapshot is being sent, because followers would need to start again with the
-    /// new one. This ends when a follower stops answering, or when the log has become too long.
+    /// new one. This ends when a follower stops answering, or when the log has become too long. Never returns `None` while
+    /// [`wants_copy`](Self::wants_copy) returns `true`.
     ///
     /// ```
     /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
@@ -52,7 +55,9 @@ impl<P: Payload> Replica<P> {
     /// assert_eq!(batch.snapshot().map(|it| it.len()), Some(16));
     /// ```
     pub fn begin_snapshot(&mut self) -> Option<NewSnapshot> {
-        if !self.may_begin_snapshot() {
+        // A copy must not wait for a new entry, whose commit can depend on the follower that needs the copy.
+        let may_copy = self.lacks_copy() && self.is_store_free();
+        if !may_copy && !self.may_compact() {
             return None;
         }
         let (position, config) = self
@@ -73,13 +78,7 @@ impl<P: Payload> Replica<P> {
             return false;
         }
         self.own_snapshot = OwnSnapshot::None;
-        let snapshot = new.finish();
-        let is_installed = self.install_and_keep(snapshot.position(), snapshot.config().clone());
-        if is_installed {
-            self.own_snapshot = OwnSnapshot::Finished(snapshot);
-            self.recount_applied_bytes();
-        }
-        is_installed
+        self.install_own(new.finish())
     }
 
     /// Call this if a snapshot could not be stored.
@@ -90,36 +89,104 @@ impl<P: Payload> Replica<P> {
         drop(new);
     }
 
-    /// Returns whether an own snapshot can begin: there is something new, and the store has room for it.
-    fn may_begin_snapshot(&self) -> bool {
-        let is_store_free = !matches!(
-            self.store,
-            Store::WritingSnapshot | Store::Installing | Store::Failed
-        );
-        is_store_free
-            && !matches!(self.own_snapshot, OwnSnapshot::Finished(_))
-            && !self.output.loads_snapshot
-            && self.incoming.as_ref().is_none_or(Incoming::is_idle)
+    /// §7: drops the log up to `index` without a copy of the state, for a state on disk. Call this in place of
+    /// [`begin_snapshot`](Self::begin_snapshot) when [`wants_snapshot`](Self::wants_snapshot) returns `true`, and take a snapshot
+    /// only when [`wants_copy`](Self::wants_copy) does.
+    ///
+    /// Precondition: your state is synced, so that [`Stored::applied`](super::Stored::applied) would be at least `index` after a
+    /// power failure. Otherwise the restart fails with [`StoredError::StateBehind`](super::StoredError::StateBehind). Store
+    /// [`applied`](Self::applied) as that index, because it counts Raft's own entries too.
+    ///
+    /// The next batch names a [marker](Snapshot::is_marker) as the snapshot. Returns `false`, and changes nothing, if `index` is
+    /// not applied yet or already compacted, or while a snapshot is being taken, stored, sent or received.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Replica, ReplicaOptions, Snapshot};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// # replica.create_cluster(&[NodeId::new(1)]);
+    /// # while let Some(batch) = replica.next_batch() {
+    /// #     for _output in replica.persisted(batch) {}
+    /// # }
+    /// let applied = replica.applied();
+    /// // ... store `applied` with the state, and sync ...
+    /// assert!(replica.compact_log(applied));
+    /// let batch = replica.next_batch().expect("the log must be compacted");
+    /// assert!(batch.snapshot().is_some_and(Snapshot::is_marker));
+    /// ```
+    pub fn compact_log(&mut self, index: LogIndex) -> bool {
+        let log = self.node.log();
+        let is_in_range = log.snapshot_position().index < index && index <= self.output.applied;
+        if !is_in_range || self.own_snapshot != OwnSnapshot::None || !self.may_compact() {
+            return false;
+        }
+        let Some((position, config)) = log.get_position_and_config(index) else {
+            return false;
+        };
+        let marker = NewSnapshot::new(position, config.clone()).into_marker();
+        self.incoming = None;
+        self.install_own(marker)
+    }
+
+    /// §7: returns whether a follower needs entries that [`compact_log`](Self::compact_log) has dropped, and a snapshot can begin
+    /// now. Check this after the outputs of each batch, and then call [`begin_snapshot`](Self::begin_snapshot).
+    ///
+    /// Copy a large state from a checkpoint or a read transaction while the replica keeps running: a leader that stands still loses
+    /// its leadership. The snapshot can have the same position as the marker that it replaces.
+    #[must_use]
+    pub fn wants_copy(&self) -> bool {
+        self.lacks_copy() && self.own_snapshot == OwnSnapshot::None && self.is_store_free()
+    }
+
+    /// Returns whether this leader must send its state, and has only a marker.
+    fn lacks_copy(&self) -> bool {
+        !self.output.sending.is_empty() && self.output.has_marker()
+    }
+
+    /// Returns whether followers wait for a snapshot that the runtime is writing.
+    pub(super) fn is_copying(&self) -> bool {
+        self.lacks_copy() && matches!(self.own_snapshot, OwnSnapshot::Begun(_))
+    }
+
+    /// Returns whether the log can be compacted now: there is something new, and no transfer needs the present snapshot.
+    fn may_compact(&self) -> bool {
+        self.is_store_free()
             && self.output.applied > self.node.log().snapshot_position().index
             && !self.waits_for_transfer()
     }
 
-    /// Returns whether a new snapshot should wait until a follower has the present one.
-    ///
-    /// It waits only for followers that keep answering, and never until proposals are refused because the log is full.
-    fn waits_for_transfer(&self) -> bool {
-        let options = &self.output.options;
-        let len = self.log_len();
-        let is_overdue = len >= options.snapshot_after.saturating_mul(2)
-            || self.output.applied_bytes >= options.snapshot_after_bytes.saturating_mul(2);
-        let (cost, sending) = (self.payloads.cost(), &self.output.sending);
-        let is_short = !is_overdue || cost <= options.keep_bytes.saturating_mul(2);
-        let waits = match self.max_log_during_transfer {
-            Some(max_bytes) => cost <= max_bytes && sending.is_under_way(),
-            None => is_short && sending.makes_progress(),
-        };
-        let has_room = len < options.max_log.saturating_sub(options.max_uncommitted);
-        waits && has_room
+    /// Returns whether the store has room for an own snapshot.
+    fn is_store_free(&self) -> bool {
+        matches!(self.store, Store::Idle | Store::Writing)
+            && !self.own_snapshot.is_finished()
+            && !self.output.loads_snapshot
+            && self.incoming.as_ref().is_none_or(Incoming::is_idle)
+    }
+
+    /// §7: replaces the log by an own snapshot, which the next batch names. Returns whether the node accepts it.
+    fn install_own(&mut self, snapshot: Snapshot) -> bool {
+        let is_installed = self.install_and_keep(snapshot.position(), snapshot.config().clone());
+        if is_installed {
+            self.own_snapshot = OwnSnapshot::Finished(snapshot);
+            self.recount_applied_bytes();
+        }
+        is_installed
+    }
+
+    /// §7: records how much of the snapshot a follower has stored. Entries follow when it has all of it.
+    pub(super) fn receive_chunk_reply(&mut self, reply: ChunkReply) {
+        let (is_leader, output) = (self.node.role().is_leader(), &mut self.output);
+        let index = reply.position.index;
+        if let Some(catch_up) = output.flows.catch_up_mut(reply.from) {
+            catch_up.record_chunk_reply(index);
+        }
+        if let Some(snapshot) = output.snapshot.as_ref().filter(|_| is_leader)
+            && output
+                .sending
+                .record_reply(reply, snapshot, &output.options)
+        {
+            output.flows.resume_after_snapshot(reply.from, index);
+        }
     }
 
     /// §7: takes the next part of a snapshot, if this node needs it.
@@ -203,9 +270,8 @@ impl<P: Payload> Replica<P> {
         true
     }
 
-    /// §7: installs a stored snapshot in the node, and keeps as many entries before it as
-    /// [`keep_bytes`](super::ReplicaOptions::keep_bytes) allows. Returns whether the node accepts the
-    /// snapshot.
+    /// §7: installs a stored snapshot in the node, and keeps entries before it for followers. Returns whether the node accepts
+    /// the snapshot.
     pub(crate) fn install_and_keep(
         &mut self,
         position: LogPosition,
@@ -213,6 +279,7 @@ impl<P: Payload> Replica<P> {
     ) -> bool {
         let keep_bytes = self.output.options.keep_bytes;
         let start = self.payloads.start_within(position.index, keep_bytes);
+        let start = self.extend_for_followers(start, position.index);
         let is_installed = self.node.install_snapshot_and_keep(position, config, start);
         self.follow_log(|_| None);
         is_installed

@@ -36,9 +36,9 @@ struct Contact {
 
 /// How much a follower has acknowledged of the log, and of a snapshot in transfer.
 #[derive(Debug, Clone, Copy)]
-struct Acknowledged {
-    match_index: LogIndex,
-    snapshot_bytes: u64,
+pub(crate) struct Acknowledged {
+    pub(crate) index: LogIndex,
+    pub(crate) snapshot_bytes: u64,
 }
 
 impl Contacts {
@@ -48,7 +48,7 @@ impl Contacts {
         &mut self,
         node: &Node,
         has_sent: bool,
-        snapshot_progress: impl Fn(NodeId) -> Option<u64>,
+        acknowledged: impl Fn(NodeId) -> Acknowledged,
     ) {
         self.keep_followers(node);
         if !node.role().is_leader() {
@@ -57,11 +57,7 @@ impl Contacts {
         let last_index = node.log().last_position().index;
         for id in node.peers() {
             if let Some(contact) = self.contact_or_new(id) {
-                let acknowledged = Acknowledged {
-                    match_index: node.match_index(id).unwrap_or(LogIndex::ZERO),
-                    snapshot_bytes: snapshot_progress(id).unwrap_or_default(),
-                };
-                contact.on_timeout(node.last_answer(id), acknowledged, last_index, has_sent);
+                contact.on_timeout(node.last_answer(id), acknowledged(id), last_index, has_sent);
             }
         }
     }
@@ -105,6 +101,13 @@ impl Contacts {
         self.contact(id).map_or(0, |contact| contact.idle_timeouts)
     }
 
+    /// Records that it is the leader that keeps its followers waiting.
+    pub(crate) fn reset_idle_timeouts(&mut self) {
+        for contact in &mut self.contacts {
+            contact.idle_timeouts = 0;
+        }
+    }
+
     /// Counts an attempt to transfer leadership to this voter.
     pub(crate) fn count_transfer(&mut self, id: NodeId) {
         if let Some(contact) = self.contact_or_new(id) {
@@ -145,7 +148,7 @@ impl Contact {
             is_alive: false,
             silent_timeouts: 0,
             acknowledged: Acknowledged {
-                match_index: LogIndex::ZERO,
+                index: LogIndex::ZERO,
                 snapshot_bytes: 0,
             },
             idle_timeouts: 0,
@@ -166,9 +169,9 @@ impl Contact {
         } else if has_sent {
             self.silent_timeouts = self.silent_timeouts.saturating_add(1);
         }
-        let has_more = acknowledged.match_index > self.acknowledged.match_index
+        let has_more = acknowledged.index > self.acknowledged.index
             || acknowledged.snapshot_bytes > self.acknowledged.snapshot_bytes;
-        if has_more || acknowledged.match_index == last_index {
+        if has_more || acknowledged.index == last_index {
             self.idle_timeouts = 0;
         } else if has_answered {
             self.idle_timeouts = self.idle_timeouts.saturating_add(1);

@@ -6,6 +6,7 @@
 
 use alloc::vec::Vec;
 
+use super::catch_up::CatchUp;
 use super::window::Window;
 use crate::{LogEntries, LogIndex, MessageSeqNo, NodeId, Term};
 
@@ -42,6 +43,7 @@ struct Flow {
     last_repair: LastRepair,
     /// Number of heartbeats since the last reply or other sign of life.
     silent_timeouts: u8,
+    catch_up: CatchUp,
 }
 
 /// The latest call to this follower alone. The node decides what to repair; this state only paces the repairs.
@@ -174,8 +176,11 @@ impl Flows {
     }
 
     /// Records a timeout of the leader.
-    pub(crate) fn on_timeout(&mut self) {
+    pub(crate) fn on_timeout(&mut self, commit_index: LogIndex) {
         for flow in &mut self.flows {
+            if flow.sent_index >= Some(commit_index) {
+                flow.catch_up.record_up_to_date();
+            }
             flow.window.on_timeout();
             flow.silent_timeouts = flow.silent_timeouts.saturating_add(1);
             if let LastRepair::Entries { backoff, .. } = &mut flow.last_repair {
@@ -229,6 +234,15 @@ impl Flows {
         }
     }
 
+    pub(crate) fn catch_up(&self, id: NodeId) -> Option<&CatchUp> {
+        let slot = self.flows.binary_search_by_key(&id, |flow| flow.id).ok()?;
+        self.flows.get(slot).map(|flow| &flow.catch_up)
+    }
+
+    pub(crate) fn catch_up_mut(&mut self, id: NodeId) -> Option<&mut CatchUp> {
+        self.flow_mut(id).map(|flow| &mut flow.catch_up)
+    }
+
     fn flow_mut(&mut self, id: NodeId) -> Option<&mut Flow> {
         let slot = self.flows.binary_search_by_key(&id, |flow| flow.id).ok()?;
         self.flows.get_mut(slot)
@@ -249,6 +263,7 @@ impl Flow {
             window: Window::default(),
             last_repair: LastRepair::None,
             silent_timeouts: 0,
+            catch_up: CatchUp::NEW,
         }
     }
 

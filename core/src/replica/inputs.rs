@@ -6,6 +6,7 @@
 use super::Replica;
 use super::batch::Store;
 use super::chunks::Incoming;
+use super::contacts::Acknowledged;
 use super::envelope::{ChunkReply, Notice, Received};
 use super::exclusion::NoticeStamp;
 use super::payloads::{Payload, commands};
@@ -47,17 +48,7 @@ impl<P: Payload> Replica<P> {
             Received::ChunkReply(reply) if reply.position == LogPosition::ZERO => {
                 self.receive_notice(reply);
             }
-            Received::ChunkReply(reply) => {
-                let (is_leader, output) = (self.node.role().is_leader(), &mut self.output);
-                if let Some(snapshot) = output.snapshot.as_ref().filter(|_| is_leader)
-                    && output
-                        .sending
-                        .record_reply(reply, snapshot, &output.options)
-                {
-                    let index = reply.position.index;
-                    output.flows.resume_after_snapshot(reply.from, index);
-                }
-            }
+            Received::ChunkReply(reply) => self.receive_chunk_reply(reply),
         }
         // Retransmissions of chunks and repairs count the leader's timeouts, so a busy leader must reach them too.
         self.node.keep_timeout();
@@ -139,10 +130,7 @@ impl<P: Payload> Replica<P> {
             self.output
                 .flows
                 .record_reply(header.term, header.from, header.seqno);
-            // §7: a follower that can go on with entries needs no snapshot.
-            if !self.output.sending.is_empty() && self.node.has_position(position) {
-                self.output.sending.retain(|id| id != header.from);
-            }
+            self.record_position(header.from, position);
         }
         let positions = entries.iter().flat_map(commands);
         let mut commands = positions.zip(given.drain(..));
@@ -183,17 +171,25 @@ impl<P: Payload> Replica<P> {
             true => {
                 let max = self.output.options.transfer_timeouts;
                 let has_answered = |id| self.contacts.has_answered(&self.node, id, 0);
-                self.output.sending.on_timeout(max, has_answered);
-                self.output.flows.on_timeout();
+                // A follower that waits for a copy of the state has no chunk to answer.
+                if !self.output.has_marker() {
+                    self.output.sending.on_timeout(max, has_answered);
+                }
+                self.output.flows.on_timeout(self.node.commit_index());
                 self.on_timeout_of_change();
                 self.notify_excluded();
             }
             // Its sender may be gone, and then it must not keep own snapshots from being taken.
             false => self.incoming.iter_mut().for_each(Incoming::mark_idle),
         }
-        let sending = &self.output.sending;
         self.contacts
-            .on_timeout(&self.node, has_sent, |id| sending.progress(id));
+            .on_timeout(&self.node, has_sent, |id| Acknowledged {
+                index: self.output.acknowledged_index(&self.node, id),
+                snapshot_bytes: self.output.sending.progress(id).unwrap_or_default(),
+            });
+        if self.is_copying() {
+            self.contacts.reset_idle_timeouts();
+        }
         self.node
             .record_silences(|id| self.contacts.silent_timeouts(id));
         self.continue_change();

@@ -22,7 +22,8 @@ impl<P: Payload> Replica<P> {
     /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. **You get that output for a failed
     /// addition too, so check that its `config` contains the node.** If the node does not answer for
     /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, the leader removes it
-    /// again. If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
+    /// again, unless it may be loading a snapshot within [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes).
+    /// If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
     /// ask the new leader for the same change, and it continues from there.
     ///
     /// There is one change at a time. Another one is rejected with [`Refusal::ChangeInProgress`]; the same one returns
@@ -129,7 +130,9 @@ impl<P: Payload> Replica<P> {
             return;
         };
         let max_silence = self.output.options.transfer_timeouts.max(1);
-        if self.contacts.silent_timeouts(member) >= max_silence {
+        if self.contacts.silent_timeouts(member) >= max_silence
+            && self.loading_snapshot(member).is_none()
+        {
             self.give_up_adding(member);
         } else if self.node.match_index(member) >= Some(goal)
             || (self.is_witness(member) && self.is_present(member))

@@ -3,7 +3,8 @@
 use crate::codec::Limits;
 use crate::{NodeOptions, StableLeadership};
 
-/// The limits of a [`Replica`](super::Replica) on memory and traffic. They hold whatever other nodes send.
+/// The limits of a [`Replica`](super::Replica) on memory and traffic. They hold whatever other nodes send, and for each replica on
+/// its own: with many groups on one host, they add up.
 ///
 /// To replicate longer commands, raise [`max_call_bytes`](Self::max_call_bytes); no other option must change. All nodes
 /// of a cluster should have the same limits, because a node rejects envelopes that are longer than its own
@@ -48,8 +49,8 @@ pub struct ReplicaOptions {
     /// however few the entries are. Commands stay in memory until a snapshot replaces them.
     ///
     /// While a follower receives the previous snapshot, the next one waits for up to twice this number, or twice
-    /// [`snapshot_after`](Self::snapshot_after). So raise both if your state is much larger. Default 64 MiB. `usize::MAX` turns
-    /// this limit off, as [`small`](Self::small) does.
+    /// [`snapshot_after`](Self::snapshot_after). For a much larger state, set [`catch_up_bytes`](Self::catch_up_bytes).
+    /// Default 64 MiB. `usize::MAX` turns this limit off, as [`small`](Self::small) does.
     pub snapshot_after_bytes: usize,
     /// Number of bytes of log entries that stay in memory after a snapshot was stored. Followers that lack only these
     /// entries are sent the entries, not the snapshot. Each entry counts with its payload and a few bytes more.
@@ -58,6 +59,15 @@ pub struct ReplicaOptions {
     /// 16 MiB last for 16 seconds at 1 MB/s. 0 keeps nothing. The entries are not stored, so they are lost in a
     /// restart. Default 16 MiB.
     pub keep_bytes: usize,
+    /// Number of bytes of log that a leader may hold in memory so that followers can catch up under steady writes. Within this
+    /// budget, compaction waits for a follower that receives the snapshot, and then keeps the entries that a follower lacks.
+    /// The log grows by at most this number, however many followers are behind. The next snapshot frees it again.
+    ///
+    /// Set it to more than your write rate multiplied by the time to take, send and load a snapshot, plus
+    /// [`snapshot_after_bytes`](Self::snapshot_after_bytes) and [`keep_bytes`](Self::keep_bytes).
+    /// [`max_log`](Self::max_log) must allow as many entries. Otherwise the follower needs one snapshot after another, and the
+    /// leader reports [`Problem::MemberOutpaced`](super::Problem::MemberOutpaced). Default 0.
+    pub catch_up_bytes: usize,
     /// Maximum number of bytes in a chunk of a snapshot. Chunks are shorter if the envelope would be too long. Default
     /// 16,384.
     pub chunk_bytes: usize,
@@ -108,6 +118,7 @@ impl ReplicaOptions {
             snapshot_after: 48,
             snapshot_after_bytes: usize::MAX,
             keep_bytes: 512,
+            catch_up_bytes: 0,
             // Beside the snapshot's position, configuration, length and checksum.
             chunk_bytes: 160,
             max_snapshot_bytes_in_flight: 160,
@@ -176,6 +187,7 @@ impl Default for ReplicaOptions {
             snapshot_after: 10_000,
             snapshot_after_bytes: 64 << 20,
             keep_bytes: 16 << 20,
+            catch_up_bytes: 0,
             chunk_bytes: 1 << 14,
             max_snapshot_bytes_in_flight: 1 << 20,
             transfer_timeouts: 100,

@@ -27,8 +27,11 @@ pub enum Output<'a, P> {
     Send(NodeId, Envelope<'a, P>),
     /// Read a chunk of the stored snapshot, and send it to this node.
     SendChunk(NodeId, ChunkToSend),
-    /// Replace the state by that of this stored snapshot. All entries up to its position are then applied. If loading
-    /// takes long, stop taking outputs here: you get the remaining ones after the next batch.
+    /// Replace the state by that of this stored snapshot. All entries up to its position are then applied.
+    ///
+    /// The node is silent while you take no outputs. So if loading takes long, load in the background, keep sending, and queue
+    /// the commands and reads that follow. Take no snapshot until that queue is empty;
+    /// [`max_log`](ReplicaOptions::max_log) then limits its length.
     LoadSnapshot(Snapshot),
     /// Apply the command to the state. Commands come in the order of the log, each once until the replica restarts.
     Apply {
@@ -237,12 +240,24 @@ impl OutputState {
             ReadStatus::Lost => true,
         };
         !self.outbox.is_empty()
-            || self.sending.is_due(&self.options)
+            || (self.sending.is_due(&self.options) && !self.has_marker())
             || self.witnesses.has_call(node)
             || self.loads_snapshot
             || !self.answers.is_empty()
             || self.applied < node.commit_index().min(node.durable_index())
             || self.reads.first().is_some_and(is_read_decided)
+    }
+
+    /// Returns whether the stored snapshot is a marker. Transfers then wait for a copy of the state.
+    pub(crate) fn has_marker(&self) -> bool {
+        self.snapshot.as_ref().is_some_and(Snapshot::is_marker)
+    }
+
+    /// The last entry that a follower has acknowledged. Unlike the match index, it also rises before the snapshot.
+    pub(crate) fn acknowledged_index(&self, node: &Node, id: NodeId) -> LogIndex {
+        let match_index = node.match_index(id).unwrap_or(LogIndex::ZERO);
+        let catch_up = self.flows.catch_up(id);
+        catch_up.map_or(match_index, |it| it.acknowledged.max(match_index))
     }
 
     /// Records that another snapshot is the stored one. Followers that were getting the one before need all of it.
@@ -311,8 +326,8 @@ impl OutputState {
         if !node.role().is_leader() || node.actions().save_current_term {
             return None;
         }
-        let snapshot = self.snapshot.as_ref()?;
         let (to, offset) = self.sending.due(&self.options)?;
+        let snapshot = self.snapshot.as_ref().filter(|it| !it.is_marker())?;
         let rest = snapshot.len().saturating_sub(offset);
         let mut chunk = ChunkToSend {
             from: node.id(),
@@ -324,6 +339,11 @@ impl OutputState {
         chunk.cut(&self.options);
         let len = u64::try_from(chunk.len).unwrap_or(u64::MAX);
         self.sending.record_sent(to, offset.saturating_add(len));
+        if len == rest
+            && let Some(catch_up) = self.flows.catch_up_mut(to)
+        {
+            catch_up.sent_snapshot = snapshot.position().index;
+        }
         Some((to, chunk))
     }
 

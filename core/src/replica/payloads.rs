@@ -102,6 +102,12 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         }
     }
 
+    /// Frees all slots up to `start` at once, and the spare capacity.
+    pub(crate) fn shrink_to_fit(&mut self, log: &Log, start: LogIndex) {
+        self.follow(log, start, usize::MAX, &mut |_| None);
+        self.slots.shrink_to_fit();
+    }
+
     /// Adds the slot of the next entry.
     pub(crate) fn push(&mut self, term: Term, payload: Option<P>) {
         let slot = (term, payload);

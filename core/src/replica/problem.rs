@@ -21,7 +21,7 @@ use crate::NodeId;
 /// | About | Variants |
 /// |---|---|
 /// | this node | [`StoreStalled`](Self::StoreStalled), [`NoLeader`](Self::NoLeader), [`BeingRemoved`](Self::BeingRemoved), [`SnapshotDamaged`](Self::SnapshotDamaged), [`LostData`](Self::LostData) |
-/// | a member, at the leader | [`MemberLostData`](Self::MemberLostData), [`MemberSilent`](Self::MemberSilent), [`MemberTakesNothing`](Self::MemberTakesNothing), [`MemberRejectsSnapshot`](Self::MemberRejectsSnapshot), [`WitnessInUse`](Self::WitnessInUse) |
+/// | a member, at the leader | [`MemberLostData`](Self::MemberLostData), [`MemberSilent`](Self::MemberSilent), [`MemberTakesNothing`](Self::MemberTakesNothing), [`MemberRejectsSnapshot`](Self::MemberRejectsSnapshot), [`MemberOutpaced`](Self::MemberOutpaced), [`MemberNeedsCopy`](Self::MemberNeedsCopy), [`WitnessInUse`](Self::WitnessInUse) |
 ///
 /// # Problems of this project's runtimes
 ///
@@ -51,6 +51,13 @@ pub enum Problem {
     MemberTakesNothing(NodeId),
     /// The snapshot of this leader has arrived at the member with a wrong checksum. The leader keeps sending it.
     MemberRejectsSnapshot(NodeId),
+    /// The member needs its third snapshot in a row, because the leader compacts its log before the member has caught up.
+    /// Raise [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes). No budget helps if the member's link or disk is slower
+    /// than the writes.
+    MemberOutpaced(NodeId),
+    /// The member has waited for a snapshot for [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, and
+    /// the leader's runtime has not begun one: see [`wants_copy`](super::Replica::wants_copy).
+    MemberNeedsCopy(NodeId),
     /// The leader's snapshot has arrived at this node with a wrong checksum.
     SnapshotDamaged,
     /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
@@ -234,6 +241,14 @@ impl fmt::Display for Problem {
                 f,
                 "the snapshot of this node arrives at node {id} with a wrong checksum: \
                  let another node lead, then replace this node, and keep its data"
+            ),
+            Self::MemberOutpaced(id) => write!(
+                f,
+                "node {id} needs one snapshot after another: raise `catch_up_bytes` and `max_log`, or write less"
+            ),
+            Self::MemberNeedsCopy(id) => write!(
+                f,
+                "node {id} needs a copy of the state: take a snapshot when `wants_copy` returns true"
             ),
             Self::SnapshotDamaged => f.write_str(
                 "the leader's snapshot arrives with a wrong checksum: \

@@ -35,7 +35,7 @@ impl<P: Payload> Replica<P> {
         self.output.applied
     }
 
-    /// The newest snapshot.
+    /// The newest snapshot, or [marker](Snapshot::is_marker).
     #[must_use]
     pub fn snapshot(&self) -> Option<&Snapshot> {
         self.output.snapshot.as_ref()
@@ -130,7 +130,12 @@ impl<P: Payload> Replica<P> {
         } else if self.output.sending.was_damaged(id) {
             Some(Problem::MemberRejectsSnapshot(id))
         } else if self.contacts.idle_timeouts(id) >= options.transfer_timeouts.max(1) {
-            Some(Problem::MemberTakesNothing(id))
+            match self.output.has_marker() && self.snapshot_progress(id).is_some() {
+                true => Some(Problem::MemberNeedsCopy(id)),
+                false => Some(Problem::MemberTakesNothing(id)),
+            }
+        } else if self.output.flows.catch_up(id)?.is_outpaced() {
+            Some(Problem::MemberOutpaced(id))
         } else {
             None
         }

@@ -3,6 +3,7 @@
 use super::Replica;
 use super::envelope::chunk_in;
 use super::payloads::Payload;
+use super::problem::Problem;
 use super::snapshot::Snapshot;
 use crate::quorum::is_majority;
 use crate::{LogIndex, LogPosition, MessageSeqNo, NodeId};
@@ -41,6 +42,13 @@ impl<P: Payload> Replica<P> {
             |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));
         term == node.current_term()
             && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
+    }
+
+    /// The [problems](Self::problems) without [`Problem::MemberOutpaced`], for a runtime whose operators cannot set the option that
+    /// it names.
+    pub fn operator_problems(&self) -> impl Iterator<Item = Problem> {
+        self.problems()
+            .filter(|problem| !matches!(problem, Problem::MemberOutpaced(_)))
     }
 
     /// Applies the log up to `index` again after a [restart](Self::restart), without waiting for a leader.

@@ -164,6 +164,11 @@ impl Sending {
             .any(|it| it.acknowledged > 0 || it.timer.is_steady())
     }
 
+    /// Returns whether a transfer can still succeed, as far as the leader knows.
+    pub(crate) fn has_undamaged(&self) -> bool {
+        self.0.iter().any(|transfer| !transfer.was_damaged)
+    }
+
     /// Returns the number of bytes that this follower has acknowledged.
     pub(crate) fn progress(&self, to: NodeId) -> Option<u64> {
         let transfer = self.0.iter().find(|transfer| transfer.to == to)?;

@@ -29,10 +29,13 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    /// The CRC-32 of no bytes is 0. So a marker differs from an empty state, and no receiver of any release accepts it.
+    const MARKER_CHECKSUM: u32 = u32::from_be_bytes(*b"MARK");
+
     /// Describes these bytes as the snapshot with which a new cluster begins, to restore a backup.
     ///
     /// Its only voter is this one, and its log continues after `position`. Put the result into
-    /// [`Stored::snapshot`](super::Stored::snapshot).
+    /// [`Stored::snapshot`](super::Stored::snapshot). For several voters, see [`Replica::bootstrap`](super::Replica::bootstrap).
     ///
     /// ```
     /// use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
@@ -85,6 +88,14 @@ impl Snapshot {
         self.checksum
     }
 
+    /// Returns whether this only marks up to where [`compact_log`](super::Replica::compact_log) has dropped the log.
+    ///
+    /// A marker has no bytes to store, and is never sent or loaded. The snapshot of an empty state is not a marker.
+    #[must_use]
+    pub fn is_marker(&self) -> bool {
+        self.len == 0 && self.checksum == Self::MARKER_CHECKSUM
+    }
+
     /// Encodes the description. Returns the number of bytes written. See [`codec`](crate::codec) for the format.
     pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
         let mut writer = Writer::new(output);
@@ -132,7 +143,10 @@ impl Snapshot {
 impl fmt::Display for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (position, config, len) = (self.position, &self.config, self.len);
-        write!(f, "snapshot {position} {config} of {len} bytes")
+        match self.is_marker() {
+            true => write!(f, "marker {position} {config}"),
+            false => write!(f, "snapshot {position} {config} of {len} bytes"),
+        }
     }
 }
 
@@ -153,6 +167,19 @@ pub struct NewSnapshot {
 }
 
 impl NewSnapshot {
+    /// Starts the snapshot with which a cluster of these voters begins, at index 1; see
+    /// [`Replica::bootstrap`](super::Replica::bootstrap).
+    pub fn for_new_cluster(voters: &[NodeId]) -> Self {
+        // The first entry of `create_cluster` has term 0, so no log that begins with an empty state matches this position.
+        let position = LogPosition {
+            term: Term::new(1),
+            index: LogIndex::new(1),
+        };
+        let mut config = ClusterConfig::new();
+        config.voters.extend(voters);
+        Self::new(position, config)
+    }
+
     pub(crate) fn new(position: LogPosition, config: ClusterConfig) -> Self {
         Self {
             position,
@@ -179,6 +206,12 @@ impl NewSnapshot {
     /// Use this if you have the checksum already, or can compute it faster: many processors have instructions for it.
     pub fn set_checksum(&mut self, len: u64, checksum: u32) {
         (self.len, self.crc) = (len, Crc32::with_value(checksum));
+    }
+
+    /// A marker in place of this snapshot.
+    pub(crate) fn into_marker(mut self) -> Snapshot {
+        self.set_checksum(0, Snapshot::MARKER_CHECKSUM);
+        self.finish()
     }
 
     /// The snapshot, after all its bytes were passed.

@@ -104,6 +104,9 @@ impl<P: Payload> Replica<P> {
     /// Creates a cluster of these voters; see [`Node::create_cluster`]. Returns `false` if this node already has log
     /// entries, a snapshot or a configuration.
     ///
+    /// **The state must be empty:** a member that you add later can get just the log, and would lack all other data. To begin with
+    /// data, use [`bootstrap`](Self::bootstrap).
+    ///
     /// ```
     /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
     /// # use raftbare::NodeId;

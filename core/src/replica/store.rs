@@ -81,7 +81,8 @@ impl<P: Payload> Replica<P> {
     /// Precondition: the complete batch is stored, and would survive a power failure now. If storing failed or its
     /// outcome is unknown, call [`storage_failed`](Self::storage_failed) instead.
     ///
-    /// If the batch belongs to another replica, there are no outputs.
+    /// Precondition: the batch came from this replica. Only its node ID and its sequence number are checked, and those can be
+    /// equal in another group on the same host. If they differ, there are no outputs.
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn persisted(&mut self, mut batch: Batch<P>) -> Outputs<'_, P> {
         let is_proof = !matches!(self.store, Store::Idle | Store::Failed)

@@ -31,9 +31,9 @@ pub struct Stored<P> {
     pub voted_for: Option<NodeId>,
     /// The newest [`Batch::snapshot`](super::Batch::snapshot). Set this before you add the first record.
     pub snapshot: Option<Snapshot>,
-    /// The last index whose command is applied to the stored state. The log is known to be committed up to here. If the
+    /// The index up to which the stored state has applied the log. The log is known to be committed up to here. If the
     /// state is in memory only, use 0: the replica then asks you to load the snapshot, and returns the commands after
-    /// it again.
+    /// it again. After [`compact_log`](super::Replica::compact_log), this must be at least the index of that call.
     pub applied: LogIndex,
     /// Ignored, and kept for compatibility. Records and rows of any length are read, because they are already in the store.
     pub limits: Limits,
@@ -183,6 +183,12 @@ impl<P: Payload> Stored<P> {
                 last,
             });
         }
+        if self.applied < base.index && self.snapshot.as_ref().is_some_and(Snapshot::is_marker) {
+            return Err(StoredError::StateBehind {
+                applied: self.applied,
+                needed: base.index,
+            });
+        }
         let config = self.snapshot.as_ref().map(Snapshot::config);
         let config = config.cloned().unwrap_or(ClusterConfig::new());
         Ok(Parts {
@@ -234,6 +240,18 @@ pub enum StoredError {
     /// [`Replica::recover`](super::Replica::recover) was called for this node, or with it as another member,
     /// but the last configuration in the store says otherwise.
     NoMember(NodeId),
+    /// The state lacks entries that [`Replica::compact_log`](super::Replica::compact_log) has dropped. It was not synced, it is an
+    /// older copy, or [`Stored::applied`] was not set.
+    StateBehind {
+        /// The last applied index.
+        applied: LogIndex,
+        /// The index after which the log begins.
+        needed: LogIndex,
+    },
+    /// [`Replica::bootstrap`](super::Replica::bootstrap) was called with a store that already has a log or a snapshot.
+    NotEmpty,
+    /// [`Replica::bootstrap`](super::Replica::bootstrap) was called for a node that is not among the voters.
+    NotAVoter(NodeId),
 }
 
 impl From<DecodeError> for StoredError {
@@ -262,6 +280,12 @@ impl fmt::Display for StoredError {
                 f,
                 "commands up to {applied} are applied, but the log ends at {last}"
             ),
+            Self::StateBehind { applied, needed } => write!(
+                f,
+                "the stored state ends at index {applied}, but the log begins after {needed}: check `Stored::applied`"
+            ),
+            Self::NotEmpty => f.write_str("this store already belongs to a cluster: use `restart`"),
+            Self::NotAVoter(id) => write!(f, "node {id} is not an initial voter: use `add_member`"),
             Self::MemberNotLost(id) => write!(
                 f,
                 "node {id} is a member, too: stop it, then add it to the list of the other members"

@@ -93,7 +93,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     fn liveness(&mut self, now_ms: u64) -> Option<Liveness> {
         let replica = self.engine.replica();
         let mut liveness = self.detector.liveness(replica.node(), now_ms)?;
-        for problem in self.engine.problems().chain(replica.problems()) {
+        for problem in self.engine.problems().chain(replica.operator_problems()) {
             if let Problem::MemberStalled { node } | Problem::MemberLostData(node) = problem {
                 liveness.absent |= bit(address(node))?;
             }

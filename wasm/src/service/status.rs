@@ -75,7 +75,12 @@ impl Member {
 
         let mut problems = self.bootstrap_problems(now_ms);
         if problems.is_empty() {
-            problems = self.engine.replica().problems().map(problem_code).collect();
+            problems = self
+                .engine
+                .replica()
+                .operator_problems()
+                .map(problem_code)
+                .collect();
         }
         if self.is_dynamic {
             problems.retain(|it| !it.0.is_about_presence());
@@ -126,6 +131,8 @@ fn problem_code(problem: Problem) -> (ProblemCode, u64) {
         Problem::CommandUnreadable { index } => (ProblemCode::CommandUnreadable, index),
         Problem::MemberStalled { node } => (ProblemCode::MemberStalled, node.get()),
         Problem::WitnessInUse { .. }
+        | Problem::MemberOutpaced(_)
+        | Problem::MemberNeedsCopy(_)
         | Problem::Unreachable { .. }
         | Problem::RefusedBy { .. }
         | Problem::NotFounded

@@ -19,7 +19,7 @@ use core::fmt::Write;
 use raftbare::codec::{self, Limits};
 use raftbare::replica::{Batch, NewSnapshot, Replica, ReplicaOptions, Stored, Ticket};
 use raftbare::witness::{Record, Witness, Witnesses};
-use raftbare::{Action, ClusterConfig, LogEntries, Message, Node, NodeId, Term};
+use raftbare::{Action, ClusterConfig, LogEntries, LogIndex, Message, Node, NodeId, Term};
 
 type Payload = Vec<u8>;
 
@@ -43,6 +43,8 @@ entry_points! {
     replica_start: Replica::<Payload>::start(any::<NodeId>(), any::<ReplicaOptions>());
     replica_restart: Replica::<Payload>::restart(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>()).is_ok();
     replica_recover: Replica::<Payload>::recover(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>(), any::<&[NodeId]>()).is_ok();
+    replica_bootstrap: Replica::<Payload>::bootstrap(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>(), any::<NewSnapshot>()).is_ok();
+    replica_bootstrap_on_disk: Replica::<Payload>::bootstrap_on_disk(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>(), any::<&[NodeId]>()).is_ok();
     replica_load: any::<&mut Stored<Payload>>().load(any::<u64>(), any::<&[u8]>()).is_ok();
     replica_push: any::<&mut Stored<Payload>>().push(any::<&[u8]>()).is_ok();
     replica_create_cluster: any::<&mut Replica<Payload>>().create_cluster(any::<&[NodeId]>());
@@ -63,6 +65,9 @@ entry_points! {
     replica_storage_failed: any::<&mut Replica<Payload>>().storage_failed(any::<Batch<Payload>>());
     replica_begin_snapshot: any::<&mut Replica<Payload>>().begin_snapshot();
     replica_finish_snapshot: any::<&mut Replica<Payload>>().finish_snapshot(any::<NewSnapshot>());
+    replica_compact_log: any::<&mut Replica<Payload>>().compact_log(any::<LogIndex>());
+    replica_wants_copy: any::<&Replica<Payload>>().wants_copy();
+    replica_shrink_to_fit: any::<&mut Replica<Payload>>().shrink_to_fit();
     replica_set_witnesses: any::<&mut Replica<Payload>>().set_witnesses(any::<&[NodeId]>().iter().copied());
     replica_servers: any::<&Replica<Payload>>().servers().count();
     witness_restart: Witness::restart(any::<NodeId>(), any::<Record>());

@@ -23,7 +23,7 @@ pub(crate) fn of<P: Payload>(
     is_initial_member: bool,
     discovered: &[Problem],
 ) -> Vec<Problem> {
-    let mut problems: Vec<_> = replica.problems().collect();
+    let mut problems: Vec<_> = replica.operator_problems().collect();
     let node = replica.node();
     if is_initial_member && node.config().voters.is_empty() {
         // Members of the initial cluster normally start a few seconds apart, so this waits for discovery's grace period.
