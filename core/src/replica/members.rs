@@ -129,10 +129,7 @@ impl<P: Payload> Replica<P> {
         let Some((member, goal)) = change.goal() else {
             return;
         };
-        let max_silence = self.output.options.transfer_timeouts.max(1);
-        if self.contacts.silent_timeouts(member) >= max_silence
-            && self.loading_snapshot(member).is_none()
-        {
+        if self.continues_after(member).is_none() {
             self.give_up_adding(member);
         } else if self.node.match_index(member) >= Some(goal)
             || (self.is_witness(member) && self.is_present(member))

@@ -64,9 +64,12 @@ impl<P: Payload> Replica<P> {
     /// Lowers the `start` of the entries that are kept before a snapshot at `end`, for each follower whose missing entries fit into
     /// the budget. A part of them would not save it the snapshot.
     pub(super) fn extend_for_followers(&self, mut start: LogIndex, end: LogIndex) -> LogIndex {
+        if !self.node.role().is_leader() {
+            return start;
+        }
         let budget = self.output.options.catch_up_bytes;
         let lowest = self.payloads.start_within(end, budget);
-        for id in self.node.peers() {
+        for id in self.servers() {
             if let Some(index) = self.continues_after(id).filter(|&index| index >= lowest) {
                 start = start.min(index);
             }
@@ -74,25 +77,21 @@ impl<P: Payload> Replica<P> {
         start
     }
 
-    /// Returns the index after which a follower needs this leader's entries, unless the follower seems to be down.
-    fn continues_after(&self, id: NodeId) -> Option<LogIndex> {
-        if !self.node.role().is_leader() || self.is_witness(id) || self.node.has_lost_tail(id) {
-            return None;
-        }
-        let is_up = self.contacts.silent_timeouts(id) < self.output.options.transfer_timeouts;
+    /// Returns the index after which a follower needs this leader's entries. `None` if it has been silent for too long.
+    ///
+    /// Loading a snapshot can take any time. So silence after the last chunk does not count while the budget keeps the next entries.
+    pub(super) fn continues_after(&self, id: NodeId) -> Option<LogIndex> {
+        let options = &self.output.options;
         let acknowledged = self.output.acknowledged_index(&self.node, id);
-        self.loading_snapshot(id).or(is_up.then_some(acknowledged))
-    }
-
-    /// Returns the index of the snapshot that a follower may be loading, while the budget keeps the entries after it. Loading
-    /// can take any time, so the silence of that follower says nothing.
-    pub(super) fn loading_snapshot(&self, id: NodeId) -> Option<LogIndex> {
-        let index = self.output.flows.catch_up(id)?.sent_snapshot;
-        let is_loading =
-            index > LogIndex::ZERO && index >= self.output.acknowledged_index(&self.node, id);
-        let is_kept =
-            self.output.options.catch_up_bytes > 0 && index >= self.node.log_start().index;
-        (is_loading && is_kept).then_some(index)
+        let catch_up = self.output.flows.catch_up(id);
+        let sent = catch_up.map_or(LogIndex::ZERO, |it| it.sent_snapshot);
+        let is_loading = sent > LogIndex::ZERO && sent >= acknowledged;
+        if is_loading && options.catch_up_bytes > 0 && sent >= self.node.log_start().index {
+            return Some(sent);
+        }
+        let is_up = self.contacts.silent_timeouts(id) < options.transfer_timeouts.max(1)
+            || self.contacts.has_answered(&self.node, id, 0);
+        is_up.then_some(acknowledged)
     }
 
     /// §7: records the position in a follower's reply. A follower that can go on with entries needs no snapshot.
