@@ -118,3 +118,37 @@ fn a_commit_allocates_nothing_while_entries_are_kept() {
     }
     assert_eq!(most, 0, "allocations for a commit");
 }
+
+#[test]
+fn an_idle_replica_gives_its_memory_back() {
+    let mut options = ReplicaOptions::default();
+    options.max_call_entries = 16;
+    options.catch_up_bytes = 1 << 30;
+    let mut steady = Steady::new(&options);
+    for _ in 0..10 {
+        for _ in 0..1_000 {
+            steady.replicas[0].propose(1_u64.to_le_bytes()).unwrap();
+            steady.replicas[0].read().unwrap();
+        }
+        steady.settle();
+    }
+    let rest = |steady: &mut Steady| {
+        steady.replicas[0].handle_timeout();
+        steady.settle();
+        for replica in &mut steady.replicas {
+            assert!(replica.compact_log(replica.applied()));
+        }
+        steady.settle();
+        steady.replicas.iter_mut().for_each(Replica::shrink_to_fit);
+    };
+    rest(&mut steady);
+    steady.commit(0);
+    rest(&mut steady);
+    assert_eq!(steady.applied, [10_001; 3]);
+    for replica in steady.replicas {
+        let replica = Box::new(replica);
+        let bytes = -allocation_counter::measure(|| drop(replica)).bytes_current;
+        println!("{bytes} bytes");
+        assert!(bytes <= 4_000, "{bytes} bytes");
+    }
+}

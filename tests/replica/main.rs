@@ -5,6 +5,7 @@
 
 mod applying;
 mod async_storage; // thesis §10.2.1
+mod bootstrap;
 mod bounds;
 mod catching_up;
 mod chaos; // all at once
@@ -15,8 +16,10 @@ mod counts;
 mod crashes;
 mod cuts;
 mod kept;
+mod large_states;
 mod leaving;
 mod limits;
+mod markers;
 mod members;
 mod members_under_load;
 mod narrow;

@@ -63,6 +63,9 @@ fn a_new_leader_reads_only_after_an_entry_of_its_own_term() {
     cluster.run(3);
     cluster.deliver();
     let read = cluster.replica(2).read().expect("it leads");
+    // The former leader may have acknowledged entry 3.
+    assert_eq!(cluster.replica(2).node().commit_index().get(), 2);
+    assert_eq!(read.index().get(), 4);
     cluster.settle();
     assert_eq!(
         cluster.said(2),

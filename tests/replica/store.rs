@@ -73,6 +73,7 @@ impl Store {
         }
         if let Some(snapshot) = batch.snapshot() {
             let own = self.own.remove(&snapshot.position());
+            let own = own.or(snapshot.is_marker().then(Vec::new));
             self.bytes = own.unwrap_or_else(|| std::mem::take(&mut self.incoming));
             assert_eq!(
                 self.bytes.len() as u64,

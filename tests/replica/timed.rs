@@ -94,13 +94,15 @@ pub(crate) struct Timed {
     pub(crate) paused: BTreeSet<u64>,
     /// Only if it was asked for, because it keeps every command.
     pub(crate) history: Option<History>,
+    /// Whether nodes compact their logs without a snapshot.
+    pub(crate) is_on_disk: bool,
     options: ReplicaOptions,
     random: Random,
     /// Envelopes by arrival time and sequence number, so that none overtakes another: sender, receiver, bytes.
     wire: BTreeMap<(u64, u64), (u64, u64, Vec<u8>)>,
     sent: u64,
     pub(crate) now_us: u64,
-    state: Vec<u8>,
+    pub(crate) state: Vec<u8>,
     /// Chunks of snapshots that were sent, and their bytes.
     pub(crate) chunks: usize,
     pub(crate) chunk_bytes: usize,
@@ -124,6 +126,7 @@ impl Timed {
             members: BTreeMap::new(),
             paused: BTreeSet::new(),
             history: None,
+            is_on_disk: false,
             options: options.clone(),
             random: Random::new(1),
             wire: BTreeMap::new(),
@@ -302,7 +305,9 @@ impl Timed {
         }
         let mut envelopes = Vec::new();
         loop {
-            if replica.wants_snapshot()
+            if replica.wants_snapshot() && self.is_on_disk {
+                assert!(replica.compact_log(replica.applied()));
+            } else if replica.wants_snapshot()
                 && let Some(mut new) = replica.begin_snapshot()
             {
                 new.write(&self.state);

@@ -1,0 +1,237 @@
+//! A follower races against log compaction: `catch_up_bytes`.
+//!
+//! The leader takes 100 kB of commands per second, a twelfth of the new node's link, and compacts once per second.
+
+use std::collections::HashSet;
+
+use raftbare::LogIndex;
+use raftbare::replica::{NewSnapshot, Problem, ReplicaOptions};
+use raftbare_tests::values::id;
+
+use crate::timed::{Site, Timed};
+
+const NEW: u64 = 4;
+const LINK: Site = Site {
+    bytes_per_ms: 1_250,
+    ..Site::NEAR
+};
+const BUDGET: usize = 4_000_000;
+/// The kept entries, and those between two snapshots.
+const USUAL_BYTES: usize = 300_000;
+
+struct Race {
+    timed: Timed,
+    /// For this long, the new node stands still in `LoadSnapshot`. Its last reply is lost.
+    load_ms: u64,
+    loaded_at_us: u64,
+    /// For this long, the leader copies a state on disk.
+    copy_ms: u64,
+    copy: Option<NewSnapshot>,
+    copied_at_us: u64,
+    problems: HashSet<Problem>,
+    peak_bytes: usize,
+}
+
+impl Race {
+    fn new(state_bytes: usize, budget: usize) -> Self {
+        let mut options = ReplicaOptions::default();
+        options.snapshot_after = 100;
+        options.keep_bytes = 160_000;
+        options.max_call_bytes = 4_000;
+        options.chunk_bytes = 4_000;
+        options.catch_up_bytes = budget;
+        let mut timed = Timed::with_sites(&options, &[Site::NEAR; 3]);
+        timed.set_state_len(state_bytes);
+        Self {
+            timed,
+            load_ms: 0,
+            loaded_at_us: 0,
+            copy_ms: 0,
+            copy: None,
+            copied_at_us: 0,
+            problems: HashSet::new(),
+            peak_bytes: 0,
+        }
+    }
+
+    fn add(&mut self, site: Site) {
+        self.write(3_500);
+        self.timed.add(NEW, site);
+        self.timed.replica(1).add_member(id(NEW)).unwrap();
+    }
+
+    fn write(&mut self, ms: u64) {
+        for _ in 0..ms / 10 {
+            self.timed.propose(1_000);
+            (0..10).for_each(|_| self.step());
+            self.peak_bytes = self.log_bytes().max(self.peak_bytes);
+            self.problems.extend(self.timed.replica(1).problems());
+        }
+    }
+
+    fn step(&mut self) {
+        let loads = self.loads();
+        self.timed.pass(1);
+        let now = self.timed.now_us;
+        if self.loads() > loads {
+            self.timed.paused.insert(NEW);
+            self.loaded_at_us = now + self.load_ms * 1_000;
+        }
+        if now >= self.loaded_at_us {
+            self.timed.paused.remove(&NEW);
+        }
+        if self.timed.replica(1).wants_copy() {
+            self.copy = self.timed.replica(1).begin_snapshot();
+            self.copied_at_us = now + self.copy_ms * 1_000;
+        }
+        if let Some(mut copy) = self.copy.take_if(|_| now >= self.copied_at_us) {
+            copy.write(&self.timed.state);
+            assert!(self.timed.replica(1).finish_snapshot(copy));
+        }
+    }
+
+    fn loads(&self) -> usize {
+        self.timed.members.get(&NEW).map_or(0, |it| it.loads)
+    }
+
+    fn log_bytes(&mut self) -> usize {
+        self.timed.replica(1).log_bytes_after(LogIndex::ZERO)
+    }
+
+    fn has_joined(&self) -> bool {
+        self.timed.config(1).voters.contains(&id(NEW))
+    }
+
+    /// One snapshot was enough, and the budget is free again.
+    #[track_caller]
+    fn assert_won(&mut self) {
+        assert!(self.has_joined(), "{:?}", self.problems);
+        assert_eq!(self.loads(), 1);
+        assert!(self.log_bytes() <= USUAL_BYTES, "{}", self.log_bytes());
+    }
+}
+
+#[test]
+fn a_node_joins_under_writes_at_any_size() {
+    for state_bytes in [0, 1_500_000, 3_000_000, 6_000_000] {
+        let mut race = Race::new(state_bytes, BUDGET);
+        race.add(LINK);
+        race.write(8_000);
+        race.assert_won();
+        assert_eq!(race.problems, HashSet::new());
+    }
+}
+
+/// The longer time exceeds `transfer_timeouts`, and the writes in that time exceed the state.
+#[test]
+fn a_node_joins_however_long_it_loads() {
+    for load_ms in [3_000, 20_000] {
+        let mut race = Race::new(100_000, BUDGET);
+        race.load_ms = load_ms;
+        race.add(LINK);
+        race.write(load_ms + 5_000);
+        race.assert_won();
+    }
+}
+
+#[test]
+fn a_node_joins_however_long_the_leader_copies_its_disk() {
+    let mut race = Race::new(3_000_000, BUDGET);
+    race.timed.is_on_disk = true;
+    race.copy_ms = 12_000;
+    race.add(LINK);
+    race.write(20_000);
+    race.assert_won();
+    assert_eq!(race.problems, HashSet::new());
+}
+
+/// The node needs many compactions to work off the entries from before the snapshot.
+#[test]
+fn a_link_that_is_barely_faster_than_the_writes_is_enough() {
+    let mut race = Race::new(1_000_000, BUDGET);
+    race.add(Site {
+        bytes_per_ms: 150,
+        ..LINK
+    });
+    race.write(40_000);
+    race.assert_won();
+    assert_eq!(race.problems, HashSet::new());
+}
+
+#[test]
+fn a_node_that_keeps_losing_is_a_problem_until_it_has_caught_up() {
+    for (state_bytes, load_ms) in [(3_000_000, 0), (100_000, 3_000)] {
+        let mut race = Race::new(state_bytes, 0);
+        race.load_ms = load_ms;
+        race.add(LINK);
+        race.write(12_000);
+        assert!(!race.has_joined());
+        let problem = Problem::MemberOutpaced(id(NEW));
+        assert!(race.problems.contains(&problem), "{:?}", race.problems);
+        assert!(problem.to_string().contains("`catch_up_bytes`"));
+        assert!(
+            race.timed
+                .replica(1)
+                .operator_problems()
+                .all(|it| it != problem)
+        );
+
+        (0..10_000).for_each(|_| race.step());
+        assert!(race.has_joined());
+        assert_eq!(race.timed.replica(1).problems().count(), 0);
+    }
+}
+
+#[test]
+fn a_crawling_transfer_takes_no_more_than_the_budget() {
+    let budget = 600_000;
+    let mut race = Race::new(1_000_000, budget);
+    race.add(Site {
+        bytes_per_ms: 50,
+        ..LINK
+    });
+    race.write(20_000);
+    assert!(
+        race.peak_bytes <= budget + USUAL_BYTES,
+        "{}",
+        race.peak_bytes
+    );
+    assert!(race.problems.contains(&Problem::MemberOutpaced(id(NEW))));
+}
+
+#[test]
+fn a_node_that_dies_while_it_loads_is_given_up_at_the_end_of_the_budget() {
+    let budget = 1_000_000;
+    let mut race = Race::new(100_000, budget);
+    race.load_ms = 1_000_000;
+    race.add(LINK);
+    race.write(15_000);
+    assert!(!race.timed.config(1).contains(id(NEW)));
+    assert!(
+        race.peak_bytes <= budget + USUAL_BYTES,
+        "{}",
+        race.peak_bytes
+    );
+    assert!(race.log_bytes() <= USUAL_BYTES);
+}
+
+#[test]
+fn a_follower_that_is_down_holds_no_memory_for_long() {
+    let mut race = Race::new(100, BUDGET);
+    race.write(2_000);
+    race.timed.switch_off(3);
+    race.write(8_000);
+    assert!(race.log_bytes() <= USUAL_BYTES);
+}
+
+#[test]
+fn shrinking_spares_the_entries_of_a_node_that_catches_up() {
+    let mut race = Race::new(3_000_000, BUDGET);
+    race.load_ms = 8_000;
+    race.add(LINK);
+    for _ in 0..150 {
+        race.write(100);
+        race.timed.replica(1).shrink_to_fit();
+    }
+    race.assert_won();
+}

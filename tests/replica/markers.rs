@@ -1,0 +1,150 @@
+//! A state on disk: `compact_log` leaves a marker, and the state is copied when a follower needs it.
+
+use raftbare::LogIndex;
+use raftbare::replica::{NewSnapshot, Problem, Replica, Snapshot, StoredError};
+use raftbare_tests::values::{id, ids};
+
+use crate::cluster::{Cluster, options};
+
+fn compact(cluster: &mut Cluster, node: u64) {
+    let member = cluster.member(node);
+    member.applied = member.replica.applied();
+    assert!(member.replica.compact_log(member.applied));
+    cluster.run(node);
+}
+
+/// Nodes 1 and 2 have a marker at the end of their logs. Node 3 has missed an election and these commands, and is still cut off.
+fn compacted(commands: &[&[u8]]) -> Cluster {
+    let mut cluster = Cluster::founded(3, &options());
+    cluster.silent.insert(3);
+    for command in commands {
+        cluster.propose(1, command);
+    }
+    cluster.settle();
+    cluster.replica(1).transfer_leadership(id(2)).unwrap();
+    cluster.settle();
+    cluster.beat(2);
+    compact(&mut cluster, 1);
+    compact(&mut cluster, 2);
+    cluster
+}
+
+#[test]
+fn the_log_goes_without_a_copy_and_a_restart_applies_nothing_twice() {
+    let mut cluster = compacted(&[b"a", b"b"]);
+    assert!(cluster.member(1).store.records.is_empty());
+    assert!(!cluster.replica(2).wants_copy());
+    cluster.restart(1);
+    assert!(
+        cluster
+            .replica(1)
+            .snapshot()
+            .is_some_and(Snapshot::is_marker)
+    );
+    cluster.said(1);
+    cluster.propose(2, b"c");
+    cluster.settle();
+    cluster.beat(2);
+    assert_eq!(cluster.said(1), ["apply 2/6 c"]);
+}
+
+#[test]
+fn the_copy_is_made_although_nothing_can_commit() {
+    for commands in [&[&b"a"[..], b"b"][..], &[]] {
+        let mut cluster = compacted(commands);
+        cluster.silent = [2].into();
+        cluster.restart(1);
+        cluster.restart(3);
+        cluster.elect(1);
+        let marker = cluster.replica(1).snapshot().unwrap().position();
+        assert_eq!(cluster.replica(1).applied(), marker.index);
+        assert!(cluster.replica(1).wants_copy());
+        assert!(cluster.snapshot(1));
+        assert!(
+            !cluster.replica(1).wants_copy(),
+            "an empty state is a copy too"
+        );
+        cluster.propose(1, b"c");
+        cluster.settle();
+        cluster.beat(1);
+        assert!(cluster.said(3).contains(&format!("load {marker}")));
+        assert_eq!(cluster.member(3).state, [commands, &[b"c"]].concat());
+    }
+}
+
+#[test]
+fn a_runtime_that_makes_no_copy_sends_nothing_and_is_told() {
+    let mut cluster = compacted(&[b"a"]);
+    cluster.silent.clear();
+    for _ in 0..250 {
+        cluster.beat(2);
+        assert!(cluster.replica(2).wants_copy());
+        assert_eq!(cluster.replica(3).incoming_snapshot(), None);
+    }
+    assert_eq!(cluster.replica(3).snapshot(), None);
+    let problem = Problem::MemberNeedsCopy(id(3));
+    assert!(cluster.replica(2).problems().eq([problem]));
+    assert!(problem.to_string().contains("`wants_copy`"));
+}
+
+#[test]
+fn a_copy_that_has_failed_is_wanted_again() {
+    let mut cluster = compacted(&[b"a"]);
+    cluster.silent.clear();
+    cluster.beat(2);
+    let leader = cluster.replica(2);
+    let copy = leader.begin_snapshot().unwrap();
+    assert!(!leader.wants_copy());
+    leader.abandon_snapshot(copy);
+    assert!(leader.wants_copy());
+}
+
+/// Earlier releases take a marker for a snapshot, and send it after a rollback.
+#[test]
+fn a_follower_rejects_a_marker_that_is_sent_to_it() {
+    let mut cluster = compacted(&[b"a"]);
+    cluster.silent.clear();
+    cluster.beat(2);
+    let mut marker = Vec::new();
+    cluster
+        .replica(2)
+        .snapshot()
+        .unwrap()
+        .encode(&mut marker)
+        .unwrap();
+    // A chunk from node 2 in term 2, at offset 0.
+    cluster.receive(3, &[&[0x26, 2, 2], &marker[1..], &[0]].concat());
+    cluster.run(3);
+    assert_eq!(cluster.replica(3).snapshot(), None);
+    assert!(cluster.replica(3).problems().eq([Problem::SnapshotDamaged]));
+}
+
+#[test]
+fn a_state_behind_its_marker_does_not_start() {
+    let mut cluster = compacted(&[b"a", b"b"]);
+    let needed = cluster.replica(1).applied();
+    for applied in (0..needed.get()).map(LogIndex::new) {
+        let stored = cluster.member(1).store.stored::<Vec<u8>>(applied);
+        let error = Replica::restart(id(1), options(), stored).unwrap_err();
+        assert_eq!(error, StoredError::StateBehind { applied, needed });
+    }
+}
+
+#[test]
+fn any_applied_index_after_the_snapshot_can_be_compacted_and_no_other() {
+    let mut cluster = compacted(&[]);
+    cluster.propose(2, b"a");
+    cluster.propose(2, b"b");
+    cluster.settle();
+    // Node 1 has these entries, and learns that the first two are committed.
+    cluster.propose(2, b"c");
+    cluster.settle();
+    let follower = cluster.replica(1);
+    let accepted = (0..9).filter(|&index| follower.clone().compact_log(LogIndex::new(index)));
+    assert_eq!(Vec::from_iter(accepted), [4, 5]);
+
+    let snapshot = follower.begin_snapshot().unwrap();
+    assert!(!follower.compact_log(LogIndex::new(4)));
+    assert!(!follower.finish_snapshot(NewSnapshot::for_new_cluster(&ids(&[1]))));
+    assert!(follower.finish_snapshot(snapshot));
+}
