@@ -36,4 +36,4 @@ pub use earlier_names::{late, medium};
 pub use raftbare_rules::{notation, violation};
 #[cfg(feature = "service")]
 pub use service::simulate;
-pub use store::{StoreFunctions, check_store};
+pub use store::{StoreFunctions, check_store, check_store_on_disk};

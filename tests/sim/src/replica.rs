@@ -10,11 +10,12 @@
 //! | A command is applied once, in its order | between two restarts, starting from the loaded snapshot |
 //! | Each command in the log has its payload | as it was stored, and no other entry has a payload |
 //! | Start, snapshot, applied and committed index rise | in this order, after every step |
-//! | Kept entries cost no more than they may | `keep_bytes` is a limit |
+//! | Kept entries cost no more than they may | `keep_bytes` and `catch_up_bytes` are limits |
 //! | Few enough bytes of a snapshot are in flight | for each follower: one chunk, and as much as it has recently acknowledged |
 //! | A due snapshot does not wait for long | a follower that cannot receive the last snapshot never stops writes |
 //! | Records are the log, The changes of a batch are its parts | everything that is stored is in the log, in both forms of a batch |
 //! | What is stored fits together | a restart succeeds after a crash between any two steps, or during one |
+//! | A marker is never sent | a follower gets a copy of a state on disk |
 //! | A loaded snapshot is the state there | complete, and at its position |
 //! | A chunk is stored before it is answered, Chunks follow each other | a sender can rely on the acknowledgements |
 //! | No chunk comes from a later term | so a snapshot contradicts no leader that its receiver follows or becomes |
@@ -75,6 +76,8 @@ pub struct ReplicaServer<P> {
     manner: Manner,
     /// The minimum length of a snapshot.
     state_bytes: usize,
+    /// Whether the log is compacted without a snapshot.
+    is_on_disk: bool,
     random: Random,
     flaw: Option<ReplicaFlaw>,
     disk: ReplicaDisk,
@@ -111,6 +114,7 @@ impl<P: Command> ReplicaServer<P> {
         Self {
             id,
             state_bytes: 0,
+            is_on_disk: false,
             random: Random::new(mix(seed) ^ mix(id.get())),
             flaw,
             disk: ReplicaDisk::default(),
@@ -137,6 +141,14 @@ impl<P: Command> ReplicaServer<P> {
     #[must_use]
     pub fn with_state_bytes(mut self, state_bytes: usize) -> Self {
         self.state_bytes = state_bytes;
+        self
+    }
+
+    /// Returns the same server with its state on disk: it calls [`Replica::compact_log`], and takes a snapshot only when a follower
+    /// needs one. It also calls [`Replica::shrink_to_fit`] at random.
+    #[must_use]
+    pub fn with_state_on_disk(mut self) -> Self {
+        self.is_on_disk = true;
         self
     }
 

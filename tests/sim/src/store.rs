@@ -70,6 +70,7 @@
 use alloc::format;
 use core::fmt::Display;
 
+use raftbare::LogIndex;
 use raftbare::replica::Payload;
 
 mod cluster;
@@ -84,6 +85,7 @@ pub use functions::StoreFunctions;
 
 use crate::random::Random;
 use cluster::{Cluster, Restarts};
+use functions::SyncState;
 use scenarios::Scenario;
 use subject::Subject;
 
@@ -106,11 +108,36 @@ const SEEDS: u64 = 12;
 pub fn check_store<S, P: Payload, E: Display>(
     mut functions: StoreFunctions<'_, S, P, E>,
 ) -> Result<(), StoreFailure> {
-    for scenario in scenarios::all() {
-        restart_at_each_write(&mut functions, &scenario)?;
+    check(&mut functions, None, scenarios::all())
+}
+
+/// Like [`check_store`], for a runtime with a state on disk, which calls [`compact_log`](raftbare::replica::Replica::compact_log).
+///
+/// Batches then name [markers](raftbare::replica::Snapshot::is_marker), which have no bytes. `write_snapshot` is called only when a
+/// follower needs a copy, also at the position of the marker. `sync_state` durably stores an applied index, which `load` must return
+/// as [`Stored::applied`](raftbare::replica::Stored::applied).
+///
+/// # Errors
+///
+/// As for [`check_store`].
+pub fn check_store_on_disk<S, P: Payload, E: Display>(
+    mut functions: StoreFunctions<'_, S, P, E>,
+    sync_state: fn(&mut S, LogIndex) -> Result<(), E>,
+) -> Result<(), StoreFailure> {
+    let scenarios = scenarios::all().into_iter().chain([scenarios::on_disk()]);
+    check(&mut functions, Some(sync_state), scenarios)
+}
+
+fn check<S, P: Payload, E: Display>(
+    functions: &mut StoreFunctions<'_, S, P, E>,
+    sync_state: Option<SyncState<S, E>>,
+    scenarios: impl IntoIterator<Item = Scenario<S, P, E>>,
+) -> Result<(), StoreFailure> {
+    for scenario in scenarios {
+        restart_at_each_write(functions, sync_state, &scenario)?;
     }
     for seed in 0..SEEDS {
-        let mut subject = Subject::new(&mut functions, format!("random-{seed}"));
+        let mut subject = Subject::new(functions, sync_state, format!("random-{seed}"));
         let restarts = Restarts::AtRandom(Random::new(!seed));
         let play = |cluster: &mut _| scenarios::random_steps(cluster, seed);
         if let Err(what) = Cluster::run(&mut subject, restarts, play) {
@@ -123,12 +150,13 @@ pub fn check_store<S, P: Payload, E: Display>(
 /// Plays a scenario once for each of its writes, with a restart after that write.
 fn restart_at_each_write<S, P: Payload, E: Display>(
     functions: &mut StoreFunctions<'_, S, P, E>,
+    sync_state: Option<SyncState<S, E>>,
     scenario: &Scenario<S, P, E>,
 ) -> Result<(), StoreFailure> {
     // A loss is noticed at the next restart. The run with the fewest writes has restarted right after the faulty write.
     let mut earliest: Option<StoreFailure> = None;
     for write in 1.. {
-        let mut subject = Subject::new(functions, format!("{}-{write}", scenario.name));
+        let mut subject = Subject::new(functions, sync_state, format!("{}-{write}", scenario.name));
         let result = Cluster::run(&mut subject, Restarts::AfterWrite(write), scenario.play);
         let writes = subject.history().writes();
         if let Err(what) = result

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use raftbare::replica::{Batch, Change, STATE_KEY, Snapshot, Stored};
-use raftbare::{LogPosition, NodeId, Term};
+use raftbare::{LogIndex, LogPosition, NodeId, Term};
 use raftbare_sim::store::StoreFailure;
-use raftbare_sim::{StoreFunctions, check_store};
+use raftbare_sim::{StoreFunctions, check_store, check_store_on_disk};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
@@ -42,6 +42,9 @@ enum Bug {
     DropsTheTransferAtAVote,
     RunsFull,
     AppendsToAnInterruptedSnapshot,
+    NeedsAFileForAMarker,
+    DeletesTheCopyWithItsMarker,
+    LoadsNoAppliedIndex,
 }
 
 /// What survives a restart.
@@ -51,6 +54,9 @@ struct Disk {
     current_snapshot: Vec<u8>,
     next_snapshot: Vec<u8>,
     writes: usize,
+    applied: u64,
+    /// The position of the current snapshot or marker.
+    current: Option<LogPosition>,
     /// The snapshot of the last chunk.
     received: Option<LogPosition>,
     /// The last vote that was not `None`.
@@ -85,7 +91,14 @@ impl Store {
             self.write_chunk(disk, chunk.offset().try_into()?, chunk.bytes());
         }
         let skips_snapshot = self.has(Bug::SkipsTheSnapshotBesideAVote) && has_snapshot_and_vote;
-        if batch.snapshot().is_some() && !skips_snapshot {
+        if let Some(snapshot) = batch.snapshot().filter(|_| !skips_snapshot) {
+            if self.has(Bug::NeedsAFileForAMarker) && disk.next_snapshot.is_empty() {
+                return Err("no file to rename".into());
+            }
+            let previous = disk.current.replace(snapshot.position());
+            if self.has(Bug::DeletesTheCopyWithItsMarker) && previous == disk.current {
+                disk.next_snapshot.clear();
+            }
             disk.current_snapshot = std::mem::take(&mut disk.next_snapshot);
             if self.has(Bug::DeletesTheCurrentSnapshot) {
                 disk.current_snapshot.clear();
@@ -177,7 +190,9 @@ impl Store {
         for key in keys {
             stored.load(key, &disk.rows[&key])?;
         }
+        stored.applied = LogIndex::new(disk.applied);
         match self.bug {
+            Some(Bug::LoadsNoAppliedIndex) => stored.applied = LogIndex::ZERO,
             Some(Bug::LoadsNoVote) => stored.voted_for = None,
             Some(Bug::KeepsTheVoteOfAnOlderTerm) => stored.voted_for = disk.last_vote,
             Some(Bug::LoadsNoSnapshot) => stored.snapshot = None,
@@ -207,9 +222,25 @@ impl Store {
     }
 }
 
-fn check(bug: Option<Bug>) -> std::result::Result<(), StoreFailure> {
+type Verdict = std::result::Result<(), StoreFailure>;
+type Functions<'a> = StoreFunctions<'a, Store, Vec<u8>, Box<dyn std::error::Error>>;
+
+fn check(bug: Option<Bug>) -> Verdict {
+    check_with(bug, check_store)
+}
+
+fn check_on_disk(bug: Option<Bug>) -> Verdict {
+    check_with(bug, |functions| {
+        check_store_on_disk(functions, |store, applied| {
+            store.disk.borrow_mut().applied = applied.get();
+            Ok(())
+        })
+    })
+}
+
+fn check_with(bug: Option<Bug>, check: fn(Functions<'_>) -> Verdict) -> Verdict {
     let mut disks = BTreeMap::<String, Rc<RefCell<Disk>>>::new();
-    check_store(StoreFunctions {
+    check(StoreFunctions {
         open: &mut |name| {
             let name = if bug == Some(Bug::SharesOneDisk) {
                 ""
@@ -232,6 +263,20 @@ fn check(bug: Option<Bug>) -> std::result::Result<(), StoreFailure> {
 #[test]
 fn a_correct_store_passes() {
     assert_eq!(check(None), Ok(()));
+    assert_eq!(check_on_disk(None), Ok(()));
+}
+
+#[test]
+fn bugs_with_a_state_on_disk_are_found_in_that_mode_only() {
+    for (bug, loss) in [
+        (Bug::NeedsAFileForAMarker, "no file to rename"),
+        (Bug::DeletesTheCopyWithItsMarker, "from `write_snapshot`"),
+        (Bug::LoadsNoAppliedIndex, "lost the applied index"),
+    ] {
+        assert_eq!(check(Some(bug)), Ok(()));
+        let text = check_on_disk(Some(bug)).unwrap_err().to_string();
+        assert!(text.contains(loss), "{bug:?}: {text}");
+    }
 }
 
 #[test]

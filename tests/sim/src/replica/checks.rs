@@ -60,7 +60,9 @@ impl<P: Command> ReplicaServer<P> {
         let (log, options) = (replica.node().log(), replica.options());
         let (snapshot, stored) = (log.snapshot_position(), replica.snapshot());
         let is_stored = stored.map_or(LogPosition::ZERO, Snapshot::position) == snapshot;
-        let is_free = is_stored && replica.incoming_snapshot().is_none();
+        // A finished copy can have the position of the marker that it is about to replace.
+        let has_copy = stored.is_some_and(Snapshot::is_marker) && self.disk.own.is_some();
+        let is_free = is_stored && !has_copy && replica.incoming_snapshot().is_none();
         let snapshot = snapshot.index;
         let applied = replica.applied().get() - snapshot.get();
         let len = log.last_position().index.get() - snapshot.get();
@@ -71,7 +73,8 @@ impl<P: Command> ReplicaServer<P> {
             let payloads = payloads.filter_map(|(position, _)| replica.payload(position));
             let bytes: usize = payloads.map(|it| it.as_ref().len()).sum();
             let cost = bytes + len as usize * size_of::<(Term, Option<P>)>();
-            len >= options.snapshot_after.saturating_mul(2) && cost > 2 * options.keep_bytes
+            let most = options.catch_up_bytes.max(2 * options.keep_bytes);
+            len >= options.snapshot_after.saturating_mul(2) && cost > most
         };
         match is_free && is_due && (is_full || is_long()) {
             true => Err((
@@ -119,7 +122,8 @@ fn kept_is_right<P: Command>(
         }
         cost += payload.map_or(0, <[u8]>::len);
     }
-    let most = replica.options().keep_bytes;
+    let options = replica.options();
+    let most = options.keep_bytes.max(options.catch_up_bytes);
     match cost <= most {
         true => Ok(()),
         false => Err((

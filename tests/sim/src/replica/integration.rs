@@ -240,7 +240,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
     }
 
     fn take_snapshot(&mut self) {
-        self.begin_snapshot();
+        self.compact();
         self.continue_snapshot();
     }
 

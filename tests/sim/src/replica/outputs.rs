@@ -155,6 +155,9 @@ impl<P: Command> ReplicaServer<P> {
                 format!("{chunk:?}"),
             ));
         };
+        if chunk.snapshot().is_marker() {
+            return Err(("A marker is never sent", format!("{chunk:?}")));
+        }
         if chunk.len() > self.manner.options.chunk_bytes {
             return Err(("Chunks keep within their bounds", format!("{chunk:?}")));
         }

@@ -7,6 +7,7 @@ use raftbare::LogIndex;
 use raftbare::replica::{NewSnapshot, Replica, Snapshot};
 
 use super::clients::RawViolation;
+use super::disk::Step;
 use super::flaw::ReplicaFlaw;
 use super::{Command, ReplicaServer};
 use crate::random::mix;
@@ -49,12 +50,34 @@ impl<P: Command> ReplicaServer<P> {
         let is_due = self.replica.as_ref().is_some_and(Replica::wants_snapshot);
         let waits = self.flaw == Some(ReplicaFlaw::SnapshotsWait) && self.is_sending_snapshot();
         if is_due && !waits {
+            self.compact();
+        }
+        if self.replica.as_ref().is_some_and(Replica::wants_copy) {
             self.begin_snapshot();
         }
         if self.may_begin_snapshot()
             && let Err(wrong) = self.check_log_is_compacted()
         {
             self.fail(wrong);
+        }
+    }
+
+    /// Compacts the log, or begins the snapshot for that.
+    pub(super) fn compact(&mut self) {
+        if !self.is_on_disk {
+            return self.begin_snapshot();
+        }
+        // A busy disk cannot sync the state, so the marker then lags behind.
+        if self.writing.is_none() {
+            self.disk
+                .perform(Step::State(self.state.applied, self.state));
+        }
+        if let Some(replica) = &mut self.replica {
+            let (synced, _) = self.disk.state;
+            replica.compact_log(synced);
+            if self.random.chance(200) {
+                replica.shrink_to_fit();
+            }
         }
     }
 
@@ -72,7 +95,7 @@ impl<P: Command> ReplicaServer<P> {
     }
 
     /// Begins a snapshot of the current state, if that has applied all entries that the replica has returned.
-    pub(super) fn begin_snapshot(&mut self) {
+    fn begin_snapshot(&mut self) {
         if !self.may_begin_snapshot() {
             return;
         }

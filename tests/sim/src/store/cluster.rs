@@ -161,8 +161,29 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
         self.settle()
     }
 
-    /// Takes a snapshot, and does not store the batch that names it yet.
+    /// Takes a snapshot or sets a marker, and does not store the batch that names it yet.
     pub(super) fn take_snapshot(&mut self, id: NodeId) -> Outcome {
+        match id == TESTED && self.subject.is_on_disk() {
+            true => self.set_marker(),
+            false => self.copy_state(id),
+        }
+    }
+
+    fn set_marker(&mut self) -> Outcome {
+        let replica = self.replica(TESTED);
+        let applied = replica.applied();
+        if applied == replica.node().log().snapshot_position().index {
+            return Ok(());
+        }
+        self.subject.sync_state(applied)?;
+        if self.is_restart_due() {
+            return self.restart();
+        }
+        self.replica(TESTED).compact_log(applied);
+        Ok(())
+    }
+
+    fn copy_state(&mut self, id: NodeId) -> Outcome {
         let Some(mut snapshot) = self.replica(id).begin_snapshot() else {
             return Ok(());
         };
@@ -218,6 +239,9 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
             let outputs = self.replicas[slot(id)].persisted(batch);
             self.in_flight
                 .extend(outputs.filter_map(|output| packet(id, output)));
+            if self.replica(id).wants_copy() {
+                self.copy_state(id)?;
+            }
         }
         Ok(())
     }

@@ -79,7 +79,12 @@ pub(super) fn describe_batch<P>(batch: &Batch<P>, truncates: bool) -> String {
         parts.push(format!("term {term} with {}", describe_vote(vote)));
     }
     if let Some(snapshot) = batch.snapshot() {
-        parts.push(format!("snapshot {} is current", snapshot.position()));
+        let kind = if snapshot.is_marker() {
+            "marker"
+        } else {
+            "snapshot"
+        };
+        parts.push(format!("{kind} {} is current", snapshot.position()));
     }
     if let Some(from) = batch.truncate_from().filter(|_| truncates) {
         parts.push(format!("remove the entries from {from} on"));

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use raftbare::LogPosition;
 use raftbare::replica::{Batch, Snapshot, Stored};
+use raftbare::{LogIndex, LogPosition};
 
 /// The functions of your store `S`, whose commands have the type `P` and whose errors have the type `E`.
 ///
@@ -18,7 +18,8 @@ pub struct StoreFunctions<'a, S, P, E> {
     pub save: fn(&mut S, &Batch<P>) -> Result<(), E>,
     /// Returns the data for [`Replica::restart`](raftbare::replica::Replica::restart). It is called once after each `open`.
     ///
-    /// The check applies no commands, so [`Stored::applied`] must be 0.
+    /// The check applies no commands, so [`Stored::applied`] must be 0, or the index that
+    /// [`check_store_on_disk`](super::check_store_on_disk) has synced.
     pub load: fn(&mut S) -> Result<Stored<P>, E>,
     /// Stores all bytes of a snapshot that the node has taken itself. The previous snapshot must stay readable until a batch
     /// [names the new snapshot](Batch::snapshot).
@@ -28,6 +29,9 @@ pub struct StoreFunctions<'a, S, P, E> {
     /// Returns a command for each number. Let the commands differ, and include your shortest and your longest.
     pub command: fn(u64) -> P,
 }
+
+/// Durably stores the applied index of a state on disk.
+pub(super) type SyncState<S, E> = fn(&mut S, LogIndex) -> Result<(), E>;
 
 impl<S, P, E> fmt::Debug for StoreFunctions<'_, S, P, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

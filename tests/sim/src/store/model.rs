@@ -15,6 +15,8 @@ use crate::random::Random;
 #[derive(Debug, Default)]
 pub(super) struct Model {
     rows: BTreeMap<u64, Vec<u8>>,
+    /// The index with which a state on disk was last synced.
+    pub(super) applied: Option<LogIndex>,
 }
 
 /// The bytes of the snapshot at this index. Later snapshots are shorter, which reveals the remains of an earlier file.
@@ -47,6 +49,7 @@ impl Model {
     /// Returns the first difference between the model and the data that a store has loaded.
     pub(super) fn compare<P: Payload>(&self, loaded: &Stored<P>) -> Result<(), String> {
         let mut saved = Stored::default();
+        saved.applied = self.applied.unwrap_or(LogIndex::ZERO);
         for (&key, value) in &self.rows {
             let row = saved.load(key, value);
             row.map_err(|error| format!("a command does not survive its own bytes: {error}"))?;
@@ -73,6 +76,12 @@ fn compare_state<P>(saved: &Stored<P>, loaded: &Stored<P>) -> Result<(), String>
             "the store has lost the vote: `load` returned {}, but {} was saved",
             describe_vote(loaded.voted_for),
             describe_vote(saved.voted_for)
+        ));
+    }
+    if loaded.applied != saved.applied && saved.applied > LogIndex::ZERO {
+        return Err(format!(
+            "the store has lost the applied index: `load` returned {} as `Stored::applied`, but {} was synced",
+            loaded.applied, saved.applied
         ));
     }
     if loaded.applied != saved.applied {

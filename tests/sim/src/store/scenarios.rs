@@ -66,6 +66,29 @@ pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 11] {
     ]
 }
 
+/// The further scenario for a state on disk.
+pub(super) fn on_disk<S, P: Payload, E: Display>() -> Scenario<S, P, E> {
+    Scenario {
+        name: "copies",
+        play: copies,
+    }
+}
+
+/// A follower needs a copy at the position of the marker. Another marker replaces that copy, and the next copy is newer than it.
+fn copies<S, P: Payload, E: Display>(cluster: &mut Cluster<'_, '_, '_, S, P, E>) -> Outcome {
+    cluster.bootstrap(TESTED)?;
+    for after_marker in [0, 1] {
+        cluster.isolated = Some(THIRD);
+        cluster.replicate(TESTED, 1)?;
+        cluster.compact(TESTED)?;
+        cluster.replicate(TESTED, after_marker)?;
+        cluster.isolated = None;
+        cluster.elect(TESTED)?;
+        cluster.catch_up(TESTED)?;
+    }
+    Ok(())
+}
+
 /// Single entries, and several in one batch. The indexes pass 10, where keys that are sorted as text go wrong.
 fn appends<S, P: Payload, E: Display>(cluster: &mut Cluster<'_, '_, '_, S, P, E>) -> Outcome {
     cluster.bootstrap(SECOND)?;

@@ -5,16 +5,18 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Display;
 
-use raftbare::LogPosition;
 use raftbare::replica::{Batch, Payload, Snapshot, Stored};
+use raftbare::{LogIndex, LogPosition};
 
 use super::failure::{History, StoreFailure, describe_batch};
-use super::functions::StoreFunctions;
+use super::functions::{StoreFunctions, SyncState};
 use super::model::{Model, snapshot_bytes};
 
 /// One store of the user. Each error is a sentence for [`StoreFailure`].
 pub(super) struct Subject<'a, 'f, S, P, E> {
     functions: &'a mut StoreFunctions<'f, S, P, E>,
+    /// `Some` if the state is on disk.
+    sync_state: Option<SyncState<S, E>>,
     name: String,
     /// `Some` once [`restart`](Self::restart) has succeeded.
     store: Option<S>,
@@ -29,9 +31,14 @@ pub(super) struct Subject<'a, 'f, S, P, E> {
 }
 
 impl<'a, 'f, S, P: Payload, E: Display> Subject<'a, 'f, S, P, E> {
-    pub(super) fn new(functions: &'a mut StoreFunctions<'f, S, P, E>, name: String) -> Self {
+    pub(super) fn new(
+        functions: &'a mut StoreFunctions<'f, S, P, E>,
+        sync_state: Option<SyncState<S, E>>,
+        name: String,
+    ) -> Self {
         Self {
             functions,
+            sync_state,
             name,
             store: None,
             model: Model::default(),
@@ -116,8 +123,25 @@ impl<'a, 'f, S, P: Payload, E: Display> Subject<'a, 'f, S, P, E> {
         written.map_err(|error| format!("`write_snapshot` failed: {error}"))
     }
 
+    pub(super) fn is_on_disk(&self) -> bool {
+        self.sync_state.is_some()
+    }
+
+    /// Stores the applied index, if the state is on disk.
+    pub(super) fn sync_state(&mut self, applied: LogIndex) -> Result<(), String> {
+        let Some(sync_state) = self.sync_state else {
+            return Ok(());
+        };
+        self.history.record_write(format!("sync_state: {applied}"));
+        self.model.applied = Some(applied);
+        sync_state(self.store(), applied).map_err(|error| format!("`sync_state` failed: {error}"))
+    }
+
     /// Checks the bytes of the current snapshot.
     pub(super) fn check_snapshot(&mut self, snapshot: &Snapshot) -> Result<(), String> {
+        if snapshot.is_marker() {
+            return Ok(());
+        }
         let position = snapshot.position();
         let saved = snapshot_bytes(position.index);
         let symptom = match (self.functions.read_snapshot)(self.store(), snapshot) {

@@ -88,6 +88,35 @@ fn a_majority_with_large_snapshots_commits() {
 }
 
 #[test]
+fn a_majority_with_states_on_disk_commits() {
+    search("with_states_on_disk", 300, |seed| {
+        let mut random = Random::new(!seed);
+        let (faults, _) = Options::with_random_faults_and_nodes(&mut random);
+        let world = Simulation::with_integration(seed, faults, |id| {
+            let mut manner = Manner::of_seed(seed);
+            manner.options.snapshot_after = random.between(1, 30);
+            manner.options.catch_up_bytes = [0, 1_000, usize::MAX][seed as usize % 3];
+            ReplicaServer::<Vec<u8>>::new(id, manner, seed, None).with_state_on_disk()
+        });
+        run(world, 2_000, LIMIT_US)
+    });
+}
+
+#[test]
+fn with_a_budget_writes_do_not_outpace_a_large_snapshot() {
+    search("with_a_budget", 20, |seed| {
+        let mut heavy = HeavyWorld::of_seed(seed);
+        heavy.manner.options.catch_up_bytes = usize::MAX;
+        heavy.manner.options.max_log = u64::MAX;
+        let world = heavy.start::<Box<[u8]>>(seed, None);
+        match run(world, 5_000, 2 * heavy.live_within_us()) {
+            Ok(Some(Exception::WritesOutpaceSnapshot)) => Err("outpaced".into()),
+            outcome => outcome,
+        }
+    });
+}
+
+#[test]
 fn a_node_that_leads_last_commits_where_one_that_never_leads_does_not() {
     let stuck = |tune: fn(&mut NodeOptions)| {
         let is_stuck = |&seed: &u64| {
