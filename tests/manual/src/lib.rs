@@ -15,6 +15,7 @@ pages! {
     boards "docs/guides/boards.md"
     clients "docs/guides/clients.md"
     core_guide "docs/guides/core.md"
+    databases_guide "docs/guides/databases.md"
     embedding "docs/guides/embedding.md"
     leases "docs/guides/leases.md"
     production "docs/guides/production.md"
