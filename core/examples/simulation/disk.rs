@@ -1,0 +1,109 @@
+//! A file for redb that loses its unsynced writes in a crash.
+
+use std::io;
+use std::ops::Range;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use redb::{Database, StorageBackend};
+
+use super::Result;
+
+const POWER_FAILURE: &str = "simulated power failure";
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Disk(Arc<Mutex<Content>>);
+
+#[derive(Debug, Default)]
+struct Content {
+    written: Vec<u8>,
+    synced: Vec<u8>,
+    dirty: Vec<Range<usize>>,
+    syncs: u64,
+    fails_to_sync: bool,
+}
+
+impl Disk {
+    /// Opens a database on the synced bytes. An earlier database can no longer reach them.
+    pub(crate) fn boot(&mut self) -> Result<Database> {
+        let synced = self.content().synced.clone();
+        self.cut_power();
+        let content = Content {
+            written: synced.clone(),
+            synced,
+            ..Content::default()
+        };
+        *self = Self(Arc::new(Mutex::new(content)));
+        Ok(Database::builder().create_with_backend(self.clone())?)
+    }
+
+    /// Fails all further syncs, so that the node crashes in the middle of a turn. Call this before you drop a crashed node
+    /// too, because redb syncs when it closes.
+    pub(crate) fn cut_power(&self) {
+        self.content().fails_to_sync = true;
+    }
+
+    /// Number of syncs since the boot.
+    pub(crate) fn syncs(&self) -> u64 {
+        self.content().syncs
+    }
+
+    fn content(&self) -> MutexGuard<'_, Content> {
+        self.0.lock().expect("no panic under the lock")
+    }
+}
+
+/// Passes on all errors but those of [`Disk::cut_power`].
+pub(crate) fn ignore_power_failure(result: Result<()>) -> Result<()> {
+    match result {
+        Err(error) if error.to_string().contains(POWER_FAILURE) => Ok(()),
+        other => other,
+    }
+}
+
+impl StorageBackend for Disk {
+    fn len(&self) -> io::Result<u64> {
+        Ok(self.content().written.len() as u64)
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        let content = self.content();
+        let bytes = content
+            .written
+            .get(offset as usize..offset as usize + out.len());
+        out.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
+        Ok(())
+    }
+
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        let mut content = self.content();
+        let added = content.written.len()..len as usize;
+        content.written.resize(len as usize, 0);
+        content.dirty.push(added);
+        Ok(())
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        let mut content = self.content();
+        let range = offset as usize..offset as usize + data.len();
+        content.written[range.clone()].copy_from_slice(data);
+        content.dirty.push(range);
+        Ok(())
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        let content = &mut *self.content();
+        if content.fails_to_sync {
+            return Err(io::Error::other(POWER_FAILURE));
+        }
+        let len = content.written.len();
+        content.synced.resize(len, 0);
+        for range in content.dirty.drain(..) {
+            let range = range.start..range.end.min(len);
+            if !range.is_empty() {
+                content.synced[range.clone()].copy_from_slice(&content.written[range]);
+            }
+        }
+        content.syncs += 1;
+        Ok(())
+    }
+}

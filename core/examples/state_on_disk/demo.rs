@@ -1,0 +1,93 @@
+//! Three nodes import the same rows into temporary files. A fourth node joins under writes.
+
+use std::path::Path;
+
+use raftbare::NodeId;
+use raftbare::replica::{Replica, ReplicaOptions, Snapshot};
+use redb::Database;
+
+use super::log::Log;
+use super::recipe::{self, Server};
+use super::state::{State, append};
+use crate::simulation::Result;
+use crate::simulation::cluster::{Cluster, VOTERS};
+
+pub(super) const NEW_NODE: NodeId = NodeId::new(4);
+pub(super) const ROWS: u64 = 2_000;
+pub(super) const ROW_BYTES: usize = 3_900;
+
+/// Compacts so often that a small state behaves like a large one.
+pub(super) fn options() -> ReplicaOptions {
+    let mut options = recipe::options();
+    options.snapshot_after = 10;
+    options.keep_bytes = 0;
+    options.max_snapshot_bytes_in_flight = 128 << 10;
+    options
+}
+
+pub(super) fn start(id: NodeId, log: Database, state: Database, rows: u64) -> Result<Server> {
+    let state = State::new(state)?;
+    if VOTERS.contains(&id) {
+        state.import((0..rows).map(|key| append(key, &[key as u8; ROW_BYTES])))?;
+    }
+    Server::open(id, options(), &VOTERS, Log::new(log)?, state)
+}
+
+fn start_in(directory: &Path, id: NodeId) -> Result<Server> {
+    let open = |name| {
+        let path = directory.join(format!("{name}-{id}.redb"));
+        Database::builder().set_cache_size(128 << 10).create(path)
+    };
+    start(id, open("log")?, open("state")?, ROWS)
+}
+
+pub(super) fn leader(cluster: &mut Cluster<Server>) -> Option<&mut Replica<Vec<u8>>> {
+    let mut replicas = cluster.nodes.values_mut().map(|it| &mut it.replica);
+    replicas.find(|it| it.node().role().is_leader())
+}
+
+pub(super) fn has_joined(cluster: &mut Cluster<Server>) -> bool {
+    let config = cluster.node(NEW_NODE).replica.node().config();
+    config.voters.contains(&NEW_NODE)
+}
+
+pub(crate) fn run() -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    let mut cluster = Cluster::new(1, |id| start_in(directory.path(), id))?;
+    println!("Three nodes begin with {ROWS} rows of {ROW_BYTES} bytes.");
+    cluster.run_until(|it| leader(it).is_some())?;
+    let id = leader(&mut cluster).ok_or("no leader")?.node().id();
+    let mut writes = 0;
+    let mut write = |cluster: &mut Cluster<Server>| {
+        if cluster.now.is_multiple_of(40) {
+            let proposal = cluster.node(id).replica.propose(append(ROWS, b"x"));
+            proposal.expect("the leader accepts writes throughout");
+            writes += 1;
+        }
+    };
+
+    cluster.run_with(1_000, &mut write)?;
+    let replica = &mut cluster.node(id).replica;
+    assert!(replica.snapshot().is_some_and(Snapshot::is_marker));
+    let index = replica.node().log_start().index;
+    println!("The leader has compacted its log up to index {index}, without a copy of the state.");
+
+    replica.add_member(NEW_NODE)?;
+    cluster
+        .nodes
+        .insert(NEW_NODE, start_in(directory.path(), NEW_NODE)?);
+    let ms = cluster.run_until(|it| {
+        write(it);
+        has_joined(it)
+    })?;
+    println!("Node {NEW_NODE} gets a copy under writes, and is a voter after {ms} ms.");
+
+    cluster.run(200)?;
+    let state = &cluster.node(NEW_NODE).state;
+    for key in 0..ROWS {
+        assert_eq!(state.get(key)?, [key as u8; ROW_BYTES]);
+    }
+    assert_eq!(state.get(ROWS)?.len(), writes);
+    println!("It has all imported rows, and all {writes} writes.");
+    Ok(())
+}

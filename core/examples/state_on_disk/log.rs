@@ -1,0 +1,128 @@
+//! The Raft log and the bytes of snapshots, in one redb database. Every write is synced.
+
+use std::io::{self, BufRead, BufReader, Read};
+
+use raftbare::LogIndex;
+use raftbare::replica::{Batch, Change, ChunkToSend, Snapshot, Stored};
+use redb::{Database, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition};
+
+use crate::simulation::Result;
+
+const RECORDS: TableDefinition<u64, &[u8]> = TableDefinition::new("records");
+/// The blocks of snapshots, by log index and offset. So a partial snapshot never touches the current one.
+const BLOCKS: TableDefinition<(u64, u64), &[u8]> = TableDefinition::new("blocks");
+/// With its key, a block fits a page of 16 KiB.
+const BLOCK_BYTES: usize = 16_000;
+const PRUNE_STEP_BLOCKS: usize = 64;
+
+pub(crate) struct Log(Database);
+
+impl Log {
+    pub(crate) fn new(database: Database) -> Result<Self> {
+        let transaction = database.begin_write()?;
+        transaction.open_table(RECORDS)?;
+        transaction.open_table(BLOCKS)?;
+        transaction.commit()?;
+        Ok(Self(database))
+    }
+
+    pub(crate) fn load(&self) -> Result<Stored<Vec<u8>>> {
+        let mut stored = Stored::default();
+        for row in self.0.begin_read()?.open_table(RECORDS)?.iter()? {
+            let (key, value) = row?;
+            stored.load(key.value(), value.value())?;
+        }
+        Ok(stored)
+    }
+
+    pub(crate) fn save(&self, batch: &Batch<Vec<u8>>) -> Result<()> {
+        if let Some(chunk) = batch.chunk() {
+            let index = chunk.snapshot().position().index;
+            self.write_snapshot(index, chunk.offset(), chunk.bytes())?;
+        }
+        if batch.changes().next().is_none() {
+            return Ok(());
+        }
+        let transaction = self.0.begin_write()?;
+        let mut records = transaction.open_table(RECORDS)?;
+        for change in batch.changes() {
+            match change {
+                Change::Remove(keys) => records.retain_in(keys, |_, _| false)?,
+                Change::Put(key, value) => {
+                    let mut bytes = Vec::new();
+                    value.encode(&mut bytes)?;
+                    records.insert(key, bytes.as_slice())?;
+                }
+            }
+        }
+        drop(records);
+        Ok(transaction.commit()?)
+    }
+
+    /// Appends to the snapshot at this index. Offset 0 discards an earlier attempt.
+    pub(crate) fn write_snapshot(&self, index: LogIndex, offset: u64, bytes: &[u8]) -> Result<()> {
+        let index = index.get();
+        let transaction = self.0.begin_write()?;
+        let mut blocks = transaction.open_table(BLOCKS)?;
+        blocks.retain_in((index, offset)..=(index, u64::MAX), |_, _| false)?;
+        let offsets = (offset..).step_by(BLOCK_BYTES);
+        for (offset, block) in offsets.zip(bytes.chunks(BLOCK_BYTES)) {
+            blocks.insert((index, offset), block)?;
+        }
+        drop(blocks);
+        Ok(transaction.commit()?)
+    }
+
+    pub(crate) fn read_snapshot(&self, snapshot: &Snapshot, offset: u64) -> Result<impl BufRead> {
+        let reader = BlockReader {
+            blocks: self.0.begin_read()?.open_table(BLOCKS)?,
+            index: snapshot.position().index.get(),
+            offset,
+        };
+        Ok(BufReader::new(reader.take(snapshot.len() - offset)))
+    }
+
+    pub(crate) fn read_chunk(&self, chunk: &ChunkToSend) -> Result<Vec<u8>> {
+        let mut bytes = vec![0; chunk.len()];
+        let mut reader = self.read_snapshot(chunk.snapshot(), chunk.offset())?;
+        reader.read_exact(&mut bytes)?;
+        Ok(bytes)
+    }
+
+    /// Deletes a few blocks of snapshots that are older than the stored one. Deleting all at once would stall a leader.
+    pub(crate) fn prune_before(&self, current: &Snapshot) -> Result<()> {
+        let older = ..(current.position().index.get(), 0);
+        let blocks = self.0.begin_read()?.open_table(BLOCKS)?;
+        let Some(last) = blocks.range(older)?.take(PRUNE_STEP_BLOCKS).last() else {
+            return Ok(());
+        };
+        let (key, _) = last?;
+        let transaction = self.0.begin_write()?;
+        transaction
+            .open_table(BLOCKS)?
+            .retain_in(..=key.value(), |_, _| false)?;
+        Ok(transaction.commit()?)
+    }
+}
+
+struct BlockReader {
+    blocks: ReadOnlyTable<(u64, u64), &'static [u8]>,
+    index: u64,
+    offset: u64,
+}
+
+impl Read for BlockReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let Self { index, offset, .. } = *self;
+        let missing = || io::Error::other(format!("snapshot {index} lacks byte {offset}"));
+        let blocks = self.blocks.range((index, 0)..=(index, offset));
+        let last = blocks.and_then(|mut it| it.next_back().transpose());
+        let (key, block) = last.map_err(io::Error::other)?.ok_or_else(missing)?;
+        let (_, start) = key.value();
+        let rest = block.value().get((offset - start) as usize..);
+        let mut rest = rest.filter(|it| !it.is_empty()).ok_or_else(missing)?;
+        let len = rest.read(buffer)?;
+        self.offset += len as u64;
+        Ok(len)
+    }
+}

@@ -1,0 +1,157 @@
+//! A node joins while disks lose their unsynced writes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::BufRead;
+
+use raftbare::NodeId;
+
+use super::demo::{self, NEW_NODE, ROW_BYTES, ROWS, has_joined, leader};
+use super::recipe::Server;
+use super::state::append;
+use crate::seeds;
+use crate::simulation::Result;
+use crate::simulation::cluster::{Cluster, Faults, VOTERS};
+use crate::simulation::disk::{Disk, ignore_power_failure};
+
+#[derive(Default)]
+struct Disks {
+    log: Disk,
+    state: Disk,
+}
+
+impl Disks {
+    fn boot(&mut self, id: NodeId, rows: u64) -> Result<Server> {
+        demo::start(id, self.log.boot()?, self.state.boot()?, rows)
+    }
+}
+
+#[test]
+fn the_four_nodes_of_the_demo_need_less_memory_than_one_state() {
+    let peak = allocation_counter::measure(|| demo::run().unwrap()).bytes_max;
+    println!("at most {peak} bytes on the heap");
+    assert!(peak < ROWS * ROW_BYTES as u64);
+}
+
+#[test]
+fn each_acknowledged_write_is_applied_once_despite_power_failures() -> Result<()> {
+    // Enough for a copy of several steps. The writes go to the row after these, which is copied last.
+    let rows = 50;
+    for seed in seeds(3) {
+        let mut disks = BTreeMap::<NodeId, Disks>::new();
+        let mut boot = |id| disks.entry(id).or_default().boot(id, rows);
+        let mut cluster = Cluster::new(seed, &mut boot)?;
+        cluster.nodes.insert(NEW_NODE, boot(NEW_NODE)?);
+        let mut proposed = BTreeMap::new();
+        let mut acknowledged = BTreeSet::new();
+        let mut client = |cluster: &mut Cluster<Server>| {
+            let tickets = cluster.nodes.values().flat_map(|it| &it.acknowledged);
+            acknowledged.extend(tickets.map(|ticket| proposed[ticket]));
+            let write = cluster.now.to_le_bytes();
+            if cluster.random.u8(0..4) == 0
+                && let Some(replica) = leader(cluster)
+            {
+                if !replica.node().config().voters.contains(&NEW_NODE) {
+                    let _ = replica.add_member(NEW_NODE);
+                }
+                if let Ok(ticket) = replica.propose(append(rows, &write)) {
+                    proposed.insert(ticket, write);
+                }
+            }
+        };
+        for _ in 0..15 {
+            cluster.randomize_faults();
+            let ms = cluster.random.u64(0..1_500);
+            cluster.run_with(ms, &mut client)?;
+            let id = cluster.random_node();
+            let disks = disks.entry(id).or_default();
+            // With a working log, the node runs on until it syncs its state.
+            disks.state.cut_power();
+            if cluster.random.bool() {
+                disks.log.cut_power();
+            }
+            ignore_power_failure(cluster.run_with(200, &mut client))?;
+            cluster.nodes.insert(id, disks.boot(id, rows)?);
+        }
+        cluster.faults = Faults::default();
+        cluster.run_with(2_000, &mut client)?;
+        cluster.run_until(|it| {
+            client(it);
+            has_joined(it)
+        })?;
+        cluster.run_until(|it| {
+            let last = leader(it).map(|it| it.node().log().last_position().index);
+            it.nodes
+                .values()
+                .all(|it| Some(it.replica.applied()) == last)
+        })?;
+
+        let row = cluster.node(NEW_NODE).state.get(rows)?;
+        let (writes, _) = row.as_chunks::<8>();
+        let distinct = BTreeSet::from_iter(writes.iter().copied());
+        assert_eq!(distinct.len(), writes.len(), "a write was applied twice");
+        assert!(acknowledged.is_subset(&distinct), "a write was lost");
+        assert!(acknowledged.len() > 20);
+        for server in cluster.nodes.values() {
+            assert_eq!(server.state.get(rows)?, row);
+            for key in 0..rows {
+                assert_eq!(server.state.get(key)?, [key as u8; ROW_BYTES]);
+            }
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_copy_takes_several_turns_and_is_deleted_after_the_next_compaction() -> Result<()> {
+    let mut cluster = joining(200)?;
+    let id = leader(&mut cluster).ok_or("no leader")?.node().id();
+    cluster.run_until(|it| it.node(id).replica.snapshot_progress(NEW_NODE).is_some())?;
+    let snapshot = |it: &mut Cluster<Server>| it.node(id).replica.snapshot().cloned().unwrap();
+    let ms = cluster.run_until(|it| !snapshot(it).is_marker())?;
+    assert!(ms >= 100, "{ms} ms");
+    let copy = snapshot(&mut cluster);
+    cluster.run_until(has_joined)?;
+    cluster.run_with(300, |it| _ = it.node(id).replica.propose(append(0, b"x")))?;
+    for server in cluster.nodes.values() {
+        assert!(server.log.read_snapshot(&copy, 0)?.fill_buf().is_err());
+    }
+    Ok(())
+}
+
+#[test]
+fn a_leader_that_is_replaced_during_its_copy_can_receive_a_snapshot() -> Result<()> {
+    let mut cluster = joining(200)?;
+    let old = leader(&mut cluster).ok_or("no leader")?.node().id();
+    cluster.run_until(|it| it.node(old).replica.snapshot_progress(NEW_NODE).is_some())?;
+    let new = VOTERS.into_iter().find(|&id| id != old).unwrap();
+    cluster.node(old).replica.transfer_leadership(new)?;
+    cluster.run_until(|it| it.node(new).replica.add_member(NEW_NODE).is_ok())?;
+    assert!(cluster.node(old).replica.snapshot().unwrap().is_marker());
+
+    // After so long a silence, the new leader keeps no entries for the old one.
+    cluster.faults = Faults::isolating(old);
+    cluster.run(6_000)?;
+    cluster.run_with(300, |it| {
+        _ = it.node(new).replica.propose(append(200, b"x"));
+    })?;
+    cluster.faults = Faults::default();
+    cluster.run_until(|it| it.node(old).state.get(200).unwrap().len() == 30)?;
+    Ok(())
+}
+
+#[test]
+fn an_empty_state_is_copied_too() -> Result<()> {
+    let mut cluster = joining(0)?;
+    cluster.run_until(has_joined)?;
+    assert!(cluster.node(NEW_NODE).state.get(0)?.is_empty());
+    Ok(())
+}
+
+/// Starts a cluster with so many rows, and begins to add a node.
+fn joining(rows: u64) -> Result<Cluster<Server>> {
+    let boot = |id| Disks::default().boot(id, rows);
+    let mut cluster = Cluster::new(0, boot)?;
+    cluster.nodes.insert(NEW_NODE, boot(NEW_NODE)?);
+    cluster.run_until(|it| leader(it).is_some_and(|it| it.add_member(NEW_NODE).is_ok()))?;
+    Ok(cluster)
+}
