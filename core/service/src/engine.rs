@@ -92,6 +92,7 @@ pub(crate) mod reports;
 mod requests;
 mod retry;
 mod rollback;
+mod submit;
 mod turn;
 mod versions;
 
@@ -309,54 +310,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .max(self.replicated().time_ms())
     }
 
-    /// Submits an encoded command. The engine forwards the command to the leader and retries, and the cluster applies
-    /// it at most once. The response is an [`Output::Answer`].
-    #[doc(alias("propose"))]
-    pub fn write(&mut self, command: Vec<u8>, now_ms: u64) -> Result<RequestId, Error> {
-        self.check_command(&command)?;
-        let version = self.version_for(&command);
-        self.requests
-            .write(command, version, now_ms, &mut self.random)
-    }
-
-    /// Like [`write`](Self::write), for a remote client that has its own session, and retries until it has the
-    /// response. The engine does not know of the client's earlier attempts, so a refusal says nothing about their outcome.
-    pub fn write_for_client(
-        &mut self,
-        write: ClientWrite,
-        now_ms: u64,
-    ) -> Result<RequestId, Error> {
-        self.check_command(&write.command)?;
-        let version = self.version_for(&write.command);
-        self.requests.write_for_client(write, version, now_ms)
-    }
-
-    /// Validates a command, so that the log gets no command that nodes cannot apply.
-    fn check_command(&self, command: &[u8]) -> Result<(), Error> {
-        self.check_version()?;
-        if command.len() > self.max_command {
-            return Err(Error::TooLong(self.max_command));
-        }
-        let checked = self.machine().check_raw(command);
-        checked.map_err(|_| Error::Unreadable)
-    }
-
-    /// Begins a linearizable read. When its [`Output::Answer`] is `Ok`, [`machine`](Self::machine) reflects every write
-    /// that completed before this call.
-    #[doc(alias("read_index", "linearizable_read"))]
-    pub fn read(&mut self, now_ms: u64) -> Result<RequestId, Error> {
-        self.check_version()?;
-        self.requests.read(now_ms)
-    }
-
-    /// Submits a membership change, on any node. An [`Output::Answer`] follows when the change is complete or refused,
-    /// or when no leader has responded for [`Options::timeout_ms`].
-    pub fn change_members(&mut self, change: Change, now_ms: u64) -> Result<RequestId, Error> {
-        let id = self.requests.next_id()?;
-        self.changes.begin(id, change, now_ms, self.timeout_ms);
-        Ok(id)
-    }
-
     /// Proposes to add or update a member in the [`Membership`], without retries. Returns whether the entry is in the
     /// log, which requires that this node is the leader.
     pub fn propose_member(&mut self, member: Member, now_ms: u64) -> bool {
@@ -367,17 +320,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Returns whether the next turn begins with a timeout.
     pub fn is_timer_due(&self, now_ms: u64) -> bool {
         self.driver.is_timer_due(now_ms)
-    }
-
-    /// Cancels the oldest request for this change, because its client is gone. The leader completes the steps that it
-    /// has begun.
-    pub fn cancel_change(&mut self, change: &Change) {
-        self.changes.cancel_change(change);
-    }
-
-    /// Returns the session ID and the sequence number of a pending write, which identify the write in the log.
-    pub fn session_and_seq(&self, id: RequestId) -> Option<(u64, u64)> {
-        self.requests.session_and_seq(id)
     }
 
     /// Reports that a job is complete. If that replaces a state, returns the unused state, because dropping it can be
