@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 use core::fmt;
 
+use postcard::ser_flavors::Flavor;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -34,14 +35,38 @@ pub fn decode<T: DeserializeOwned>(state: &[u8]) -> Option<T> {
 #[must_use]
 #[doc(alias("serialize"))]
 pub fn encode<T: Serialize + ?Sized>(state: &T) -> Option<Vec<u8>> {
-    postcard::to_extend(state, Vec::new()).ok()
+    postcard::serialize_with_flavor(state, Append(Vec::new())).ok()
 }
 
 /// Appends a value to `bytes`.
 pub(crate) fn write(value: &impl Serialize, bytes: &mut Vec<u8>) -> Result<(), FormatError> {
-    let start = core::mem::take(bytes);
-    *bytes = postcard::to_extend(value, start).map_err(|_| FormatError)?;
+    let start = Append(core::mem::take(bytes));
+    *bytes = postcard::serialize_with_flavor(value, start).map_err(|_| FormatError)?;
     Ok(())
+}
+
+/// Appends each slice with `memcpy`, whereas [`postcard::to_extend`] iterates over its bytes.
+struct Append(Vec<u8>);
+
+impl Flavor for Append {
+    type Output = Vec<u8>;
+
+    #[inline]
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+        // In the loop over a `Vec<u8>`, this takes fewer instructions than `push`.
+        self.0.extend([byte]);
+        Ok(())
+    }
+
+    #[inline]
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+        self.0.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn finalize(self) -> postcard::Result<Vec<u8>> {
+        Ok(self.0)
+    }
 }
 
 /// Serializes bytes with a single copy. The output is the same as if serde wrote each byte separately.
