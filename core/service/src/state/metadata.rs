@@ -16,7 +16,7 @@ mod rows;
 pub use rows::{MetadataRows, SessionRow};
 
 /// Part of each snapshot, so the order of the fields is a stored format.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize)]
 pub(super) struct Metadata {
     /// The membership comes first, so that it can be read from the beginning of a snapshot.
     pub(super) membership: Membership,
@@ -45,7 +45,7 @@ impl Metadata {
 
     /// Returns whether there are no members and no sessions.
     pub(super) fn is_empty(&self) -> bool {
-        self.membership.members().is_empty() && self.sessions.0.is_empty()
+        self.membership.members().is_empty() && self.sessions.all().is_empty()
     }
 
     /// Returns an error if this binary must not apply the entry. Runs before anything is modified.

@@ -44,8 +44,12 @@ impl Metadata {
                 answers,
             })
         };
-        let changed = self.sessions.0.iter().filter(|it| it.used_ms >= since_ms);
-        let used = self.sessions.0.iter().map(|it| it.used_ms);
+        let changed = self
+            .sessions
+            .all()
+            .iter()
+            .filter(|it| it.used_ms >= since_ms);
+        let used = self.sessions.all().iter().map(|it| it.used_ms);
         Ok(MetadataRows {
             roster: self.membership.clone(),
             decisions,
@@ -68,7 +72,7 @@ impl Metadata {
         rows.sessions.sort_unstable_by_key(|it| it.id);
         let sessions = rows.sessions.iter().map(session);
         Ok(Self {
-            sessions: Sessions(sessions.collect::<Result<_, _>>()?),
+            sessions: Sessions::new(sessions.collect::<Result<_, _>>()?),
             membership: rows.roster,
             time_ms,
             decisions,
