@@ -95,6 +95,9 @@ mod rollback;
 mod submit;
 mod turn;
 mod versions;
+mod write_index;
+mod write_origins;
+mod write_queue;
 
 #[doc(hidden)]
 pub use crate::check::{ADVICE, test_calendar};

@@ -134,6 +134,7 @@ impl<S: ReplicatedState> Applier<S> {
     }
 
     /// Returns the snapshot to load, only once.
+    #[inline]
     pub(super) fn begin_load(&mut self) -> Option<Snapshot> {
         let Loading::Wanted(snapshot) = &self.loading else {
             return None;
@@ -165,19 +166,25 @@ impl<S: ReplicatedState> Applier<S> {
         ticket: Option<Ticket>,
         emit: &mut impl FnMut(Event<'_, S, P>),
     ) {
-        self.tickets.extend(ticket);
+        if let Some(ticket) = ticket {
+            self.tickets.push_back(ticket);
+        }
         if !self.is_behind {
             self.apply(position, payload, emit);
         }
     }
 
     /// Applies up to `max` of the entries that the state has missed.
+    #[inline]
     pub(super) fn catch_up<P: Payload>(
         &mut self,
         replica: &Replica<P>,
         max: usize,
         emit: &mut impl FnMut(Event<'_, S, P>),
     ) {
+        if !self.is_behind && self.tickets.is_empty() {
+            return;
+        }
         // If the log starts after the state, the replica is about to request a snapshot load.
         let has_entries = self.last_applied >= replica.node().log().snapshot_position().index.get();
         for _ in 0..max {

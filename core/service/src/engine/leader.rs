@@ -1,6 +1,5 @@
 //! [`LeaderState`]: the leader's side of reads and writes. Proposes them, and remembers where their responses go.
 
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use raftbare::replica::{Payload, ReadTicket, Replica, Ticket};
@@ -8,15 +7,14 @@ use raftbare::{NodeId, Term};
 
 use super::requests::LeaderRequest;
 use super::retry::SMALL_COMMAND_BYTES;
+use super::write_index::WriteKey;
+use super::write_origins::WriteOrigins;
 use crate::state::entry::Entry;
 
 /// The requests that this node has accepted as the leader.
 #[derive(Debug)]
 pub(super) struct LeaderState {
-    /// The forwarded writes as (origin, session, sequence number), oldest first.
-    writes: VecDeque<(NodeId, u64, u64)>,
-    /// The limit for `writes`. The origin of an evicted write retries.
-    max_writes: usize,
+    pub(super) write_origins: WriteOrigins,
     /// The large writes that are in the log and not applied yet, each with its term, session and sequence number. Their
     /// retries are not proposed again.
     large_writes: Vec<(Ticket, (Term, u64, u64))>,
@@ -39,8 +37,7 @@ pub(super) struct ReadOrigin {
 impl LeaderState {
     pub(super) fn new(max_writes: usize) -> Self {
         Self {
-            writes: VecDeque::new(),
-            max_writes,
+            write_origins: WriteOrigins::new(max_writes),
             large_writes: Vec::new(),
             reads: Vec::new(),
             wake: None,
@@ -76,13 +73,8 @@ impl LeaderState {
                     true => self.propose_once(replica, &entry, date, session, seq),
                     false => entry.propose_at(date, replica).is_some(),
                 };
-                let origin = from.map(|from| (from, session, seq));
-                let origin = origin.filter(|it| is_accepted && !self.writes.contains(it));
-                if let Some(origin) = origin {
-                    self.writes.push_back(origin);
-                    if self.writes.len() > self.max_writes {
-                        self.writes.pop_front();
-                    }
+                if is_accepted && let Some(from) = from {
+                    self.write_origins.insert(WriteKey { session, seq }, from);
                 }
                 is_accepted
             }
@@ -132,15 +124,6 @@ impl LeaderState {
         }
     }
 
-    /// Returns the node that has forwarded this write, and forgets the write.
-    pub(super) fn take_write_origin(&mut self, session: u64, seq: u64) -> Option<NodeId> {
-        let position = self
-            .writes
-            .iter()
-            .position(|it| (it.1, it.2) == (session, seq))?;
-        self.writes.remove(position).map(|(from, ..)| from)
-    }
-
     /// Returns the origin of this read, and forgets the read.
     pub(super) fn take_read_origin(&mut self, ticket: ReadTicket) -> Option<ReadOrigin> {
         let position = self.reads.iter().position(|it| it.0 == ticket)?;
@@ -149,7 +132,9 @@ impl LeaderState {
 
     /// Forgets a proposal that was applied or rejected, or whose outcome is unknown.
     pub(super) fn on_proposal_done(&mut self, ticket: Ticket) {
-        self.large_writes.retain(|it| it.0 != ticket);
+        if let Some(position) = self.large_writes.iter().position(|it| it.0 == ticket) {
+            self.large_writes.remove(position);
+        }
         self.wake.take_if(|it| *it == ticket);
     }
 }

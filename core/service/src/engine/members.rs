@@ -97,13 +97,14 @@ impl PendingChanges {
     }
 
     /// Returns the changes that must be sent to the leader now.
+    #[inline]
     pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<(Option<RequestId>, Change)> {
-        let due = self.pending.iter_mut().filter(|it| it.send_at_ms <= now_ms);
-        let requests = due.map(|it| {
-            it.send_at_ms = now_ms.saturating_add(Self::POLL_MS);
-            (Some(it.id), it.change.clone())
-        });
-        requests.collect()
+        let mut due = Vec::new();
+        for pending in self.pending.iter_mut().filter(|it| it.send_at_ms <= now_ms) {
+            pending.send_at_ms = now_ms.saturating_add(Self::POLL_MS);
+            due.push((Some(pending.id), pending.change.clone()));
+        }
+        due
     }
 
     /// Handles the leader's response. Returns the result of the request if the change is complete or refused.
@@ -129,7 +130,11 @@ impl PendingChanges {
     }
 
     /// Fails the changes to which no leader has responded in time.
+    #[inline]
     pub(super) fn time_out(&mut self, now_ms: u64, responses: &mut Vec<Response>) {
+        if self.pending.is_empty() {
+            return;
+        }
         self.pending.retain(|it| {
             let keep = now_ms < it.deadline_ms;
             if !keep {
@@ -140,6 +145,7 @@ impl PendingChanges {
     }
 
     /// Returns the time of the next poll or timeout.
+    #[inline]
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
         let times = self.pending.iter().map(|it| match leader {
             Some(_) => it.send_at_ms.min(it.deadline_ms),

@@ -193,10 +193,13 @@ impl Reports {
     }
 
     /// Drops the reports that have expired or are not from members. Returns whether to poll now, and counts that poll.
+    #[inline]
     pub(crate) fn must_poll(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
         debug_assert!((self.rounds == 0) == (self.next_poll_ms == 0));
-        self.received
-            .retain(|it| now_ms < it.expires_ms && node.config().contains(it.sender));
+        if !self.received.is_empty() {
+            self.received
+                .retain(|it| now_ms < it.expires_ms && node.config().contains(it.sender));
+        }
         if !(is_needed || self.is_wanted) {
             self.restart_polling();
             return false;

@@ -8,6 +8,8 @@ use raftbare::{NodeId, Term};
 use super::Options;
 use super::error::{Error, RequestId, Response};
 use super::retry::{Probe, RETRY_MS, Retry, SMALL_COMMAND_BYTES, retry_at};
+use super::write_index::WriteKey;
+use super::write_queue::{Write, WriteQueue};
 use crate::random::Random;
 use crate::state::sessions::{FIRST_SEQ, SESSION_TTL_MS, Sessions};
 
@@ -32,8 +34,7 @@ pub(super) struct Requests {
     max_requests: usize,
     /// The term of the leader to which the requests were sent.
     term: Term,
-    /// The pending writes, in the order of submission, and therefore of their deadlines.
-    writes: VecDeque<Write>,
+    writes: WriteQueue,
     /// The reads that are not in a batch yet.
     new_reads: Vec<Read>,
     /// The read index request in flight. A read that arrives later must wait for the next batch.
@@ -42,23 +43,6 @@ pub(super) struct Requests {
     probe: Probe,
     /// The reads that have their read index, and wait for the state to apply the log up to that index.
     confirmed: VecDeque<(u64, Vec<Read>)>,
-}
-
-#[derive(Debug)]
-struct Write {
-    id: RequestId,
-    session: u64,
-    seq: u64,
-    /// The acknowledgement of a remote client. `None` for a write in this process's own session.
-    first_unacked: Option<u64>,
-    command: Vec<u8>,
-    /// The write is held back until the cluster has finalized this version. 0 once the write was sent.
-    version: u32,
-    /// When to send the write to the leader, for the first time or again.
-    retry: Retry,
-    /// How often the write was passed to a leader, which can be this node.
-    attempts: u8,
-    deadline_ms: u64,
 }
 
 /// A write of a remote client. Writes with the same session and sequence number are applied only once.
@@ -118,7 +102,7 @@ impl Requests {
             retry_ms: RETRY_MS,
             max_requests: options.max_requests,
             term: Term::ZERO,
-            writes: VecDeque::new(),
+            writes: WriteQueue::default(),
             new_reads: Vec::new(),
             read_batch: None,
             last_read_id: session >> 1,
@@ -138,7 +122,7 @@ impl Requests {
         // An idle session eventually expires, so a new session begins long before that.
         let idle_ms = now_ms.saturating_sub(self.used_ms);
         let is_idle = self.is_expired || idle_ms > SESSION_TTL_MS / 24;
-        if is_idle && self.first_own_write().is_none() && self.next_seq > FIRST_SEQ {
+        if is_idle && self.writes.first_own_seq().is_none() && self.next_seq > FIRST_SEQ {
             self.session = random.next();
             self.next_seq = FIRST_SEQ;
             self.is_open = false;
@@ -146,10 +130,12 @@ impl Requests {
             self.is_expired = false;
         }
         self.used_ms = now_ms;
-        self.writes.push_back(Write {
+        self.writes.push(Write {
             id,
-            session: self.session,
-            seq: self.next_seq,
+            key: WriteKey {
+                session: self.session,
+                seq: self.next_seq,
+            },
             first_unacked: None,
             command,
             version,
@@ -179,10 +165,12 @@ impl Requests {
         now_ms: u64,
     ) -> Result<RequestId, Error> {
         let id = self.next_id()?;
-        self.writes.push_back(Write {
+        self.writes.push(Write {
             id,
-            session: write.session,
-            seq: write.number,
+            key: WriteKey {
+                session: write.session,
+                seq: write.number,
+            },
             first_unacked: Some(write.open_from),
             command: write.command,
             version,
@@ -191,12 +179,6 @@ impl Requests {
             deadline_ms: now_ms.saturating_add(self.timeout_ms),
         });
         Ok(id)
-    }
-
-    /// Returns the sequence number of the first pending write in this process's own session.
-    fn first_own_write(&self) -> Option<u64> {
-        let own = self.writes.iter().find(|it| it.first_unacked.is_none());
-        own.map(|it| it.seq)
     }
 
     pub(super) fn read(&mut self, now_ms: u64) -> Result<RequestId, Error> {
@@ -224,6 +206,16 @@ impl Requests {
             .saturating_add(confirmed)
     }
 
+    pub(super) fn has_writes(&self) -> bool {
+        self.writes.first().is_some()
+    }
+
+    /// Returns `false` if [`send_due`](Self::send_due) would do nothing.
+    #[inline]
+    pub(super) fn may_send(&self, term: Term, now_ms: u64) -> bool {
+        self.term != term || !self.new_reads.is_empty() || self.next_send_ms() <= now_ms
+    }
+
     /// Passes each request that is due to `send`, which returns whether the request was sent or accepted.
     pub(super) fn send_due(
         &mut self,
@@ -237,7 +229,7 @@ impl Requests {
             // The log of the former leader can end at an index that is never reached.
             self.probe = Probe::default();
             self.read_batch.take_if(|it| it.read_id & Probe::MARK != 0);
-            self.writes.iter_mut().for_each(|it| it.retry = Retry::NOW);
+            self.writes.reset_retries();
             self.read_batch
                 .iter_mut()
                 .for_each(|it| it.send_at_ms = now_ms);
@@ -267,29 +259,27 @@ impl Requests {
         send: &mut impl FnMut(LeaderRequest<'_>) -> bool,
     ) -> bool {
         let first_unacked = match self.is_open {
-            true => self.first_own_write().unwrap_or(self.next_seq),
+            true => self.writes.first_own_seq().unwrap_or(self.next_seq),
             false => FIRST_SEQ,
         };
-        let lengths = self.writes.iter().map(|it| it.command.len());
-        let may_be_slow =
-            !is_leader && lengths.fold(0, usize::saturating_add) > SMALL_COMMAND_BYTES;
+        let may_be_slow = !is_leader && self.writes.bytes() > SMALL_COMMAND_BYTES;
         let is_behind = applied < self.probe.index;
         let mut needs_probe = false;
-        for write in self.writes.iter_mut().filter(|it| it.retry.at_ms <= now_ms) {
+        self.writes.for_each_due(now_ms, |write| {
             if may_be_slow && write.retry.is_in_doubt(self.probe, applied) {
                 needs_probe = !is_behind;
                 write.retry.at_ms = retry_at(now_ms, self.retry_ms, false);
-                continue;
+                return;
             }
             if write.version > version {
                 write.retry.at_ms = retry_at(now_ms, self.retry_ms, false);
-                continue;
+                return;
             }
             // The write can be in the log from now on, so it must no longer be rejected.
             write.version = 0;
             let is_sent = send(LeaderRequest::Write {
-                session: write.session,
-                seq: write.seq,
+                session: write.key.session,
+                seq: write.key.seq,
                 first_unacked: write.first_unacked.unwrap_or(first_unacked),
                 command: &write.command,
             });
@@ -301,7 +291,7 @@ impl Requests {
                     first_probe: self.last_read_id.wrapping_add(1) | Probe::MARK,
                 },
             };
-        }
+        });
         needs_probe
     }
 
@@ -336,7 +326,7 @@ impl Requests {
         responses: &mut Vec<Response>,
     ) {
         while let Some(write) = self.take_write(session, seq) {
-            let is_own = write.first_unacked.is_none();
+            let is_own = write.is_own();
             self.is_open |= is_own && response.is_some();
             let has_lost_session = is_own && response.is_none();
             let response = response.map(<[u8]>::to_vec).ok_or(match is_own {
@@ -358,7 +348,7 @@ impl Requests {
     /// write is pending, so writes that overlap would otherwise keep the lost session for ever.
     fn abandon_session(&mut self, responses: &mut Vec<Response>) {
         self.is_expired = true;
-        while let Some(seq) = self.first_own_write()
+        while let Some(seq) = self.writes.first_own_seq()
             && let Some(id) = self.remove_write(self.session, seq)
         {
             responses.push((id, Err(Error::TimedOut)));
@@ -367,9 +357,8 @@ impl Requests {
 
     /// Fails the writes that need a higher version than `version`.
     pub(super) fn reject_above(&mut self, version: u32, responses: &mut Vec<Response>) {
-        while let Some(position) = self.writes.iter().position(|it| it.version > version) {
-            let write = self.writes.remove(position);
-            responses.extend(write.map(|it| (it.id, Err(Error::NeedsVersion(it.version)))));
+        while let Some(write) = self.writes.take_first(|it| it.version > version) {
+            responses.push((write.id, Err(Error::NeedsVersion(write.version))));
         }
     }
 
@@ -390,10 +379,7 @@ impl Requests {
     }
 
     fn take_write(&mut self, session: u64, seq: u64) -> Option<Write> {
-        // Responses usually arrive in order, so the search is short.
-        let mut writes = self.writes.iter();
-        let position = writes.position(|it| it.seq == seq && it.session == session)?;
-        self.writes.remove(position)
+        self.writes.take(WriteKey { session, seq }, self.session)
     }
 
     /// Handles the leader's response to a read index request or a probe.
@@ -407,7 +393,17 @@ impl Requests {
     }
 
     /// Completes the reads whose read index is applied, and fails the requests that have timed out.
+    #[inline]
     pub(super) fn finish_due(&mut self, applied: u64, now_ms: u64, responses: &mut Vec<Response>) {
+        if !self.confirmed.is_empty() {
+            self.finish_reads(applied, responses);
+        }
+        if self.first_timeout() <= now_ms {
+            self.time_out(now_ms, responses);
+        }
+    }
+
+    fn finish_reads(&mut self, applied: u64, responses: &mut Vec<Response>) {
         self.confirmed.retain(|(index, reads)| {
             let is_ready = *index <= applied;
             if is_ready {
@@ -415,17 +411,12 @@ impl Requests {
             }
             !is_ready
         });
-        if now_ms < self.first_timeout() {
-            return;
+    }
+
+    fn time_out(&mut self, now_ms: u64, responses: &mut Vec<Response>) {
+        while let Some(write) = self.writes.take_first(|it| it.deadline_ms <= now_ms) {
+            responses.push((write.id, Err(Error::TimedOut)));
         }
-        let mut keep = |id, deadline_ms| {
-            let keep = now_ms < deadline_ms;
-            if !keep {
-                responses.push((id, Err(Error::TimedOut)));
-            }
-            keep
-        };
-        self.writes.retain(|it| keep(it.id, it.deadline_ms));
         for reads in self
             .confirmed
             .iter_mut()
@@ -433,23 +424,34 @@ impl Requests {
             .chain(self.read_batch.iter_mut().map(|it| &mut it.reads))
             .chain([&mut self.new_reads])
         {
-            reads.retain(|it| keep(it.id, it.deadline_ms));
+            reads.retain(|it| {
+                let keep = now_ms < it.deadline_ms;
+                if !keep {
+                    responses.push((it.id, Err(Error::TimedOut)));
+                }
+                keep
+            });
         }
     }
 
     /// Returns the earliest request deadline. Each list is sorted by deadline.
+    #[inline]
     fn first_timeout(&self) -> u64 {
-        let write = self.writes.front().map(|it| it.deadline_ms);
-        let batch = self.read_batch.as_ref().map(|it| &it.reads);
-        let confirmed = self.confirmed.iter().map(|(_, reads)| reads);
-        let reads = confirmed.chain(batch).chain([&self.new_reads]);
-        let first_reads = reads.filter_map(|it| Some(it.first()?.deadline_ms));
-        first_reads.chain(write).min().unwrap_or(u64::MAX)
+        let first = |reads: &[Read]| reads.first().map_or(u64::MAX, |it| it.deadline_ms);
+        let write_ms = self.writes.first().map_or(u64::MAX, |it| it.deadline_ms);
+        let mut timeout_ms = write_ms.min(first(&self.new_reads));
+        if let Some(batch) = &self.read_batch {
+            timeout_ms = timeout_ms.min(first(&batch.reads));
+        }
+        for (_, reads) in &self.confirmed {
+            timeout_ms = timeout_ms.min(first(reads));
+        }
+        timeout_ms
     }
 
     pub(super) fn session_and_seq(&self, id: RequestId) -> Option<(u64, u64)> {
-        let write = self.writes.iter().find(|it| it.id == id)?;
-        Some((write.session, write.seq))
+        let write = self.writes.get(id)?;
+        Some((write.key.session, write.key.seq))
     }
 
     /// Returns whether a new read batch can be sent now.
@@ -458,14 +460,16 @@ impl Requests {
     }
 
     /// Returns the time of the next send or timeout.
+    #[inline]
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
-        let read_batch = self.read_batch.iter().map(|it| it.send_at_ms);
-        let sends = self
-            .writes
-            .iter()
-            .map(|it| it.retry.at_ms)
-            .chain(read_batch);
-        let first_send = sends.filter(|_| leader.is_some()).min().unwrap_or(u64::MAX);
-        first_send.min(self.first_timeout())
+        let send_ms = leader.map_or(u64::MAX, |_| self.next_send_ms());
+        send_ms.min(self.first_timeout())
+    }
+
+    #[inline]
+    fn next_send_ms(&self) -> u64 {
+        let batch = self.read_batch.as_ref();
+        let batch_ms = batch.map_or(u64::MAX, |it| it.send_at_ms);
+        batch_ms.min(self.writes.next_retry_ms())
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! [`Engine::outputs_with`] has the steps in order, with the reasons for that order. Inputs and steps only queue their frames
 //! and responses, and the end of the turn emits them. So both queues are empty after a turn, unless the node had already stopped.
+//!
+//! Most steps have nothing to do in most turns. They test for that first, because even an empty `drain` or `retain` has a cost.
 
 use alloc::vec::Vec;
 
@@ -14,6 +16,7 @@ use super::frame::{Frame, Packet};
 use super::members::{Change, NodeInfo, Progress, half_removed};
 use super::requests::LeaderRequest;
 use super::retry::Probe;
+use super::write_index::WriteKey;
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
 use crate::raw::RawMachine;
@@ -135,15 +138,21 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .finish_due(applied, now_ms, &mut self.responses);
         self.changes.time_out(now_ms, &mut self.responses);
 
+        if !(self.frames.is_empty() && self.responses.is_empty()) {
+            self.emit_queued(&mut emit);
+        }
+        // The successor's vote request can be the next input. The diagnostics would then see no transfer.
+        self.was_transferring = self.replica().node().transfer_target().is_some();
+        result
+    }
+
+    fn emit_queued(&mut self, emit: &mut impl FnMut(Output<'_, P>)) {
         for (to, bytes) in self.frames.drain(..) {
             emit(Output::Send(to, Packet::Frame(bytes)));
         }
         for (id, response) in self.responses.drain(..) {
             emit(Output::Answer(id, response));
         }
-        // The successor's vote request can be the next input. The diagnostics would then see no transfer.
-        self.was_transferring = self.replica().node().transfer_target().is_some();
-        result
     }
 
     /// Sends this node's reads and writes to the leader, or accepts them if this node is the leader.
@@ -153,6 +162,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let Some(leader) = node.leader_id() else {
             return;
         };
+        if !self.requests.may_send(term, now_ms) {
+            return;
+        }
         let is_leader = leader == node.id();
         let time_ms = self.time_ms(now_ms);
         let date = self.date(time_ms);
@@ -232,6 +244,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         {
             due.push((None, Change::Remove(gone)));
         }
+        if due.is_empty() {
+            return;
+        }
         for (request, change) in due {
             if leader != id {
                 let frame = Frame::Change {
@@ -270,6 +285,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         // The closure cannot borrow the whole engine, so it collects the reads and writes that need a response.
         let mut reads = Vec::new();
         let mut writes = Vec::new();
+        let awaits_writes =
+            self.requests.has_writes() || !self.leader_state.write_origins.is_empty();
         let leader_state = &mut self.leader_state;
         let change_executor = &mut self.change_executor;
         let clock = &mut self.clock;
@@ -281,7 +298,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 outcome,
                 state,
             } => {
-                writes.extend(outcome);
+                if awaits_writes && let Some(written) = outcome {
+                    writes.push(written);
+                }
                 if let Some(ticket) = ticket {
                     leader_state.on_proposal_done(ticket);
                 }
@@ -307,7 +326,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             // The origin of the read retries.
             Event::ReadLost(ticket) => drop(leader_state.take_read_origin(ticket)),
         });
-        writes.into_iter().for_each(|it| self.respond(it));
+        if writes.is_empty() && reads.is_empty() {
+            return result;
+        }
+        for written in writes {
+            self.respond(written);
+        }
         for origin in reads {
             let read_id = origin.read_id;
             let is_probe = read_id & Probe::MARK != 0;
@@ -339,9 +363,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             answer: response,
             is_skipped,
         } = written;
+        let origin = self
+            .leader_state
+            .write_origins
+            .take(WriteKey { session, seq });
         if is_skipped {
             // A forwarding node learns of the skip from its own log.
-            self.leader_state.take_write_origin(session, seq);
             // The retries of a remote client are several requests for one write.
             while let Some(id) = self.requests.remove_write(session, seq) {
                 self.responses.push((id, Err(Error::Skipped)));
@@ -358,7 +385,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             self.requests
                 .on_write_result(session, seq, response, &mut self.responses);
         }
-        let origin = self.leader_state.take_write_origin(session, seq);
         if let Some(from) = origin.filter(|_| !self.leader_state.withholds_results) {
             let frame = Frame::WriteResult {
                 session,
