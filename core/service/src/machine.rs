@@ -47,6 +47,10 @@ pub struct Context {
 #[doc(alias("FSM"))]
 pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// A request to change the state.
+    ///
+    /// Mark a `Vec<u8>` field with `#[serde(with = "serde_bytes")]`: otherwise serde handles each byte separately, and a
+    /// write of 10 KiB takes about 25 times as many instructions. The encoding of a `Vec<u8>` stays the same, so you can mark
+    /// an existing field without a new [`VERSION`](Self::VERSION). Do not mark an existing `[u8; N]`, whose encoding would change.
     #[doc(alias("Request"))]
     type Command: Serialize + DeserializeOwned;
     /// The response that the sender of a command gets.
