@@ -54,7 +54,7 @@ pub struct Options {
     pub found: Vec<u64>,
     /// The node ID of a witness, and its serial device or address.
     pub witness: Option<(u64, String)>,
-    /// The number of commands after which the node takes a snapshot and compacts its log.
+    /// The maximum number of commands between two snapshots. The size of the log can make a snapshot due earlier.
     pub snapshot_after: u64,
     /// The storage format. An existing store is converted to it.
     pub form: Form,

@@ -192,7 +192,8 @@ pub(crate) struct ServeArgs {
     /// Listen on this address instead of this node's address in `--peers`
     #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
     pub(super) listen: Option<String>,
-    /// Take a snapshot and compact the log after this many commands, even if the log is still smaller than the state
+    /// Take a snapshot and compact the log after at most this many commands. A snapshot is also due after 16 to 320 MiB of
+    /// commands, depending on the size of the state, and a higher value does not postpone that
     #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
     pub(super) snapshot_after: u64,
     /// The storage format. An existing store is converted
