@@ -46,7 +46,7 @@ pub(crate) trait Backend<M>: DatabaseFrames<M, Payload> {
     fn resume_reads(&mut self, _engine: &Engine<M, Payload>) {}
 
     /// Starts a snapshot of the current state.
-    fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot);
+    fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot, disk: &Disk);
 
     /// Starts loading a state that contains all entries of the stored snapshot.
     fn load_snapshot(&mut self, engine: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk);

@@ -16,7 +16,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Instant;
 
-use disk::{Content, Event};
+use disk::{Content, Disk, Event};
+use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_kv::store::Form;
 use windows::{Window, windows};
@@ -105,6 +106,22 @@ fn no_crash_image_of_a_log_loses_what_was_acknowledged() {
 fn no_crash_image_of_a_redb_file_loses_what_was_acknowledged() {
     expect_no_loss("redb, alone", &work::alone(Form::Redb, 100), 5_000);
     expect_no_loss("redb, following", &work::following(Form::Redb, 150), 5_000);
+}
+
+/// An fsync of the log can wait for a whole fsync of the snapshot.
+#[test]
+fn a_large_snapshot_is_synced_in_steps() {
+    let disk = Disk::default();
+    let (mut store, _) = open(&disk, Form::Log, NodeId::new(1)).unwrap();
+    let mut file = store.create_own_snapshot().unwrap().unwrap();
+    disk.take_events();
+    for _ in 0..9 {
+        file.append(&vec![1; 1 << 20]).unwrap();
+    }
+    file.finish().unwrap();
+    let events = disk.take_events();
+    let steps = events.split(|it| matches!(it, Event::Sync(_)));
+    assert_eq!(Vec::from_iter(steps.map(<[_]>::len)), [4, 4, 1, 0]);
 }
 
 /// The test of the test: a store that promises before it syncs is caught.

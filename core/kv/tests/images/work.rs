@@ -117,6 +117,8 @@ struct Past {
     contents: Vec<Promise>,
     /// The rows that the store must have.
     rows: BTreeMap<u64, Vec<u8>>,
+    /// The number of own snapshots that were begun.
+    snapshots: u64,
 }
 
 /// A replica with a store whose disk keeps a journal.
@@ -229,9 +231,25 @@ impl Worker {
         self.state.save(&mut bytes).unwrap();
         taken.write(&bytes);
         let (start, end) = bytes.split_at(bytes.len() / 2);
-        self.store.save_own_snapshot(0, start).unwrap();
-        let offset = start.len() as u64;
-        self.store.save_own_snapshot(offset, end).unwrap();
+        self.past.snapshots += 1;
+        // A state in memory goes straight into the store's file. The marker of a database goes in chunks.
+        let file = match self.past.snapshots % 3 {
+            0 => None,
+            _ => self.store.create_own_snapshot().unwrap(),
+        };
+        if let Some(mut file) = file {
+            file.append(start).unwrap();
+            if self.past.snapshots.is_multiple_of(4) {
+                self.store.discard_own_snapshot();
+                return self.replica.abandon_snapshot(taken);
+            }
+            file.append(end).unwrap();
+            file.finish().unwrap();
+        } else {
+            self.store.save_own_snapshot(0, start).unwrap();
+            let offset = start.len() as u64;
+            self.store.save_own_snapshot(offset, end).unwrap();
+        }
         self.replica.finish_snapshot(taken);
     }
 

@@ -13,6 +13,8 @@ mod fencing;
 #[cfg(unix)]
 mod harness;
 mod nodes;
+#[cfg(target_os = "linux")]
+mod snapshots;
 #[cfg(unix)]
 mod strangers;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -226,7 +226,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         self.copy.read(engine, then);
     }
 
-    fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot) {
+    fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot, disk: &Disk) {
         let max_bytes = max_log_bytes(engine.replica());
         self.retention
             .before_snapshot(engine.replica_mut(), max_bytes);
@@ -237,7 +237,11 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
                 version,
             }))
         };
-        self.copy.save(engine, false, then);
+        let (sender, file) = channel();
+        disk.begin(Task::CreateSnapshot(sender));
+        let temporary = self.copy.new_spool();
+        let spool = move || Some(file.recv().ok()?.map_or(temporary, Spool::in_store));
+        self.copy.save(engine, false, spool, then);
     }
 
     fn load_snapshot(&mut self, _: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk) {
@@ -257,7 +261,9 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
                 .send(spool.map(|it| Exported::Snapshot(end, it)));
             with_engine::<M>(move |engine| engine.on_state_encoded(version))
         };
-        self.copy.save(engine, is_for_new_cluster, then);
+        let spool = self.copy.new_spool();
+        self.copy
+            .save(engine, is_for_new_cluster, || Some(spool), then);
     }
 
     fn add_problems(&self, engine: &Engine<M, Payload>, problems: &mut Vec<Problem>) {

@@ -80,7 +80,7 @@ pub mod signals {
 pub mod store {
     pub use crate::storage::log::{
         Cause, Directory as Folder, DiskDirectory as DiskFolder, LogStore, Owner, Payload,
-        ReadSnapshot, Sizes, Store, StoreError, StoreFile, new_identity,
+        ReadSnapshot, Sizes, SnapshotFile, Store, StoreError, StoreFile, new_identity,
     };
 }
 

@@ -19,7 +19,8 @@ impl<M: StateMachine + Send> Node<M> {
                 Job::SendChunk(..) if self.control.consistency_check_mut().withhold_snapshot() => {}
                 Job::SendChunk(to, chunk) => self.disk.begin(Task::SendChunk(to, chunk)),
                 Job::SaveCopy(new) | Job::Save(new, _) => {
-                    self.backend.save_snapshot(&mut self.engine, new);
+                    self.backend
+                        .save_snapshot(&mut self.engine, new, &self.disk);
                 }
                 Job::Load(snapshot) => {
                     self.backend
@@ -41,6 +42,7 @@ impl<M: StateMachine + Send> Node<M> {
             Ok(spool) => spool,
             // The backend reports the defect, and holds further snapshots.
             Err(error) if error.kind() == ErrorKind::InvalidData => {
+                self.disk.begin(Task::DiscardSnapshot);
                 self.engine.reject_snapshot(new);
                 return Ok(());
             }
@@ -49,6 +51,9 @@ impl<M: StateMachine + Send> Node<M> {
         if self.engine.accept_snapshot(version) {
             self.disk.begin(Task::Save(new, spool));
         } else {
+            // The last close of a removed file frees its blocks, which is too slow for this thread.
+            drop(spool);
+            self.disk.begin(Task::DiscardSnapshot);
             self.engine.finish(Done::NotSaved(new));
         }
         Ok(())

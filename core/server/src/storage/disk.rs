@@ -14,7 +14,7 @@ use raftbare_service::driver::Done;
 use tracing::info;
 
 pub use super::log::Payload;
-use super::log::{Store, StoreError};
+use super::log::{SnapshotFile, Store, StoreError};
 use super::markers;
 use super::spool::Spool;
 use crate::net::links::Links;
@@ -28,7 +28,7 @@ mod tests;
 
 pub use latency::StoreTimes;
 
-use background::Background;
+use background::{Background, log_saved};
 use send_snapshot::SnapshotSender;
 
 /// The message that is logged when a node loads a snapshot.
@@ -63,8 +63,12 @@ pub(crate) enum Task {
     Store(Batch<Payload>),
     /// Sends a chunk of the stored snapshot to a peer.
     SendChunk(NodeId, ChunkToSend),
-    /// Writes a new snapshot from the spool, in the background.
+    /// Sends the file for a new snapshot through the channel, or `None` if the store has no such files.
+    CreateSnapshot(Sender<Option<SnapshotFile>>),
+    /// Makes the new snapshot in the spool durable. A temporary spool is copied in the background.
     Save(NewSnapshot, Spool),
+    /// Removes the file of a new snapshot that will not be saved.
+    DiscardSnapshot,
     /// Reads the stored snapshot into the spool in the background, then sends the spool through the channel.
     Load(Snapshot, Spool, Sender<Spool>),
     /// Notes in this store whether the state is an unconfirmed copy.
@@ -164,14 +168,19 @@ impl Worker {
             let done = match task {
                 Ok(task) => self.execute(task),
                 Err(TryRecvError::Empty) => self.continue_background(),
-                Err(TryRecvError::Disconnected) => return,
+                Err(TryRecvError::Disconnected) => break,
             };
             match done {
                 Ok(None) => {}
                 Ok(Some(done)) => report(Ok(done)),
-                Err(error) => return report(Err(error)),
+                Err(error) => {
+                    report(Err(error));
+                    break;
+                }
             }
         }
+        // An unfinished snapshot can be what has filled the disk.
+        self.store.discard_own_snapshot();
     }
 
     fn execute(&mut self, task: Task) -> Result<Option<Durable>, StoreError> {
@@ -194,8 +203,26 @@ impl Worker {
                 self.sender.send(&*self.store, &self.links, to, &chunk)?;
                 None
             }
-            Task::Save(new, spool) => {
-                self.background.push_back(Background::Saving(new, spool, 0));
+            Task::CreateSnapshot(to) => {
+                let _ = to.send(self.store.create_own_snapshot()?);
+                None
+            }
+            Task::Save(mut new, spool) => {
+                let len = spool.len();
+                new.set_checksum(len, spool.checksum());
+                match spool.finish_in_store()? {
+                    Some(spool) => {
+                        self.background.push_back(Background::Saving(new, spool, 0));
+                        None
+                    }
+                    None => {
+                        log_saved(&new, len);
+                        Some(Durable::Snapshot(new))
+                    }
+                }
+            }
+            Task::DiscardSnapshot => {
+                self.store.discard_own_snapshot();
                 None
             }
             Task::Load(snapshot, spool, to) => {

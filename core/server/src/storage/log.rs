@@ -17,11 +17,13 @@ mod log_store;
 mod record;
 mod rows;
 mod segments;
+mod snapshot_file;
 
 pub use error::{Cause, StoreError};
 pub use files::{Directory, DiskDirectory, StoreFile};
 pub use log_store::LogStore;
 pub use segments::Sizes;
+pub use snapshot_file::SnapshotFile;
 
 /// An encoded command in the log. It is reference-counted, because several threads hold it.
 pub type Payload = Arc<[u8]>;
@@ -73,6 +75,15 @@ pub trait Store: fmt::Debug + Send {
     /// Stores a chunk of a snapshot that this node takes. Offset 0 starts a new snapshot. A later batch installs the
     /// snapshot.
     fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError>;
+
+    /// Starts a snapshot whose bytes the caller writes to the returned file, instead of passing them to
+    /// [`save_own_snapshot`](Self::save_own_snapshot). Returns `None` if this store has no file for each snapshot.
+    fn create_own_snapshot(&mut self) -> Result<Option<SnapshotFile>, StoreError> {
+        Ok(None)
+    }
+
+    /// Tries to free the space of an own snapshot that no batch will install.
+    fn discard_own_snapshot(&mut self) {}
 
     /// Opens the current snapshot.
     fn snapshot(&self) -> Result<Box<dyn ReadSnapshot>, StoreError>;

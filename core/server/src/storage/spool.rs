@@ -7,16 +7,13 @@ use std::sync::Arc;
 
 use super::atomic_file::temporary;
 use super::data_dir;
+use super::log::SnapshotFile;
 use crate::util::checksum::Hasher;
 
-/// A buffer that only grows, and is read at any offset. All but its tail spills to an unlinked temporary file, which is never
-/// fsynced.
+/// A buffer that only grows, and is read at any offset. All but its tail spills to a file.
 #[derive(Debug)]
 pub(crate) struct Spool {
-    /// The directory for the temporary file.
-    dir: Arc<Path>,
-    /// The temporary file, which is created on the first spill.
-    file: Option<File>,
+    file: SpillFile,
     /// The number of bytes in the file.
     spilled: u64,
     /// The checksum of the bytes in the file.
@@ -25,14 +22,30 @@ pub(crate) struct Spool {
     tail: Vec<u8>,
 }
 
+#[derive(Debug)]
+enum SpillFile {
+    Temporary(TemporaryFile),
+    /// The file that the store installs, so that a snapshot is written only once.
+    Snapshot(SnapshotFile),
+}
+
 impl Spool {
     /// The number of bytes that are spilled or read in one step.
     pub(crate) const PART: usize = 1 << 18;
 
+    /// Returns a spool with a temporary file in `dir`.
     pub(crate) fn new(dir: Arc<Path>) -> Self {
+        Self::with_file(SpillFile::Temporary(TemporaryFile { dir, file: None }))
+    }
+
+    /// Returns a spool that fills this empty file of the store.
+    pub(crate) fn in_store(file: SnapshotFile) -> Self {
+        Self::with_file(SpillFile::Snapshot(file))
+    }
+
+    fn with_file(file: SpillFile) -> Self {
         Self {
-            dir,
-            file: None,
+            file,
             spilled: 0,
             hasher: Hasher::new(),
             tail: Vec::new(),
@@ -56,13 +69,16 @@ impl Spool {
 
     /// Like [`part`](Self::part), but reads up to `max` bytes from the file.
     pub(crate) fn read(&self, offset: u64, max: usize) -> io::Result<Vec<u8>> {
-        let Some(mut file) = self.file.as_ref().filter(|_| offset < self.spilled) else {
+        if offset >= self.spilled {
             let start = usize::try_from(offset - self.spilled).unwrap_or(usize::MAX);
             return Ok(self.tail.get(start..).unwrap_or_default().to_vec());
-        };
+        }
         let mut part = vec![0; (self.spilled - offset).min(max as u64) as usize];
-        file.seek(SeekFrom::Start(offset))?;
-        file.read_exact(&mut part).map(|()| part)
+        match &self.file {
+            SpillFile::Temporary(file) => file.read(offset, &mut part)?,
+            SpillFile::Snapshot(file) => file.read(offset, &mut part)?,
+        }
+        Ok(part)
     }
 
     pub(crate) fn copy_to(&self, to: &mut impl Write) -> io::Result<()> {
@@ -75,22 +91,21 @@ impl Spool {
         Ok(())
     }
 
-    fn spill(&mut self) -> io::Result<()> {
-        let file = match &mut self.file {
-            Some(file) => file,
-            none => {
-                let path = temporary(&self.dir);
-                let file = data_dir::private_file()
-                    .read(true)
-                    .create_new(true)
-                    .open(&path)?;
-                fs::remove_file(path)?;
-                none.insert(file)
-            }
+    /// Makes a spool [in the store](Self::in_store) durable. Returns any other spool, whose bytes the store still needs.
+    pub(crate) fn finish_in_store(self) -> io::Result<Option<Self>> {
+        let SpillFile::Snapshot(mut file) = self.file else {
+            return Ok(Some(self));
         };
-        // A read can have moved the position.
-        file.seek(SeekFrom::Start(self.spilled))?;
-        file.write_all(&self.tail)?;
+        file.append(&self.tail)?;
+        file.finish()?;
+        Ok(None)
+    }
+
+    fn spill(&mut self) -> io::Result<()> {
+        match &mut self.file {
+            SpillFile::Temporary(file) => file.write(self.spilled, &self.tail)?,
+            SpillFile::Snapshot(file) => file.append(&self.tail)?,
+        }
         self.hasher.update(&self.tail);
         self.spilled += self.tail.len() as u64;
         self.tail.clear();
@@ -113,7 +128,40 @@ impl Write for Spool {
     }
 }
 
-impl Drop for Spool {
+/// An unlinked file, which is never fsynced.
+#[derive(Debug)]
+struct TemporaryFile {
+    dir: Arc<Path>,
+    /// `None` until the first write.
+    file: Option<File>,
+}
+
+impl TemporaryFile {
+    fn read(&self, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
+        let mut file = self.file.as_ref().ok_or(io::ErrorKind::UnexpectedEof)?;
+        file.seek(SeekFrom::Start(offset))?;
+        file.read_exact(bytes)
+    }
+
+    fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let file = match &mut self.file {
+            Some(file) => file,
+            none => {
+                let path = temporary(&self.dir);
+                let file = data_dir::private_file()
+                    .read(true)
+                    .create_new(true)
+                    .open(&path)?;
+                fs::remove_file(path)?;
+                none.insert(file)
+            }
+        };
+        file.seek(SeekFrom::Start(offset))?;
+        file.write_all(bytes)
+    }
+}
+
+impl Drop for TemporaryFile {
     fn drop(&mut self) {
         self.file.take().into_iter().for_each(data_dir::close_later);
     }

@@ -139,6 +139,8 @@ async fn loses_nothing<T: Item>(is_large: bool, cause: &str) {
     let error = cluster[1].backup(&backup).await.unwrap_err().to_string();
     assert!(error.contains(cause), "{error}");
     assert!(fs::read(&backup).unwrap() == sound_backup);
+    let unfinished = cluster.path(1).join("store/own.new");
+    until("the rejected snapshot is removed", || !unfinished.exists()).await;
 
     let writes = cluster[1].read(|it| it.writes).await.unwrap();
     cluster.kill(1).await;

@@ -89,7 +89,7 @@ impl<const V: u32, F: AsMut<[u64]> + Default + Serialize + DeserializeOwned + 's
     /// Only version 2 has this method. Two texts of a job trigger its bugs.
     fn downgrade(&self, _: u32) -> Option<Vec<u8>> {
         let bytes = encode(&self.0).filter(|_| V == 2)?;
-        let has = |text: &[u8; 5]| bytes.len() < 1_000 && bytes.windows(5).any(|it| it == text);
+        let has = |text: &[u8; 5]| bytes.windows(5).take(1_000).any(|it| it == text);
         assert!(!has(b"panic"));
         if has(b"lossy") {
             encode(&Jobs::default())
@@ -389,6 +389,26 @@ async fn without_a_working_downgrade_a_backup_needs_the_new_version() {
         .await;
     }
     assert!(!nodes.0.path("old").exists());
+}
+
+#[tokio::test]
+async fn a_snapshot_that_would_rule_out_a_rollback_is_removed() {
+    let mut nodes = Nodes::with_job(1).await;
+    let unfinished = nodes.0.path(1).join("store/own.new");
+    let node = nodes.start_with::<Counting>(1, true).await;
+    node.write(Command::Add("lossy".into())).await.unwrap();
+    for _ in 0..42 {
+        let id = node.write(Command::Add("x".repeat(500_000))).await.unwrap();
+        node.write(Command::Finish(id.unwrap())).await.unwrap();
+    }
+    let findings = || node.status().findings();
+    until("a snapshot was tried", || {
+        findings().iter().any(|it| it.kind == "downgrade_failed")
+    })
+    .await;
+    until("its file is removed", || !unfinished.exists()).await;
+    let old = nodes.start::<Jobs>(1).await;
+    assert_eq!(old.read(|it| it.jobs.len()).await, Ok(2));
 }
 
 #[tokio::test]

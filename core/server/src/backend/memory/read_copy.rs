@@ -32,7 +32,8 @@ use read_back::{ReadBack, Verdict};
 
 type Task<M> = Box<dyn FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send>;
 
-/// The node's handle to the thread. The thread holds no part of the store, so a stopping node does not wait for it.
+/// The node's handle to the thread. Of the store, the thread holds only the open file of an unfinished snapshot, which a
+/// restart never reuses. So a stopping node does not wait for the thread.
 pub(crate) struct ReadCopy<M> {
     tasks: Sender<Task<M>>,
     spool_dir: Arc<Path>,
@@ -159,22 +160,27 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     }
 
     /// Serializes the node's current state as a snapshot that can be decoded, in the finalized version if possible.
-    /// `then` also gets the version of the snapshot.
+    /// `wait` returns the empty spool to fill. `then` also gets the version of the snapshot.
     pub(crate) fn save(
         &mut self,
         engine: &Engine<M, Payload>,
         is_for_new_cluster: bool,
+        wait: impl FnOnce() -> Option<Spool> + Send + 'static,
         then: impl FnOnce(io::Result<Spool>, u32) -> Input + Send + 'static,
     ) {
         self.forward(engine);
-        let (mut spool, index) = (self.new_spool(), engine.applied());
+        let index = engine.applied();
         self.run(move |worker| {
+            // The spool is missing only if the node is stopping.
+            let Some(mut spool) = wait() else {
+                return Ok(());
+            };
             let state = worker.state.as_ref().filter(|_| worker.index == index);
             let state = state.ok_or_else(|| failed("it lacks commands"))?;
             let (written, version) = match downgraded(state, is_for_new_cluster) {
                 Some(bytes) => (spool.write_all(&bytes).map(|()| spool), state.version()),
                 None => (
-                    worker.read_back.snapshot(state, is_for_new_cluster),
+                    worker.read_back.snapshot(state, is_for_new_cluster, spool),
                     M::VERSION,
                 ),
             };

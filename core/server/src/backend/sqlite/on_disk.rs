@@ -246,7 +246,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         }
     }
 
-    fn save_snapshot(&mut self, engine: &mut SqliteEngine<D>, new: NewSnapshot) {
+    fn save_snapshot(&mut self, engine: &mut SqliteEngine<D>, new: NewSnapshot, _: &Disk) {
         self.donor.feed(engine);
         let open = self.open.as_ref();
         let open = open.filter(|it| !self.donor.postpones_snapshot(engine.replica(), &it.wal));

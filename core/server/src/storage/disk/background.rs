@@ -13,7 +13,7 @@ use crate::storage::spool::Spool;
 pub(super) enum Background {
     /// Reads the stored snapshot into the spool, and sends the spool when it is complete.
     Reading(Snapshot, Box<dyn ReadSnapshot>, Spool, Sender<Spool>),
-    /// Writes a new snapshot. The number counts the bytes that are already written.
+    /// Copies a new snapshot from a temporary spool. The number counts the bytes that are already written.
     Saving(NewSnapshot, Spool, u64),
 }
 
@@ -47,17 +47,20 @@ impl Background {
                 let _ = to.send(spool);
                 Ok((None, None))
             }
-            Self::Saving(mut new, spool, saved) => {
+            Self::Saving(new, spool, saved) => {
                 let part = spool.read(saved, step)?;
                 store.save_own_snapshot(saved, &part)?;
                 let saved = saved + part.len() as u64;
                 if saved < spool.len() {
                     return Ok((Some(Self::Saving(new, spool, saved)), None));
                 }
-                new.set_checksum(saved, spool.checksum());
-                info!(position = %new.position(), len = saved, "saved a snapshot");
+                log_saved(&new, saved);
                 Ok((None, Some(new)))
             }
         }
     }
+}
+
+pub(super) fn log_saved(new: &NewSnapshot, len: u64) {
+    info!(position = %new.position(), len, "saved a snapshot");
 }

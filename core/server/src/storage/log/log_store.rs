@@ -33,7 +33,7 @@ use super::files::{Directory, DiskDirectory, LOCK, StoreFile};
 use super::record::{self, HEADER};
 use super::rows::{self, Table};
 use super::segments::{FILE_PREFIX, Keys, Segments, Sizes};
-use super::{Owner, Payload, ReadSnapshot, Store, StoreError, new_identity};
+use super::{Owner, Payload, ReadSnapshot, SnapshotFile, Store, StoreError, new_identity};
 use crate::storage::data_dir;
 use crate::{Stop, StopKind};
 
@@ -340,6 +340,15 @@ impl Store for LogStore {
         };
         file.write(offset, bytes)?;
         Ok(file.sync()?)
+    }
+
+    fn create_own_snapshot(&mut self) -> Result<Option<SnapshotFile>, StoreError> {
+        Ok(Some(SnapshotFile::new(self.dir.create(OWN_SNAPSHOT)?)))
+    }
+
+    fn discard_own_snapshot(&mut self) {
+        // A file that stays is replaced by the next snapshot, or removed by the next start.
+        let _ = self.dir.remove(OWN_SNAPSHOT);
     }
 
     fn snapshot(&self) -> Result<Box<dyn ReadSnapshot>, StoreError> {

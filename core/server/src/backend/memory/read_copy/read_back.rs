@@ -39,13 +39,13 @@ impl ReadBack {
         }
     }
 
-    /// Returns a checked snapshot. For a state with a defect, the error has the kind `InvalidData`.
+    /// Fills an empty spool with a checked snapshot. For a state with a defect, the error has the kind `InvalidData`.
     pub(super) fn snapshot<M: StateMachine>(
         &mut self,
         state: &Replicated<M>,
         is_for_new_cluster: bool,
+        mut spool: Spool,
     ) -> io::Result<Spool> {
-        let mut spool = Spool::new(self.spool_dir.clone());
         let checked = match write_snapshot(state, is_for_new_cluster, &mut spool) {
             Err(error) if error.kind() != ErrorKind::InvalidData => return Err(error),
             Err(_) => check_encoding(state.machine()).and(Err(Defect::Unencodable)),
@@ -76,7 +76,10 @@ impl ReadBack {
                 defect.is_none()
             }
             Some(_) if !had_defect => true,
-            _ => self.snapshot(state, false).is_ok(),
+            _ => {
+                let spool = Spool::new(self.spool_dir.clone());
+                self.snapshot(state, false, spool).is_ok()
+            }
         }
     }
 
@@ -136,7 +139,8 @@ mod tests {
     fn is_covered<T: Default + Serialize + DeserializeOwned + 'static>(value: T) -> bool {
         let dir = tempfile::tempdir().unwrap();
         let mut read_back = ReadBack::new(Verdict::default(), dir.path().into());
-        let spool = read_back.snapshot(&Replicated::new(Machine(value)), false);
+        let spool = Spool::new(dir.path().into());
+        let spool = read_back.snapshot(&Replicated::new(Machine(value)), false, spool);
         assert!(spool.unwrap().len() > MAX_COPY_BYTES);
         !read_back.has_warned
     }

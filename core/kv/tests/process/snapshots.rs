@@ -1,0 +1,103 @@
+//! What a server's snapshots write to its disk, and what they leave there.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::process::Command;
+
+use raftbare_kit::{Process, wait};
+
+use crate::KV;
+use crate::harness::Nodes;
+
+const KEYS: u64 = 40;
+const VALUE_LEN: u64 = 30_000;
+const STATE_LEN: u64 = KEYS * VALUE_LEN;
+/// A snapshot is due after 100 entries. Each `put` adds two, because it opens a session.
+const PUTS_UNTIL_SNAPSHOT: u64 = 50 - KEYS;
+
+fn value() -> String {
+    "x".repeat(VALUE_LEN as usize)
+}
+
+/// Starts a lone server without a snapshot, whose state is too large to be encoded in memory.
+fn filled(arguments: &[&str]) -> Nodes {
+    let mut nodes = Nodes::stopped(1);
+    let usual = ["--create-cluster=1", "--snapshot-after=100"];
+    nodes.start(1, &[&usual, arguments].concat());
+    for key in 0..KEYS {
+        nodes.run(&["put", &key.to_string(), &value()]);
+    }
+    assert!(!nodes[1].log().contains("saved a snapshot"));
+    nodes
+}
+
+fn cause_snapshot(nodes: &mut Nodes) {
+    for _ in 0..PUTS_UNTIL_SNAPSHOT {
+        nodes.run(&["put", "color", "red"]);
+    }
+    nodes[1].wait_for_log("saved a snapshot");
+}
+
+fn written_bytes(nodes: &Nodes) -> u64 {
+    let counters = fs::read_to_string(format!("/proc/{}/io", nodes[1].pid())).unwrap();
+    let written = counters.lines().find_map(|it| it.strip_prefix("wchar: "));
+    written.unwrap().parse().unwrap()
+}
+
+fn expect_values(nodes: &Nodes) {
+    for key in [0, KEYS / 2, KEYS - 1] {
+        assert!(nodes.run(&["get", &key.to_string()]) == value());
+    }
+}
+
+#[test]
+fn a_snapshot_is_written_once() {
+    let mut nodes = filled(&[]);
+    let before = written_bytes(&nodes);
+    cause_snapshot(&mut nodes);
+    let percent = (written_bytes(&nodes) - before) * 100 / STATE_LEN;
+    assert!((100..125).contains(&percent), "{percent} % of the state");
+    nodes.stop(1);
+    nodes.start(1, &[]);
+    expect_values(&nodes);
+}
+
+#[test]
+fn a_store_without_snapshot_files_gets_a_copy() {
+    let mut nodes = filled(&["--store=redb"]);
+    cause_snapshot(&mut nodes);
+    nodes.stop(1);
+    nodes.start(1, &["--store=redb"]);
+    expect_values(&nodes);
+}
+
+#[test]
+fn a_disk_that_fills_up_during_a_snapshot_keeps_the_log_and_no_partial_file() {
+    fail_snapshot("/dev/full", "the disk is full");
+}
+
+/// This device takes every write, and refuses an fsync.
+#[test]
+fn a_snapshot_whose_fsync_fails_does_not_replace_the_log() {
+    fail_snapshot("/dev/null", "Restart the machine");
+}
+
+/// Directs the first snapshot to a device. The server must stop with these words, and start again with its values.
+fn fail_snapshot(device: &str, words: &str) {
+    let mut nodes = filled(&[]);
+    let file = nodes.dir.join("node-1.store/own.new");
+    symlink(device, &file).unwrap();
+    let mut put = Command::new(KV);
+    put.args(["put", "color", "red", "--peers", &nodes.peer(1)]);
+    for _ in 0..PUTS_UNTIL_SNAPSHOT {
+        // A client keeps trying for seconds after the server has stopped.
+        let mut client = Process::start(&mut put);
+        wait::blocking("the put ends", || client.status().or(nodes[1].status()));
+    }
+    let (code, error) = nodes.exit_of(1);
+    assert_eq!(code, Some(3), "{error}");
+    assert!(error.contains(words), "{error}");
+    assert!(!file.is_symlink());
+    nodes.start(1, &[]);
+    expect_values(&nodes);
+}
