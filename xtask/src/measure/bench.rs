@@ -21,7 +21,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Compare the key-value server with etcd, which must be installed. It takes about 4 minutes
+    /// Compare the key-value server with etcd, which must be installed. It takes about 10 minutes
     #[arg(long, group = "nodes")]
     servers: bool,
     /// Compare replicated SQLite with hiqlite, on Linux. It takes about 5 minutes, after a long build with Rust 1.95

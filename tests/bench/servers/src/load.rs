@@ -4,8 +4,12 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use tokio::task::JoinSet;
 
 use crate::servers::{Connection, Servers};
+
+/// Each client overwrites this many keys in turn.
+const KEYS: usize = 100;
 
 /// The same work for each client.
 #[derive(Debug, Clone, Copy)]
@@ -56,8 +60,42 @@ impl Measured {
     }
 }
 
-/// Lets all clients work for this time.
+/// Brings a new cluster into the steady state of a work that writes. Every kind of server gets the same requests.
+///
+/// First the state grows to its full size. Then 62.5 MiB go to one further key. With a state of up to 100 MB, a raftbare node
+/// compacts its log about three times meanwhile, and begins to reuse its log files. Short values would need minutes for that.
+async fn warm_up(servers: &Servers, leader: &str, work: Work) -> Result<()> {
+    let Some(size) = work.put else {
+        return Ok(());
+    };
+    write_keys(servers, leader, work.clients, size, key).await?;
+    write_keys(servers, leader, 64, 10 << 10, |_, _| "warm-up".to_owned()).await
+}
+
+/// Lets each of these clients write [`KEYS`] values.
+async fn write_keys(
+    servers: &Servers,
+    leader: &str,
+    clients: usize,
+    size: usize,
+    key: fn(usize, usize) -> String,
+) -> Result<()> {
+    let mut tasks = JoinSet::new();
+    for client in 0..clients {
+        let mut connection = servers.connect(leader).await?;
+        tasks.spawn(async move {
+            for number in 0..KEYS {
+                connection.put(key(client, number), size).await?;
+            }
+            Ok(())
+        });
+    }
+    tasks.join_all().await.into_iter().collect()
+}
+
+/// Warms the cluster up, and then lets all clients work for this time.
 pub(crate) async fn measure(servers: &Servers, work: Work, seconds: f64) -> Result<Measured> {
+    warm_up(servers, &servers.leader().await?, work).await?;
     let leader = servers.leader().await?;
     let mut connections = Vec::new();
     for client in 0..work.clients {
@@ -88,7 +126,7 @@ async fn run(mut to: Connection, client: usize, work: Work, end: Instant) -> Res
     loop {
         let begun = Instant::now();
         match work.put {
-            Some(size) => to.put(key(client, times.len() % 100), size).await?,
+            Some(size) => to.put(key(client, times.len() % KEYS), size).await?,
             None => to.get(key(client, 0)).await?,
         }
         times.push(begun.elapsed());

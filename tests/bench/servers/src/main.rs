@@ -25,7 +25,7 @@ struct Options {
     /// How often each server does each work. The table shows medians
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// The length of a round
+    /// The length of a round, after its warm-up
     #[arg(long, default_value_t = 3.0)]
     seconds: f64,
     /// The numbers of clients
@@ -117,9 +117,9 @@ async fn main() -> Result<()> {
         }
     }
     println!(
-        "| | clients | server | per second | to etcd | p50 ms | to the floor | p99 ms | CPU ms each |"
+        "| | clients | server | per second | to etcd | to the last build | p50 ms | to the floor | p99 ms | CPU ms each |"
     );
-    println!("|---|---:|---|---:|---:|---:|---:|---:|---:|");
+    println!("|---|---:|---|---:|---:|---:|---:|---:|---:|---:|");
     let mut bars = Vec::new();
     for work in works(&options) {
         bars.push(compare(&all, work, &options).await?);
@@ -143,6 +143,13 @@ fn works(options: &Options) -> Vec<Work> {
     works.collect()
 }
 
+/// Returns the place of the last further build of the server at `place`.
+fn last_build(all: &[Program], place: usize) -> Option<usize> {
+    let kind = all.get(place)?.kind;
+    let last = all.iter().rposition(|it| it.kind == kind);
+    last.filter(|last| *last != place)
+}
+
 /// Measures one work on all servers, prints a row for each, and returns their speeds.
 async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars> {
     let names = all.iter().map(|it| &*it.name);
@@ -162,7 +169,7 @@ async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars>
     }
     eprintln!();
     let mut speeds = Vec::new();
-    for (name, rows) in names.iter().zip(&measured) {
+    for (place, (name, rows)) in names.iter().zip(&measured).enumerate() {
         let of = |value: fn(&Measured) -> f64| median(rows.iter().map(value));
         let ratio = |place: usize, value: fn(&Measured) -> f64| {
             let pairs = rows.iter().zip(measured.get(place).into_iter().flatten());
@@ -171,8 +178,9 @@ async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars>
         let speed = ratio(0, |it| it.per_second);
         speeds.push(speed);
         let row = format!(
-            "{:.0} | {speed:.2} | {:.3} | {:.2} | {:.2} | {:.3}",
+            "{:.0} | {speed:.2} | {:.2} | {:.3} | {:.2} | {:.2} | {:.3}",
             of(|it| it.per_second),
+            last_build(all, place).map_or(f64::NAN, |last| ratio(last, |it| it.per_second)),
             of(|it| it.p50_ms),
             ratio(all.len(), |it| it.p50_ms),
             of(|it| it.p99_ms),
