@@ -88,6 +88,15 @@ fn a_runtime_that_makes_no_copy_sends_nothing_and_is_told() {
 }
 
 #[test]
+fn an_idle_node_can_return_to_a_state_in_memory() {
+    let mut cluster = compacted(&[b"a"]);
+    assert!(cluster.snapshot(1));
+    cluster.crash(1);
+    cluster.run(1);
+    assert_eq!(cluster.member(1).state, [b"a"]);
+}
+
+#[test]
 fn a_copy_that_has_failed_is_wanted_again() {
     let mut cluster = compacted(&[b"a"]);
     cluster.silent.clear();

@@ -19,8 +19,11 @@ pub(super) struct Hosts {
 
 impl Hosts {
     pub(super) fn start(seed: u64, groups: usize) -> Result<Self> {
-        let mut disks = BTreeMap::new();
-        let cluster = Cluster::new(seed, |id| boot(id, groups, disks.entry(id).or_default()))?;
+        let mut disks = BTreeMap::<NodeId, Disk>::new();
+        let cluster = Cluster::new(seed, |id| {
+            let journal = Journal::create(disks.entry(id).or_default().boot()?)?;
+            Host::open(id, &VOTERS, groups, journal)
+        })?;
         Ok(Self {
             cluster,
             disks,
@@ -30,7 +33,8 @@ impl Hosts {
 
     /// Starts a host from what it has synced, whether or not it is running.
     pub(super) fn restart(&mut self, id: NodeId) -> Result<()> {
-        let host = boot(id, self.groups, self.disks.entry(id).or_default())?;
+        let journal = Journal::open(self.disks.entry(id).or_default().boot()?)?;
+        let host = Host::open(id, &VOTERS, self.groups, journal)?;
         self.cluster.nodes.insert(id, host);
         Ok(())
     }
@@ -67,10 +71,6 @@ impl Hosts {
         self.cluster.run(200)?;
         Ok(syncs() - before)
     }
-}
-
-fn boot(id: NodeId, groups: usize, disk: &mut Disk) -> Result<Host> {
-    Host::open(id, &VOTERS, groups, Journal::new(disk.boot()?)?)
 }
 
 /// Returns whether a host has accepted the write.

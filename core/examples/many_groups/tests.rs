@@ -128,3 +128,12 @@ fn groups_keep_their_writes_and_sleep_again_after_random_faults() -> Result<()> 
     }
     Ok(())
 }
+
+#[test]
+fn a_host_that_has_lost_its_journal_does_not_start() -> Result<()> {
+    let mut hosts = Hosts::start(0, 1)?;
+    hosts.disks.remove(&VOTERS[0]);
+    let error = hosts.restart(VOTERS[0]).unwrap_err();
+    assert!(error.to_string().contains("the log is missing"));
+    Ok(())
+}

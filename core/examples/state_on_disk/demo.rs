@@ -25,20 +25,31 @@ pub(super) fn options() -> ReplicaOptions {
     options
 }
 
+/// The first start of a node.
 pub(super) fn start(id: NodeId, log: Database, state: Database, rows: u64) -> Result<Server> {
     let state = State::new(state)?;
     if VOTERS.contains(&id) {
         state.import((0..rows).map(|key| append(key, &[key as u8; ROW_BYTES])))?;
     }
-    Server::open(id, options(), &VOTERS, Log::new(log)?, state)
+    Server::open(id, options(), &VOTERS, Log::create(log)?, state)
+}
+
+pub(super) fn restart(id: NodeId, log: Database, state: Database) -> Result<Server> {
+    Server::open(id, options(), &VOTERS, Log::open(log)?, State::new(state)?)
+}
+
+fn file(directory: &Path, name: &str, id: NodeId) -> Result<Database> {
+    let path = directory.join(format!("{name}-{id}.redb"));
+    Ok(Database::builder().set_cache_size(128 << 10).create(path)?)
 }
 
 fn start_in(directory: &Path, id: NodeId) -> Result<Server> {
-    let open = |name| {
-        let path = directory.join(format!("{name}-{id}.redb"));
-        Database::builder().set_cache_size(128 << 10).create(path)
-    };
-    start(id, open("log")?, open("state")?, ROWS)
+    start(
+        id,
+        file(directory, "log", id)?,
+        file(directory, "state", id)?,
+        ROWS,
+    )
 }
 
 pub(super) fn leader(cluster: &mut Cluster<Server>) -> Option<&mut Replica<Vec<u8>>> {
@@ -83,11 +94,13 @@ pub(crate) fn run() -> Result<()> {
     println!("Node {NEW_NODE} gets a copy under writes, and is a voter after {ms} ms.");
 
     cluster.run(200)?;
-    let state = &cluster.node(NEW_NODE).state;
+    drop(cluster.crash(NEW_NODE));
+    let file = |name| file(directory.path(), name, NEW_NODE);
+    let state = restart(NEW_NODE, file("log")?, file("state")?)?.state;
     for key in 0..ROWS {
         assert_eq!(state.get(key)?, [key as u8; ROW_BYTES]);
     }
     assert_eq!(state.get(ROWS)?.len(), writes);
-    println!("It has all imported rows, and all {writes} writes.");
+    println!("After a restart, it has all imported rows, and all {writes} writes.");
     Ok(())
 }

@@ -5,7 +5,7 @@
 //! - The leader copies the state only when a follower needs it, one step per turn, so heartbeats and writes go on.
 
 use raftbare::replica::{NewSnapshot, Output, Replica, ReplicaOptions, Ticket};
-use raftbare::{LogPosition, NodeId};
+use raftbare::{LogIndex, LogPosition, NodeId};
 
 use super::log::Log;
 use super::state::{Checkpoint, State};
@@ -41,7 +41,8 @@ struct StateCopy {
 }
 
 impl Server {
-    /// Starts or restarts a node. The initial voters must have [imported](State::import) the same data. Others begin empty.
+    /// Starts or restarts a node. One or more initial voters must have [imported](State::import) the same data. All other nodes
+    /// begin empty.
     pub(crate) fn open(
         id: NodeId,
         options: ReplicaOptions,
@@ -51,8 +52,9 @@ impl Server {
     ) -> Result<Self> {
         let mut stored = log.load()?;
         stored.applied = state.applied()?;
-        let is_new = stored.last_position() == LogPosition::ZERO;
-        let replica = match is_new && initial_voters.contains(&id) {
+        let has_only_import =
+            stored.last_position() == LogPosition::ZERO && stored.applied > LogIndex::ZERO;
+        let replica = match has_only_import {
             true => Replica::bootstrap_on_disk(id, options, stored, initial_voters)?,
             false => Replica::restart(id, options, stored)?,
         };

@@ -23,6 +23,21 @@ impl Disks {
     fn boot(&mut self, id: NodeId, rows: u64) -> Result<Server> {
         demo::start(id, self.log.boot()?, self.state.boot()?, rows)
     }
+
+    fn reboot(&mut self, id: NodeId) -> Result<Server> {
+        demo::restart(id, self.log.boot()?, self.state.boot()?)
+    }
+}
+
+#[test]
+fn a_voter_that_has_lost_its_log_does_not_bootstrap_again() -> Result<()> {
+    let mut disks = Disks::default();
+    disks.boot(VOTERS[0], 1)?;
+    disks.reboot(VOTERS[0])?;
+    disks.log = Disk::default();
+    let error = disks.reboot(VOTERS[0]).err().ok_or("it has started")?;
+    assert!(error.to_string().contains("the log is missing"));
+    Ok(())
 }
 
 #[test]
@@ -70,7 +85,7 @@ fn each_acknowledged_write_is_applied_once_despite_power_failures() -> Result<()
                 disks.log.cut_power();
             }
             ignore_power_failure(cluster.run_with(200, &mut client))?;
-            cluster.nodes.insert(id, disks.boot(id, rows)?);
+            cluster.nodes.insert(id, disks.reboot(id)?);
         }
         cluster.faults = Faults::default();
         cluster.run_with(2_000, &mut client)?;

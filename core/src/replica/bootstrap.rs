@@ -16,8 +16,11 @@ impl<P: Payload> Replica<P> {
     /// [`create_cluster`](Self::create_cluster) at none of them.
     ///
     /// Store the bytes first, as for [`finish_snapshot`](Self::finish_snapshot). The next batch names the snapshot, and
-    /// [`Output::LoadSnapshot`](super::Output::LoadSnapshot) follows. So call this while [`Stored::last_position`] is zero, again
-    /// after an early crash, and [`restart`](Self::restart) from then on.
+    /// [`Output::LoadSnapshot`](super::Output::LoadSnapshot) follows. After a crash before that batch was stored, call this again.
+    /// From then on, use [`restart`](Self::restart).
+    ///
+    /// **A lost store looks like a new one.** A member that bootstraps again has forgotten its votes, and the cluster can lose
+    /// acknowledged writes. So create a store only on an explicit command, and refuse to start without it.
     ///
     /// ```
     /// use raftbare::NodeId;

@@ -34,8 +34,8 @@ impl<P: Payload> Replica<P> {
     ///
     /// Returns `None` if nothing was applied since the last snapshot, or while another snapshot is being received or
     /// stored. Also returns `None` while a snapshot is being sent, because followers would need to start again with the
-    /// new one. This ends when a follower stops answering, or when the log has become too long. Never returns `None` while
-    /// [`wants_copy`](Self::wants_copy) returns `true`.
+    /// new one. This ends when a follower stops answering, or when the log has become too long. A
+    /// [marker](Snapshot::is_marker) can be replaced without a new entry.
     ///
     /// ```
     /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
@@ -56,7 +56,7 @@ impl<P: Payload> Replica<P> {
     /// ```
     pub fn begin_snapshot(&mut self) -> Option<NewSnapshot> {
         // A copy must not wait for a new entry, whose commit can depend on the follower that needs the copy.
-        let may_copy = self.lacks_copy() && self.is_store_free();
+        let may_copy = self.output.has_marker() && self.is_store_free();
         if !may_copy && !self.may_compact() {
             return None;
         }

@@ -244,7 +244,7 @@ impl fmt::Display for Problem {
             ),
             Self::MemberOutpaced(id) => write!(
                 f,
-                "node {id} needs one snapshot after another: raise `catch_up_bytes` and `max_log`, or write less"
+                "node {id} needs one snapshot after another: raise `catch_up_bytes`, and `max_log` if set"
             ),
             Self::MemberNeedsCopy(id) => write!(
                 f,

@@ -282,10 +282,11 @@ impl fmt::Display for StoredError {
             ),
             Self::StateBehind { applied, needed } => write!(
                 f,
-                "the stored state ends at index {applied}, but the log begins after {needed}: check `Stored::applied`"
+                "the state ends at index {applied}, but the log begins after {needed}: start with the current state, \
+                 or replace this node and keep its data"
             ),
             Self::NotEmpty => f.write_str("this store already belongs to a cluster: use `restart`"),
-            Self::NotAVoter(id) => write!(f, "node {id} is not an initial voter: use `add_member`"),
+            Self::NotAVoter(id) => write!(f, "node {id} is not an initial voter: start it empty"),
             Self::MemberNotLost(id) => write!(
                 f,
                 "node {id} is a member, too: stop it, then add it to the list of the other members"
