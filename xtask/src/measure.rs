@@ -5,6 +5,7 @@
 pub(crate) mod bench;
 pub(crate) mod callgrind;
 pub(crate) mod coverage;
+pub(crate) mod equal_work;
 pub(crate) mod failover;
 pub(crate) mod mutants;
 pub(crate) mod panics;

@@ -28,8 +28,6 @@ pub const REFERENCE: &str = "raftbare 0.2.2";
 pub const PEERS: &[Peer] = &[
     (REFERENCE, registry_raftbare_cluster::led),
     ("noraft 0.7.1", noraft_cluster::led),
-    #[cfg(feature = "raft-rs")]
-    ("raft 0.7.0", crate::raft_rs::led),
     (THIS, raftbare_cluster::led),
 ];
 

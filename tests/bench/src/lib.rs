@@ -8,7 +8,5 @@
 pub mod cluster;
 pub mod entries;
 pub mod plot;
-#[cfg(feature = "raft-rs")]
-pub mod raft_rs;
 pub mod times;
 pub mod workload;

@@ -3,7 +3,7 @@
 use crate::{
     checks::host::BENCH,
     firmware,
-    measure::{panics, sqlite_bench},
+    measure::{equal_work, panics, sqlite_bench},
     npm,
     release::crates,
     util::process::{self, cargo, program, root, run, target_dir},
@@ -25,8 +25,9 @@ const LOOSE_SOURCES: [&str; 10] = [
     "xtask/consumer/no_std/src/main.rs",
 ];
 
-/// The benchmarks against other servers. Each is a workspace, because it has many dependencies of its own.
-const BENCHMARKS: [[&str; 2]; 3] = [
+/// The benchmarks against other libraries and servers. Each is a workspace, because it has many dependencies of its own.
+const BENCHMARKS: [[&str; 2]; 4] = [
+    equal_work::MANIFEST,
     ["--manifest-path", "tests/bench/servers/Cargo.toml"],
     sqlite_bench::OURS,
     sqlite_bench::HIQLITE,

@@ -18,10 +18,11 @@ use std::fs;
 const SPACE: u64 = 12;
 
 /// The lock files with what is downloaded for the steps.
-const MANIFESTS: [&str; 3] = [
+const MANIFESTS: [&str; 4] = [
     "Cargo.toml",
     "embedded-example/boards/Cargo.toml",
     "tests/bench/Cargo.toml",
+    "tests/bench/replica/Cargo.toml",
 ];
 
 /// Installs and downloads what the steps need. If something is missing, the error names the steps that can run without it.

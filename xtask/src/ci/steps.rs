@@ -26,7 +26,7 @@ pub(super) const HOST: &[Step] = &[
     step("macos", "the workspace compiles for macOS", compilers::check_macos, &[Conda, Unix]).long_only(),
     step("oldest-rust", "each crate compiles with the Rust version that it declares", compilers::check_oldest, &[Conda, Unix]).long_only(),
     step("proof", "the proof, ten million steps in its model, and planted bugs", proof::run, &[Lean]).long_only(),
-    step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
+    step("bench-lint", "lints of the benchmarks against other libraries and servers", lint::benchmarks, &[Clippy]).long_only(),
 ];
 
 /// Steps for WebAssembly and microcontrollers. They run in order, beside [`HOST`].

@@ -4,11 +4,11 @@
 //!
 //! Times are ratios within one run, and are meaningful only on an idle machine. Instruction counts are exact, but depend on
 //! the toolchain's standard library. All crates share that library, so the limits are fractions of the count of the published
-//! crate `raftbare` for the same workload.
+//! crate `raftbare` for the same workload. The limits of [`equal_work`] grow with that crate's count for a commit.
 
 use crate::measure::callgrind::Bench;
 use crate::{
-    measure::sqlite_bench,
+    measure::{equal_work, sqlite_bench},
     util::{
         console,
         process::{cargo, program, run, target_dir},
@@ -104,9 +104,13 @@ const fn messages(voters: u64) -> f64 {
     2.0 * (voters - 1) as f64
 }
 
-/// Builds the binary of `tests/bench`, prints both tables, and writes a chart of the first table.
+/// The reference's instructions for a commit of three voters, with the toolchain that the limits of [`equal_work`] are for.
+const REFERENCE_COMMIT: f64 = 4_641.0;
+
+/// Prints the instructions of `Replica` and `Engine`, and then the times and instructions of `Node`, with a chart of the times.
 fn run_all() -> Result<()> {
-    let directory = built(&["--features", "raft-rs"])?;
+    equal_work::compare()?;
+    let directory = built()?;
     let program_file = directory.join("release/raftbare-bench");
     let drawing = directory.join("speed.svg");
     run(program(&program_file).arg("times").arg(&drawing))?;
@@ -118,7 +122,7 @@ fn run_all() -> Result<()> {
 
 /// Counts the instructions of this crate and of the reference, and fails if a limit is exceeded.
 pub(crate) fn check_limits() -> Result<()> {
-    let bench = Bench::new(built(&[])?.join("release/raftbare-bench"))?;
+    let bench = Bench::new(built()?.join("release/raftbare-bench"))?;
     let (first, last) = (bench.crates().next(), bench.crates().last());
     let pair: Vec<&str> = first.into_iter().chain(last).collect();
     let own = counted_table(&bench, &pair)?;
@@ -143,21 +147,26 @@ pub(crate) fn check_limits() -> Result<()> {
             "a repair costs {terms:.2} times as much in a log of 1,000 terms"
         ));
     }
+    let reference = own
+        .first()
+        .map_or(REFERENCE_COMMIT, |row| row.own / row.share);
+    exceeded.extend(equal_work::check_limits(
+        (reference / REFERENCE_COMMIT).max(1.0),
+    )?);
     ensure!(
         exceeded.is_empty(),
         "more instructions than the limits allow:\n  {}\n  \
-         see where they go with callgrind, or raise the limit in xtask/src/measure/bench.rs and say why",
+         see where they go with callgrind, or raise the limit in xtask/src/measure/bench.rs or equal_work.rs and say why",
         exceeded.join("\n  ")
     );
     Ok(())
 }
 
 /// Builds the binary, and returns its directory.
-fn built(features: &[&str]) -> Result<PathBuf> {
+fn built() -> Result<PathBuf> {
     let directory = target_dir().join("bench");
     run(cargo()
         .args(["build", "--locked", "--release"])
-        .args(features)
         .args(["--manifest-path", "tests/bench/Cargo.toml"])
         .arg("--target-dir")
         .arg(&directory))?;

@@ -1,11 +1,14 @@
-//! Counts instructions with callgrind. The difference between two runs of different lengths excludes the setup.
+//! Counts instructions with callgrind.
 
 use crate::{
     setup::tools::Tool,
     util::process::{ask, program, target_dir},
 };
 use anyhow::{Context, Result};
-use std::{fs, path::PathBuf};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 
 /// The binary of `tests/bench`, with its crates and workloads.
 pub(crate) struct Bench {
@@ -68,9 +71,51 @@ impl Bench {
             .args(["play", library, workload, &rounds.to_string()]);
         ask(&mut valgrind)
             .with_context(|| format!("callgrind of {workload} on {library} failed"))?;
-        let counted = fs::read_to_string(&file)?;
-        instructions_in(&counted).with_context(|| format!("no count in {}", file.display()))
+        read_total(&file)
     }
+}
+
+/// One call of a measured function.
+pub(crate) struct Call {
+    /// The line that the program has printed for this call.
+    pub(crate) line: String,
+    pub(crate) instructions: u64,
+}
+
+/// Runs a program that prints one line for each call of `function`, and counts the instructions within each call.
+pub(crate) fn count_calls(file: &Path, function: &str) -> Result<Vec<Call>> {
+    Tool::Valgrind.require()?;
+    let directory = target_dir().join("bench/calls");
+    // The dumps of an earlier run must not stand in for missing ones.
+    if directory.exists() {
+        fs::remove_dir_all(&directory)?;
+    }
+    fs::create_dir_all(&directory)?;
+    let dump = directory.join("callgrind");
+    // callgrind counts each byte of a `rep movsb` as an instruction, so the C library must copy with vector loops.
+    let tunables =
+        "glibc.cpu.x86_rep_movsb_threshold=0x40000000:glibc.cpu.x86_rep_stosb_threshold=0x40000000";
+    let lines = ask(program("valgrind")
+        .env("GLIBC_TUNABLES", tunables)
+        .args(["--tool=callgrind", "--quiet"])
+        .arg(format!("--zero-before={function}"))
+        .arg(format!("--dump-after={function}"))
+        .arg(format!("--callgrind-out-file={}", dump.display()))
+        .arg(file))
+    .with_context(|| format!("callgrind failed: run {} alone to see why", file.display()))?;
+    let calls = lines.lines().zip(1_u32..).map(|(line, number)| {
+        Ok(Call {
+            line: line.to_owned(),
+            instructions: read_total(&dump.with_extension(number.to_string()))?,
+        })
+    });
+    calls.collect()
+}
+
+fn read_total(file: &Path) -> Result<u64> {
+    let counted =
+        fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
+    instructions_in(&counted).with_context(|| format!("no count in {}", file.display()))
 }
 
 /// Parses the total from callgrind's output.
