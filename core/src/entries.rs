@@ -292,6 +292,24 @@ impl LogEntries {
         self.last_position.index
     }
 
+    /// Returns whether no entry is a term or a configuration, as in nearly all messages.
+    pub(crate) fn has_only_commands(&self) -> bool {
+        self.terms_and_configs.is_empty()
+    }
+
+    /// Returns the index after which all entries are commands. They have the term of the last entry.
+    #[inline]
+    pub(crate) fn only_commands_after(&self) -> LogIndex {
+        let prev = self.prev_position.index;
+        let term = self
+            .terms_and_configs
+            .terms()
+            .last()
+            .map_or(prev, |&(index, _)| index);
+        self.last_config()
+            .map_or(term, |&(index, _)| index.max(term))
+    }
+
     /// Returns whether the entry at this index, which must be there, is a command.
     #[inline]
     pub(crate) fn is_command_at(&self, index: LogIndex) -> bool {
@@ -309,8 +327,12 @@ impl LogEntries {
     }
 
     /// Number of commands among the entries.
+    #[inline]
     pub(crate) fn command_count(&self) -> usize {
-        self.commands_up_to(self.last_index())
+        match self.has_only_commands() {
+            true => self.len(),
+            false => self.commands_up_to(self.last_index()),
+        }
     }
 
     /// Number of commands up to `index`.
@@ -327,6 +349,7 @@ impl LogEntries {
     }
 
     /// Iterates over the entries, and can skip commands.
+    #[inline]
     pub(crate) fn walk(&self) -> Walk<'_> {
         Walk {
             position: self.prev_position,

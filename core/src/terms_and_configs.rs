@@ -22,6 +22,10 @@ impl TermsAndConfigs {
     /// No terms or configurations: all entries are commands.
     pub(crate) const NONE: Self = Self(None);
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
     /// The indexes of the `Term` entries, with their terms.
     pub(crate) fn terms(&self) -> &[(LogIndex, Term)] {
         self.0.as_ref().map_or(&[], |lists| &lists.terms)

@@ -25,7 +25,7 @@ use crate::options::OPTIONS;
 use crate::store::{Metadata, OpenError, Store, StoreError};
 
 /// A job for the flash.
-#[expect(
+#[allow(
     clippy::large_enum_variant,
     reason = "a box would take memory for each commit"
 )]
@@ -40,7 +40,7 @@ pub(crate) enum Job<P> {
 }
 
 /// The result of a job.
-#[expect(
+#[allow(
     clippy::large_enum_variant,
     reason = "a box would take memory for each commit"
 )]

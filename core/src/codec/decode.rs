@@ -114,6 +114,7 @@ pub(crate) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
+    #[inline]
     pub(crate) fn new(bytes: &'a [u8], limits: &Limits) -> Result<Self> {
         let reader = Self {
             all: bytes,
@@ -148,11 +149,12 @@ impl<'a> Reader<'a> {
     }
 
     /// The value and the kind of a tag of a known version.
+    #[inline]
     pub(crate) fn tag(&mut self) -> Result<(u8, u8)> {
         let error = self.error(DecodeProblem::Version(0));
         let byte = self.byte()?;
         match byte >> 5 {
-            VERSION => Ok((byte & 0b111, byte >> 3 & 0b11)),
+            VERSION => Ok((tag::value(byte), byte >> 3 & 0b11)),
             version => Err(DecodeError {
                 problem: DecodeProblem::Version(version),
                 ..error
@@ -177,6 +179,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The next `len` bytes.
+    #[inline]
     pub(crate) fn bytes(&mut self, len: u64) -> Result<&'a [u8]> {
         let split = usize::try_from(len)
             .ok()
@@ -198,7 +201,16 @@ impl<'a> Reader<'a> {
         self.rest
     }
 
+    #[inline]
     pub(crate) fn number(&mut self) -> Result<u64> {
+        if let [byte @ ..0x80, rest @ ..] = self.rest {
+            self.rest = rest;
+            return Ok(u64::from(*byte));
+        }
+        self.long_number()
+    }
+
+    fn long_number(&mut self) -> Result<u64> {
         let mut value = 0_u64;
         for shift in (0..u64::BITS).step_by(7) {
             let byte = self.byte()?;
@@ -224,11 +236,13 @@ impl<'a> Reader<'a> {
         u32::try_from(number).map_err(|_| self.error(DecodeProblem::NotCanonical))
     }
 
+    #[inline]
     fn signed(&mut self) -> Result<u64> {
         let number = self.number()?;
         Ok(number >> 1 ^ (number & 1).wrapping_neg())
     }
 
+    #[inline]
     pub(super) fn message(&mut self) -> Result<Message> {
         let (value, kind) = self.tag()?;
         if value >= tag::STORED {
@@ -271,6 +285,7 @@ impl<'a> Reader<'a> {
         })
     }
 
+    #[inline]
     fn header(&mut self, kind: u8) -> Result<MessageHeader> {
         let from = NodeId::new(self.number()?);
         let term = Term::new(self.number()?);
@@ -287,6 +302,7 @@ impl<'a> Reader<'a> {
         Ok(MessageHeader { from, term, seqno })
     }
 
+    #[inline]
     fn position(&mut self, term_of_header: Term) -> Result<LogPosition> {
         let index = LogIndex::new(self.number()?);
         let below = self.number()?;

@@ -48,6 +48,8 @@ impl core::error::Error for NoRoom {}
 type Result<T = ()> = core::result::Result<T, NoRoom>;
 
 impl Output for Vec<u8> {
+    // Numbers are written byte by byte. Without inlining, each byte would be a call of `memcpy`.
+    #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result {
         self.extend_from_slice(bytes);
         Ok(())
@@ -55,6 +57,7 @@ impl Output for Vec<u8> {
 }
 
 impl Output for &mut [u8] {
+    #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result {
         if bytes.len() > self.len() {
             return Err(NoRoom);
@@ -142,9 +145,7 @@ pub fn encode_hard_state(
 /// ```
 pub fn encode_entries(entries: &LogEntries, output: &mut impl Output) -> Result<usize> {
     let mut writer = Writer::new(output);
-    writer.tag(tag::STORED, stored::ENTRIES)?;
-    writer.number(entries.prev_position().index.get())?;
-    writer.number(entries.prev_position().term.get())?;
+    writer.entries_after(entries.prev_position())?;
     writer.items(entries)?;
     Ok(writer.len())
 }
@@ -189,9 +190,10 @@ impl<'a, O: Output> Writer<'a, O> {
         self.len
     }
 
+    #[inline]
     pub(crate) fn bytes(&mut self, bytes: &[u8]) -> Result {
         self.output.write(bytes)?;
-        self.len = self.len.saturating_add(bytes.len());
+        self.len = self.len.wrapping_add(bytes.len());
         Ok(())
     }
 
@@ -200,6 +202,7 @@ impl<'a, O: Output> Writer<'a, O> {
     }
 
     /// Seven bits a byte, the lowest first; the highest bit says that there are more.
+    #[inline]
     pub(crate) fn number(&mut self, mut value: u64) -> Result {
         while value >= 0x80 {
             self.bytes(&[value as u8 | 0x80])?;
@@ -263,12 +266,41 @@ impl<'a, O: Output> Writer<'a, O> {
         self.number(header.seqno.get() ^ kind_bits)
     }
 
+    #[inline]
     fn position(&mut self, position: LogPosition, term_of_header: Term) -> Result {
         self.number(position.index.get())?;
         self.number(difference(term_of_header.get(), position.term.get()))
     }
 
+    /// The part of stored entries that precedes their items.
+    #[inline]
+    pub(crate) fn entries_after(&mut self, prev: LogPosition) -> Result {
+        self.tag(tag::STORED, stored::ENTRIES)?;
+        self.number(prev.index.get())?;
+        self.number(prev.term.get())
+    }
+
+    /// The items of entries that are all commands.
+    #[inline]
+    pub(crate) fn commands(&mut self, count: u64) -> Result {
+        if count == 0 {
+            return self.number(0);
+        }
+        self.number(1)?;
+        self.number(count.saturating_add(item::CONFIG))
+    }
+
+    #[inline]
     fn items(&mut self, entries: &LogEntries) -> Result {
+        let prev = entries.prev_position().index;
+        match entries.has_only_commands() {
+            true => self.commands(entries.last_index().distance_from(prev)),
+            false => self.mixed_items(entries),
+        }
+    }
+
+    #[cold]
+    fn mixed_items(&mut self, entries: &LogEntries) -> Result {
         let mut count = 0_u64;
         each_item(entries, |_| {
             count = count.saturating_add(1);

@@ -49,6 +49,7 @@ pub fn encode_envelope(
 /// assert_eq!(payloads.next(), None);
 /// # Ok::<(), codec::DecodeError>(())
 /// ```
+#[inline]
 pub fn decode_envelope<'a>(
     bytes: &'a [u8],
     limits: &Limits,
@@ -82,6 +83,7 @@ pub struct Payloads<'a> {
 impl<'a> Iterator for Payloads<'a> {
     type Item = &'a [u8];
 
+    #[inline]
     fn next(&mut self) -> Option<&'a [u8]> {
         let limits = Limits {
             bytes: usize::MAX,

@@ -12,6 +12,11 @@ pub(crate) mod tag {
     pub(crate) const APPEND_ENTRIES_REPLY: u8 = 4;
     pub(crate) const STORED: u8 = 5;
     pub(crate) const TRANSFER: u8 = 6;
+
+    /// Returns these bits of the first byte of an encoding.
+    pub(crate) fn value(byte: u8) -> u8 {
+        byte & 0b111
+    }
 }
 
 /// Kinds of stored values.

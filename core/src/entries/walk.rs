@@ -24,6 +24,7 @@ impl<'a> Walk<'a> {
     }
 
     /// The next entry, borrowed.
+    #[inline]
     pub(crate) fn next_ref(&mut self) -> Option<(LogPosition, EntryRef<'a>)> {
         if self.position.index == self.last_index {
             return None;
@@ -58,6 +59,7 @@ impl<'a> Walk<'a> {
 impl Iterator for Walk<'_> {
     type Item = (LogPosition, LogEntry);
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         let (position, entry) = self.next_ref()?;
         let entry = match entry {

@@ -9,7 +9,7 @@ use super::chunks::ChunkToStore;
 use super::envelope::ChunkReply;
 use super::snapshot::Snapshot;
 use super::stored::{STATE_KEY, State};
-use crate::codec::{self, NoRoom, Output};
+use crate::codec::{self, NoRoom, Output, Writer};
 use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 
 /// Data to store durably, either all of it or nothing. When you have done so, return the batch to
@@ -36,35 +36,56 @@ use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 pub struct Batch<P> {
     pub(crate) owner: NodeId,
     pub(crate) number: u64,
+    pub(crate) append: Option<LogEntries>,
+    /// Those of the commands in `append`.
+    pub(crate) payloads: Vec<P>,
+    pub(crate) rare: Option<Rare>,
+}
+
+/// Each batch is moved several times, and a box keeps it small.
+#[cfg(not(target_os = "none"))]
+pub(crate) type Rare = alloc::boxed::Box<RareParts>;
+/// On bare metal, the heap is scarcer than the cycles.
+#[cfg(target_os = "none")]
+pub(crate) type Rare = RareParts;
+
+/// The parts of a batch that no steady state has.
+#[derive(Debug)]
+pub(crate) struct RareParts {
+    /// The state of the store while the batch is out.
+    pub(crate) store: Store,
     /// The new state, if the term, the vote or the snapshot has changed.
     pub(crate) state: Option<State>,
     pub(crate) saves_hard_state: bool,
     pub(crate) chunk: Option<ChunkToStore>,
     pub(crate) snapshot: Option<Snapshot>,
-    pub(crate) append: Option<LogEntries>,
-    /// Those of the commands in `append`.
-    pub(crate) payloads: Vec<P>,
-    pub(crate) outbox: Outbox,
+    /// Unlike the node's messages, this waits for the batch with asynchronous storage too.
+    pub(crate) chunk_reply: Option<(NodeId, ChunkReply)>,
 }
 
 impl<P> Batch<P> {
     /// Returns whether there is nothing to store. You must return an empty batch to the replica all the same.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.state.is_none() && self.chunk.is_none() && self.append.is_none()
+        self.state().is_none() && self.chunk().is_none() && self.append.is_none()
+    }
+
+    fn state(&self) -> Option<&State> {
+        self.rare.as_ref()?.state.as_ref()
     }
 
     /// The term and the vote, if one of them has changed (figure 2).
     #[must_use]
     pub fn hard_state(&self) -> Option<(Term, Option<NodeId>)> {
-        let state = self.state.as_ref().filter(|_| self.saves_hard_state)?;
+        let rare = self.rare.as_ref()?;
+        let state = rare.state.as_ref().filter(|_| rare.saves_hard_state)?;
         Some((state.current_term, state.voted_for))
     }
 
     /// The next chunk of a snapshot from the leader (§7).
     #[must_use]
     pub fn chunk(&self) -> Option<&ChunkToStore> {
-        self.chunk.as_ref()
+        self.rare.as_ref()?.chunk.as_ref()
     }
 
     /// The snapshot that now replaces the log up to its position. All of its bytes are stored: by you, or as chunks,
@@ -72,14 +93,14 @@ impl<P> Batch<P> {
     /// same position.
     #[must_use]
     pub fn snapshot(&self) -> Option<&Snapshot> {
-        self.snapshot.as_ref()
+        self.rare.as_ref()?.snapshot.as_ref()
     }
 
     /// Returns the index up to which stored records must be dropped, because a new [`snapshot`](Self::snapshot)
     /// replaces them.
     #[must_use]
     pub fn drop_through(&self) -> Option<LogIndex> {
-        self.snapshot.as_ref().map(|it| it.position().index)
+        self.snapshot().map(|it| it.position().index)
     }
 
     /// The index from which on you must remove stored records, before you write the new ones.
@@ -91,13 +112,11 @@ impl<P> Batch<P> {
 
     /// The log entries to write with their payloads, in the order of the log and without gaps.
     pub fn records(&self) -> impl Iterator<Item = Record<'_, P>> {
+        static NO_ENTRIES: LogEntries = LogEntries::new(LogPosition::ZERO);
+        let entries = self.append.as_ref().unwrap_or(&NO_ENTRIES);
         let mut payloads = self.payloads.iter();
-        let mut prev = self
-            .append
-            .as_ref()
-            .map_or(LogPosition::ZERO, LogEntries::prev_position);
-        let entries = self.append.iter().flat_map(LogEntries::iter_with_positions);
-        entries.map(move |(position, entry)| {
+        let mut prev = entries.prev_position();
+        entries.walk().map(move |(position, entry)| {
             let payload = match entry {
                 LogEntry::Command => payloads.next(),
                 _ => None,
@@ -150,12 +169,17 @@ impl<P: AsRef<[u8]>> Record<'_, P> {
 
     /// Encodes the record. Returns the number of bytes written. See [`codec`] for the format. To decode it, use
     /// [`Stored::push`](super::Stored::push).
+    #[inline]
     pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
-        let one = LogEntries::from_iter(self.prev, [self.entry.clone()]);
-        let len = codec::encode_entries(&one, output)?;
-        let payload = self.payload().unwrap_or_default();
-        output.write(payload)?;
-        Ok(len.saturating_add(payload.len()))
+        let Some(payload) = self.payload() else {
+            let one = LogEntries::from_iter(self.prev, [self.entry.clone()]);
+            return codec::encode_entries(&one, output);
+        };
+        let mut writer = Writer::new(output);
+        writer.entries_after(self.prev)?;
+        writer.commands(1)?;
+        writer.bytes(payload)?;
+        Ok(writer.len())
     }
 }
 
@@ -226,9 +250,9 @@ impl<P> Batch<P> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn changes(&self) -> impl Iterator<Item = Change<'_, P>> {
-        let state = self.state.iter();
+        let state = self.state().into_iter();
         let state = state.map(|state| Change::Put(STATE_KEY, Value(Content::State(state))));
-        let compacted = self.snapshot.as_ref().map(|snapshot| {
+        let compacted = self.snapshot().map(|snapshot| {
             let last = snapshot.position().index;
             Change::Remove(LogIndex::ZERO.plus(1).get()..=last.get())
         });
@@ -246,7 +270,9 @@ impl<P> Batch<P> {
     }
 }
 
-/// Messages that may be sent when the batch is stored.
+/// Messages that were taken from the node.
+///
+/// Invariant: with synchronous storage they depend on the batch that is out, so only `persisted` gives access to them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Outbox {
     pub(crate) set_timer: bool,

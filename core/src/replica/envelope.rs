@@ -4,9 +4,7 @@
 use super::options::ReplicaOptions;
 use super::payloads::{Payload, PayloadLog};
 use super::snapshot::Snapshot;
-use crate::codec::{
-    self, DecodeError, Limits, NoRoom, Output, Payloads, Reader, Writer, tag, transfer,
-};
+use crate::codec::{self, DecodeError, Limits, NoRoom, Output, Reader, Writer, tag, transfer};
 use crate::entries::EntryRef;
 use crate::{LogEntries, LogIndex, LogPosition, Message, NodeId, Term};
 
@@ -39,19 +37,18 @@ impl<P: Payload> Envelope<'_, P> {
     /// Encodes the envelope. Returns the number of bytes written. See [`codec`] for the format.
     pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
         match &self.content {
-            Content::Message(message, payloads) => {
-                let payloads = message.entries().map(|entries| payloads.of(entries));
-                codec::encode_envelope(message, payloads.into_iter().flatten(), output)
-            }
+            Content::Message(message, payloads) => match message.entries() {
+                Some(entries) => codec::encode_envelope(message, payloads.of(entries), output),
+                None => codec::encode_message(message, output),
+            },
             Content::ChunkReply(reply) => reply.encode(output),
         }
     }
 }
 
-/// A received envelope. Its payloads are not decoded yet.
+/// A received envelope that contains no message of the node.
 #[derive(Debug)]
-pub(crate) enum Received<'a> {
-    Message(Message, Payloads<'a>),
+pub(crate) enum Transfer<'a> {
     Chunk(Chunk<'a>),
     ChunkReply(ChunkReply),
 }
@@ -64,7 +61,7 @@ pub(crate) fn chunk_in(bytes: &[u8], limits: &Limits) -> Option<(NodeId, Snapsho
     Some((chunk.from, chunk.snapshot))
 }
 
-impl<'a> Received<'a> {
+impl<'a> Transfer<'a> {
     #[cfg_attr(target_os = "none", inline(never))]
     pub(crate) fn decode(bytes: &'a [u8], limits: &Limits) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes, limits)?;
@@ -77,8 +74,7 @@ impl<'a> Received<'a> {
                 let reply = ChunkReply::read(&mut reader)?;
                 reader.end(Self::ChunkReply(reply))
             }
-            _ => codec::decode_envelope(bytes, limits)
-                .map(|(message, payloads)| Self::Message(message, payloads)),
+            _ => Err(reader.wrong_tag()),
         }
     }
 }
@@ -187,6 +183,7 @@ struct Size {
 }
 
 impl Size {
+    #[inline]
     fn add_command(&mut self, payload: &[u8]) {
         let len = payload.len();
         let prefix = codec::len_of(|it| it.number(u64::try_from(len).unwrap_or(u64::MAX)));
@@ -206,6 +203,7 @@ impl Size {
         self.bytes = self.bytes.saturating_add(bytes);
     }
 
+    #[inline]
     fn fits(&self, options: &ReplicaOptions) -> bool {
         let limits = &options.limits;
         self.entries <= options.max_call_entries
@@ -231,6 +229,9 @@ pub(crate) fn fitting_entries<P: Payload>(
     else {
         return Some(0);
     };
+    if entries.is_empty() {
+        return Some(0);
+    }
     let empty = Message::AppendEntriesCall {
         header: *header,
         commit_index: *commit_index,

@@ -105,12 +105,14 @@ impl Flows {
     }
 
     /// The follower after `id`, in the order of node IDs.
+    #[inline]
     pub(crate) fn next_after(&self, id: Option<NodeId>) -> Option<NodeId> {
         let slot = self.flows.partition_point(|flow| Some(flow.id) <= id);
         self.flows.get(slot).map(|flow| flow.id)
     }
 
     /// Decides and records how much of a broadcast this follower gets, if `fitting` of its entries fit into a message.
+    #[inline]
     pub(crate) fn admit_broadcast(
         &mut self,
         to: NodeId,
@@ -190,6 +192,7 @@ impl Flows {
     }
 
     /// Records a reply, which acknowledges all calls up to its sequence number.
+    #[inline]
     pub(crate) fn record_reply(&mut self, term: Term, from: NodeId, seqno: MessageSeqNo) {
         if self.term != Some(term) {
             return;

@@ -7,10 +7,10 @@ use super::Replica;
 use super::batch::Store;
 use super::chunks::Incoming;
 use super::contacts::Acknowledged;
-use super::envelope::{ChunkReply, Notice, Received};
+use super::envelope::{ChunkReply, Notice, Transfer};
 use super::exclusion::NoticeStamp;
 use super::payloads::{Payload, commands};
-use crate::codec::{DecodeError, Payloads};
+use crate::codec::{self, DecodeError, Limits, Payloads, tag};
 use crate::{LogEntries, LogIndex, LogPosition, Message, NodeId};
 
 /// # Envelopes and the timer
@@ -33,22 +33,16 @@ impl<P: Payload> Replica<P> {
     /// ```
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn receive(&mut self, envelope: &[u8]) -> Result<(), DecodeError> {
-        let received = Received::decode(envelope, &self.output.options.envelope_limits())?;
-        if let Received::Message(message, _) = &received {
-            self.count_failed_election(self.node.is_late_pre_vote(message));
-        }
-        match received {
-            Received::Message(reply, _) if self.is_witness(reply.from()) => {
-                self.output.witnesses.handle_reply(&mut self.node, reply);
-                self.follow_log(|_| None);
-            }
-            Received::Message(message, payloads) => self.receive_message(message, payloads),
-            Received::Chunk(chunk) => self.receive_chunk(&chunk),
-            Received::ChunkReply(reply) if reply.term != self.node.current_term() => {}
-            Received::ChunkReply(reply) if reply.position == LogPosition::ZERO => {
-                self.receive_notice(reply);
-            }
-            Received::ChunkReply(reply) => self.receive_chunk_reply(reply),
+        let limits = self.output.options.envelope_limits();
+        if envelope
+            .first()
+            .is_some_and(|&byte| tag::value(byte) == tag::TRANSFER)
+        {
+            self.receive_transfer(envelope, &limits)?;
+        } else {
+            let (message, payloads) = codec::decode_envelope(envelope, &limits)?;
+            self.receive_message(message, payloads);
+            self.drop_overtaken_snapshot();
         }
         // Retransmissions of chunks and repairs count the leader's timeouts, so a busy leader must reach them too.
         self.node.keep_timeout();
@@ -84,56 +78,79 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Gives a message to the node, and keeps the payloads of the entries that it takes into its log.
-    #[cfg_attr(target_os = "none", inline(never))]
-    pub(crate) fn receive_message(&mut self, mut message: Message, payloads: Payloads<'_>) {
-        let mut given = core::mem::take(&mut self.spare_given);
-        if let Message::AppendEntriesCall { entries, .. } = &mut message {
-            given.extend(payloads.map_while(|bytes| P::try_from(bytes).ok()));
-            let room = self.room_for_commands(entries.prev_position().index);
-            cut_before_command(entries, given.len().min(room));
-            // §7: a leader that has found a common position sends no snapshot, and its heartbeats prevent a timeout.
-            if let Some(incoming) = &mut self.incoming
-                && self.node.log().entries().contains(entries.prev_position())
-            {
-                incoming.mark_idle();
+    /// Handles a chunk, the reply to a chunk, or a notice.
+    #[inline(never)]
+    fn receive_transfer(&mut self, envelope: &[u8], limits: &Limits) -> Result<(), DecodeError> {
+        match Transfer::decode(envelope, limits)? {
+            Transfer::Chunk(chunk) => self.receive_chunk(&chunk),
+            Transfer::ChunkReply(reply) if reply.term != self.node.current_term() => {}
+            Transfer::ChunkReply(reply) if reply.position == LogPosition::ZERO => {
+                self.receive_notice(reply);
             }
+            Transfer::ChunkReply(reply) => self.receive_chunk_reply(reply),
         }
-        let reply = match &message {
+        Ok(())
+    }
+
+    /// Gives a message to the node.
+    #[cfg_attr(target_os = "none", inline(never))]
+    fn receive_message(&mut self, message: Message, payloads: Payloads<'_>) {
+        self.count_failed_election(self.node.is_late_pre_vote(&message));
+        match message {
+            _ if self.is_witness(message.from()) => {
+                self.output.witnesses.handle_reply(&mut self.node, message);
+            }
+            Message::AppendEntriesCall { .. } => return self.receive_entries(message, payloads),
             Message::AppendEntriesReply {
                 header,
                 last_position,
-            } => Some((*header, *last_position)),
-            _ => None,
+            } => {
+                let is_leaving = self.node.is_leaving();
+                self.node.handle_message(message);
+                if is_leaving {
+                    self.node.hand_over_when_removed(header.from, last_position);
+                }
+                self.output
+                    .flows
+                    .record_reply(header.term, header.from, header.seqno);
+                self.record_position(header.from, last_position);
+            }
+            _ => self.node.handle_message(message),
+        }
+        self.follow_log(|_| None);
+    }
+
+    /// Gives a leader's call to the node, and keeps the payloads of the entries that it takes into its log.
+    fn receive_entries(&mut self, mut call: Message, payloads: Payloads<'_>) {
+        let Message::AppendEntriesCall { entries, .. } = &mut call else {
+            return;
         };
-        let entries = message.entries().cloned();
-        let log = self.node.log();
+        let prev = entries.prev_position();
+        let mut given = core::mem::take(&mut self.spare_given);
+        for bytes in payloads.take(self.room_for_commands(prev.index)) {
+            let Ok(payload) = P::try_from(bytes) else {
+                break;
+            };
+            given.push(payload);
+        }
+        cut_before_command(entries, given.len());
+        let log = self.node.log().entries();
+        // §7: a leader that has found a common position sends no snapshot, and its heartbeats prevent a timeout.
+        if let Some(incoming) = &mut self.incoming
+            && log.contains(prev)
+        {
+            incoming.mark_idle();
+        }
         let last = log.last_position();
-        let common = entries
-            .as_ref()
-            .map(|it| log.entries().last_common_index(it));
-        let is_leaving = self.node.is_leaving();
-        self.node.handle_message(message);
+        let common = (prev != last).then(|| log.last_common_index(entries));
+        let entries = entries.clone();
+        self.node.handle_message(call);
         // §5.3: remove overwritten entries. Positions alone are not enough: a forged call may use the position of
         // another entry.
         if let Some(common) = common.filter(|_| !self.node.log().entries().contains(last)) {
             self.payloads.truncate_after(common);
         }
-        // §7: an incoming snapshot is useless once the log has got there without it.
-        let commit_index = self.node.commit_index();
-        self.incoming
-            .take_if(|it| it.snapshot().position().index <= commit_index);
-        if let Some((header, position)) = reply {
-            if is_leaving {
-                self.node.hand_over_when_removed(header.from, position);
-            }
-            self.output
-                .flows
-                .record_reply(header.term, header.from, header.seqno);
-            self.record_position(header.from, position);
-        }
-        let positions = entries.iter().flat_map(commands);
-        let mut commands = positions.zip(given.drain(..));
+        let mut commands = commands(&entries).zip(given.drain(..));
         self.follow_log(|at| {
             let found = commands.find(|&(position, _)| position == at);
             found.map(|(_, payload)| payload)
@@ -261,6 +278,9 @@ impl<P: Payload> Replica<P> {
 
 /// Cuts the entries before the command with this number, counted from 0.
 fn cut_before_command(entries: &mut LogEntries, number: usize) {
+    if number >= entries.len() {
+        return;
+    }
     let Some(position) = commands(entries).nth(number) else {
         return;
     };

@@ -80,21 +80,58 @@ pub struct Outputs<'a, P> {
     pub(crate) output: &'a mut OutputState,
     /// Whether the stored snapshot can be read: not while another one takes its place.
     pub(crate) is_snapshot_readable: bool,
+    pub(crate) phase: Phase,
+    /// How many entries of the broadcast fit into an envelope, once that is known. It is the same for all followers.
+    pub(crate) fitting: Option<usize>,
+}
+
+/// The progress of [`Outputs`]. The node cannot change meanwhile, so a phase that has ended gets no new outputs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Phase {
+    /// The timer, messages, chunks, and a snapshot to load.
+    Sending,
+    /// Entries up to `end`, answers and reads.
+    Applying { end: LogIndex },
 }
 
 impl<'a, P: Payload> Iterator for Outputs<'a, P> {
     type Item = Output<'a, P>;
 
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn next(&mut self) -> Option<Output<'a, P>> {
         let node = self.node?;
+        match self.phase {
+            Phase::Sending => self.next_to_send(node),
+            Phase::Applying { end } => self.next_to_apply(node, end),
+        }
+    }
+}
+
+impl<'a, P: Payload> Outputs<'a, P> {
+    /// The next output from [`Phase::Sending`] on. The broadcast precedes other messages, as in [`Actions`](crate::Actions).
+    // Not inlined, so that each command to apply does not pay for this function's stack frame.
+    #[inline(never)]
+    fn next_to_send(&mut self, node: &Node) -> Option<Output<'a, P>> {
+        let send = |to, content| Some(Output::Send(to, Envelope { content }));
         if core::mem::take(&mut self.output.outbox.set_timer) {
             return Some(Output::SetTimer(node.role()));
         }
-        if let Some((to, content)) = self.next_message() {
-            return Some(Output::Send(to, Envelope { content }));
+        while let Some(to) = self.output.next_of_broadcast() {
+            if let Some(message) = self.share_of_broadcast(to) {
+                return send(to, Content::Message(message, self.payloads));
+            }
+        }
+        while let Some((to, message)) = self.output.outbox.sends.pop_first() {
+            if let Some(message) = self.output.fit(to, message, self.payloads) {
+                return send(to, Content::Message(message, self.payloads));
+            }
+        }
+        if let Some((to, reply)) = self.output.outbox.chunk_reply.take() {
+            return send(to, Content::ChunkReply(reply));
         }
         if self.is_snapshot_readable
+            && !self.output.sending.is_empty()
             && let Some((to, chunk)) = self.output.next_chunk(node)
         {
             return Some(Output::SendChunk(to, chunk));
@@ -102,72 +139,74 @@ impl<'a, P: Payload> Iterator for Outputs<'a, P> {
         if core::mem::take(&mut self.output.loads_snapshot) {
             return self.output.snapshot.clone().map(Output::LoadSnapshot);
         }
-        self.next_answer()
-            .or_else(|| self.next_applied(node))
-            .or_else(|| self.next_answer())
-            .or_else(|| self.next_read(node))
-    }
-}
-
-impl<'a, P: Payload> Outputs<'a, P> {
-    /// The next message: of the broadcast first, as in [`Actions`](crate::Actions), then those to single nodes.
-    fn next_message(&mut self) -> Option<(NodeId, Content<'a, P>)> {
-        while let Some(to) = self.output.next_of_broadcast() {
-            let message = self.output.share_of_broadcast(to, self.payloads);
-            if let Some(message) = message {
-                return Some((to, Content::Message(message, self.payloads)));
-            }
-        }
-        while let Some((to, message)) = self.output.outbox.sends.pop_first() {
-            if let Some(message) = self.output.fit(to, message, self.payloads) {
-                return Some((to, Content::Message(message, self.payloads)));
-            }
-        }
-        let (to, reply) = self.output.outbox.chunk_reply.take()?;
-        Some((to, Content::ChunkReply(reply)))
+        let end = self.output.applicable_index(node);
+        self.phase = Phase::Applying { end };
+        self.next_to_apply(node, end)
     }
 
-    /// The next committed entry that is stored here and asks for something.
-    fn next_applied(&mut self, node: &Node) -> Option<Output<'a, P>> {
-        let end = node.commit_index().min(node.durable_index());
-        while self.output.applied < end {
+    /// The part of the pending broadcast that this follower gets.
+    fn share_of_broadcast(&mut self, to: NodeId) -> Option<Message> {
+        let output = &mut *self.output;
+        let message = output.outbox.broadcast.as_ref()?;
+        let Some(entries) = message.entries() else {
+            return Some(message.clone());
+        };
+        if output.witnesses.contains(to) {
+            return None;
+        }
+        if self.fitting.is_none() {
+            self.fitting = fitting_entries(message, self.payloads, &output.options);
+        }
+        let window = output.options.max_calls_in_flight;
+        let seqno = message.seqno();
+        match output
+            .flows
+            .admit_broadcast(to, seqno, entries, self.fitting?, window)
+        {
+            Admission::Send(len) => Some(cut(message.clone(), len)),
+            Admission::Skip => None,
+        }
+    }
+
+    /// The next output of [`Phase::Applying`]. The answers that an entry causes precede the next entry.
+    #[inline]
+    fn next_to_apply(&mut self, node: &Node, end: LogIndex) -> Option<Output<'a, P>> {
+        while self.output.answers.is_empty() {
+            if self.output.applied >= end {
+                return self.next_read(node);
+            }
             let index = self.output.applied.checked_next()?;
+            if let Some((position, payload)) = self.payloads.command_at(index) {
+                let len = payload.as_ref().len();
+                self.output.applied = index;
+                self.output.applied_bytes = self.output.applied_bytes.saturating_add(len);
+                let ticket = self.output.decide(position);
+                return Some(Output::Apply {
+                    position,
+                    payload,
+                    ticket,
+                });
+            }
             let position = node.log().entries().position_at(index)?;
-            let entry = node.log().entries().get_entry(index)?;
-            let payload = match entry {
-                LogEntry::Command => Some(self.payloads.get(position)?),
-                _ => None,
+            let config = match node.log().entries().get_entry(index)? {
+                LogEntry::ClusterConfig(config) => Some(config),
+                LogEntry::Term(_) => None,
+                // A command without its payload must not be skipped.
+                LogEntry::Command => return self.next_read(node),
             };
             self.output.applied = index;
             let ticket = self.output.decide(position);
-            if let LogEntry::Term(term) = entry {
-                self.output.reject_older(term);
+            if let Some(config) = config {
+                let ticket = ticket.or_else(|| self.output.end_change(index, &config));
+                return Some(Output::ConfigCommitted {
+                    position,
+                    config,
+                    ticket,
+                });
             }
-            match (entry, payload) {
-                (LogEntry::ClusterConfig(config), _) => {
-                    let ticket = ticket.or_else(|| self.output.end_change(index, &config));
-                    return Some(Output::ConfigCommitted {
-                        position,
-                        config,
-                        ticket,
-                    });
-                }
-                (_, Some(payload)) => {
-                    let len = payload.as_ref().len();
-                    self.output.applied_bytes = self.output.applied_bytes.saturating_add(len);
-                    return Some(Output::Apply {
-                        position,
-                        payload,
-                        ticket,
-                    });
-                }
-                (_, None) => {}
-            }
-            if !self.output.answers.is_empty() {
-                break;
-            }
+            self.output.reject_older(position.term);
         }
-        None
+        self.next_answer()
     }
 
     /// The next pending answer.
@@ -233,6 +272,7 @@ pub(crate) struct OutputState {
 
 impl OutputState {
     /// Whether there is something to take out.
+    #[inline]
     pub(crate) fn has_outputs(&self, node: &Node) -> bool {
         let is_read_decided = |token| match node.read_status(token) {
             ReadStatus::Pending => false,
@@ -244,8 +284,18 @@ impl OutputState {
             || self.witnesses.has_call(node)
             || self.loads_snapshot
             || !self.answers.is_empty()
-            || self.applied < node.commit_index().min(node.durable_index())
+            || self.applied < self.applicable_index(node)
             || self.reads.first().is_some_and(is_read_decided)
+    }
+
+    /// Returns the index up to which entries can be applied: they must be committed, and stored at this node.
+    #[inline]
+    fn applicable_index(&self, node: &Node) -> LogIndex {
+        // A leader computes its commit index at each call.
+        match node.durable_index() {
+            durable if durable > self.applied => node.commit_index().min(durable),
+            _ => self.applied,
+        }
     }
 
     /// Returns whether the stored snapshot is a marker. Transfers then wait for a copy of the state.
@@ -267,6 +317,7 @@ impl OutputState {
     }
 
     /// The next follower that the pending broadcast is for.
+    #[inline]
     pub(super) fn next_of_broadcast(&mut self) -> Option<NodeId> {
         self.outbox.broadcast.as_ref()?;
         let next = self.flows.next_after(self.broadcast_to);
@@ -275,31 +326,6 @@ impl OutputState {
             self.outbox.broadcast = None;
         }
         next
-    }
-
-    /// The part of the pending broadcast that this follower gets.
-    pub(super) fn share_of_broadcast<P: Payload>(
-        &mut self,
-        to: NodeId,
-        payloads: &PayloadLog<P>,
-    ) -> Option<Message> {
-        let message = self.outbox.broadcast.as_ref()?;
-        let Some(entries) = message.entries() else {
-            return Some(message.clone());
-        };
-        if self.witnesses.contains(to) {
-            return None;
-        }
-        let fitting = fitting_entries(message, payloads, &self.options)?;
-        let window = self.options.max_calls_in_flight;
-        let seqno = message.seqno();
-        match self
-            .flows
-            .admit_broadcast(to, seqno, entries, fitting, window)
-        {
-            Admission::Send(len) => Some(cut(message.clone(), len)),
-            Admission::Skip => None,
-        }
     }
 
     /// Shortens a message for one node to the allowed size. Returns `None` if the message can no longer be sent.
@@ -349,9 +375,11 @@ impl OutputState {
 
     /// §5.3: the entry at this position is committed; returns its ticket, and rejects the proposals
     /// whose entries it has replaced.
+    #[inline]
     pub(super) fn decide(&mut self, position: LogPosition) -> Option<Ticket> {
         let mut own = None;
-        for ticket in self.proposals.take(position.index) {
+        for &term in &self.proposals.take(position.index)? {
+            let ticket = Ticket(LogPosition { term, ..position });
             match ticket.position() == position {
                 true => own = Some(ticket),
                 false => self.answers.push_back(Answer::Rejected(ticket)),

@@ -9,6 +9,9 @@ use crate::{Log, LogEntries, LogIndex, LogPosition, Term};
 /// Implemented for every type that fits, such as `Vec<u8>`, `Box<[u8]>`, `Arc<[u8]>`, `heapless::Vec<u8, N>` and `[u8;
 /// N]`. A payload is cloned once, to store it. If `TryFrom` rejects the bytes of a command from the leader, for example
 /// because they are too long for a `heapless::Vec`, the replica does not accept or acknowledge the command.
+///
+/// Prefer `Arc<[u8]>`, whose clone copies no bytes. `bytes::Bytes` converts only from `'static` slices, so it needs a
+/// wrapper whose `From<&[u8]>` calls `Bytes::copy_from_slice`.
 pub trait Payload: Clone + AsRef<[u8]> + for<'a> TryFrom<&'a [u8]> {}
 
 impl<T: Clone + AsRef<[u8]> + for<'a> TryFrom<&'a [u8]>> Payload for T {}
@@ -55,12 +58,16 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
 
     /// The payload of the command at this position.
     pub(crate) fn get(&self, position: LogPosition) -> Option<&P> {
-        let offset = position.index.get().checked_sub(self.prev.get())?;
+        let (found, payload) = self.command_at(position.index)?;
+        (found == position).then_some(payload)
+    }
+
+    /// The position and the payload of the entry at this index, if it is a command.
+    pub(crate) fn command_at(&self, index: LogIndex) -> Option<(LogPosition, &P)> {
+        let offset = index.get().checked_sub(self.prev.get())?;
         let slot = usize::try_from(offset.checked_sub(1)?).ok()?;
-        let (term, payload) = self.slots.get(slot)?;
-        payload
-            .as_ref()
-            .filter(|_| *term == position.term && position.index > self.start)
+        let (term, payload) = self.slots.get(slot).filter(|_| index > self.start)?;
+        Some((LogPosition { term: *term, index }, payload.as_ref()?))
     }
 
     /// Drops the payloads above `index`.
@@ -71,8 +78,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     /// Makes the slots match `log` and the kept entries after `start`: drops the slots of entries that are gone, then
     /// asks `payload_of` for the payload of each new entry, in the order of the log. Of the slots before `start`, it
     /// frees two for each new entry, and `extra` more.
-    ///
-    /// `payload_of` is not generic, so that firmware contains this function only once.
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub(crate) fn follow(
         &mut self,
         log: &Log,
@@ -82,7 +88,21 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     ) {
         let entries = log.entries();
         self.start = start;
-        if self.prev < start {
+        let (last, term) = (entries.last_position(), self.slots.back().map(|it| it.0));
+        // Most inputs leave the log as it is.
+        if self.prev < start || self.last_index() != last.index || term != Some(last.term) {
+            self.follow_change(entries, extra, payload_of);
+        }
+    }
+
+    /// `payload_of` is not generic, so that firmware contains this function only once.
+    fn follow_change(
+        &mut self,
+        entries: &LogEntries,
+        extra: usize,
+        payload_of: &mut dyn FnMut(LogPosition) -> Option<P>,
+    ) {
+        if self.prev < self.start {
             self.free(entries, extra);
         }
         // Logs that agree at an index agree before it (§5.3), so from the end on what differs is gone.
@@ -92,13 +112,21 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             }
             self.pop_last();
         }
-        while let Some(index) = self.last_index().checked_next() {
+        let mut index = self.last_index();
+        while index < entries.only_commands_after() {
+            index = index.plus(1);
             let Some(position) = entries.position_at(index) else {
-                break;
+                return;
             };
             let is_command = entries.is_command_at(index);
             let payload = is_command.then(|| payload_of(position)).flatten();
             self.push(position.term, payload);
+        }
+        // Nearly all new entries are among these, which need no search.
+        let term = entries.last_position().term;
+        while index < entries.last_index() {
+            index = index.plus(1);
+            self.push(term, payload_of(LogPosition { term, index }));
         }
     }
 
@@ -173,9 +201,13 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         payloads.fold(0, |len, payload| len.saturating_add(payload.as_ref().len()))
     }
 
-    /// The payloads of the commands among `entries`, as far as they are here.
+    /// The payloads of the commands among `entries`. Precondition: [`get`](Self::get) finds each of them.
     pub(crate) fn of<'a>(&'a self, entries: &'a LogEntries) -> impl Iterator<Item = &'a P> {
-        commands(entries).filter_map(|position| self.get(position))
+        let before = entries.prev_position().index.distance_from(self.prev);
+        let before = usize::try_from(before).unwrap_or(usize::MAX);
+        let slots = before..self.slots.len();
+        let payloads = slots.filter_map(|slot| self.slots.get(slot)?.1.as_ref());
+        payloads.take(entries.command_count())
     }
 
     fn last_index(&self) -> LogIndex {
@@ -192,6 +224,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
 }
 
 /// The positions of the commands among `entries`.
+#[inline]
 pub(crate) fn commands(entries: &LogEntries) -> impl Iterator<Item = LogPosition> {
     let mut walk = entries.walk();
     core::iter::from_fn(move || walk.next_command())

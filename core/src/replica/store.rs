@@ -1,14 +1,12 @@
 //! The storage cycle: `next_batch` returns the data to store; `persisted` releases the outputs that depended on it.
 
-use alloc::collections::BTreeSet;
-
 use super::Replica;
-use super::batch::{Batch, Outbox, Store};
-use super::outputs::Outputs;
+use super::batch::{Batch, Rare, RareParts, Store};
+use super::outputs::{Outputs, Phase};
 use super::payloads::Payload;
 use super::snapshot::Snapshot;
 use super::stored::State;
-use crate::Message;
+use crate::{LogEntries, Message};
 
 /// # Store, then execute the outputs
 impl<P: Payload> Replica<P> {
@@ -29,51 +27,49 @@ impl<P: Payload> Replica<P> {
     /// ```
     #[must_use]
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn next_batch(&mut self) -> Option<Batch<P>> {
         if self.store != Store::Idle {
             return None;
         }
-        let (is_leader, config) = (self.node.role().is_leader(), self.node.config());
-        self.output
-            .sending
-            .retain(|id| is_leader && config.contains(id));
-        let (chunk, mut snapshot) = self.take_chunk();
-        let installs = self.is_asynchronous() && snapshot.is_some();
-        let commit_index = self.node.commit_index();
-        // Its entries have arrived in another way: it must not prevent own snapshots.
-        self.incoming
-            .take_if(|it| it.snapshot().position().index <= commit_index);
-        if let Some(finished) = self.own_snapshot.take_finished() {
-            if !self.is_asynchronous() {
-                self.output.replace_snapshot(finished.clone());
-            }
-            snapshot = Some(finished);
+        let node = &self.node;
+        if !self.output.sending.is_empty() {
+            self.output
+                .sending
+                .retain(|id| node.role().is_leader() && node.config().contains(id));
         }
-        let mut batch = self.take_actions(!installs);
-        batch.chunk = chunk;
-        batch.snapshot = snapshot;
-        let is_changed = batch.saves_hard_state || batch.snapshot.is_some();
-        batch.state = is_changed.then(|| self.state(batch.snapshot.as_ref()));
-        let is_needed = !batch.is_empty()
-            || !batch.outbox.is_empty()
+        let rare = match self.may_have_rare_parts() {
+            true => self.take_rare_parts(),
+            false => None,
+        };
+        let store = rare.as_ref().map_or(Store::Writing, |it| it.store);
+        let append = self.take_append(store != Store::Installing);
+        if !self.is_asynchronous() {
+            self.output.outbox.chunk_reply = None;
+            self.take_messages();
+        }
+        let is_needed = rare.is_some()
+            || append.is_some()
             || !self.node.actions().is_empty()
             || self.output.has_outputs(&self.node);
         if !is_needed {
-            self.spare_payloads = batch.payloads;
-            if !self.is_asynchronous() {
-                self.output.outbox.sends = batch.outbox.sends;
-            }
             return None;
         }
+        let mut payloads = core::mem::take(&mut self.spare_payloads);
+        if let Some(append) = &append {
+            for payload in self.payloads.of(append) {
+                payloads.push(payload.clone());
+            }
+        }
         self.batches = self.batches.saturating_add(1);
-        batch.number = self.batches;
-        let writes_snapshot = batch.chunk.is_some() || batch.snapshot.is_some();
-        self.store = match writes_snapshot {
-            true if installs => Store::Installing,
-            true => Store::WritingSnapshot,
-            false => Store::Writing,
-        };
-        Some(batch)
+        self.store = store;
+        Some(Batch {
+            owner: self.node.id(),
+            number: self.batches,
+            append,
+            payloads,
+            rare,
+        })
     }
 
     /// Call this when the batch is durably stored. Returns the next things for you to do.
@@ -84,6 +80,7 @@ impl<P: Payload> Replica<P> {
     /// Precondition: the batch came from this replica. Only its node ID and its sequence number are checked, and those can be
     /// equal in another group on the same host. If they differ, there are no outputs.
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn persisted(&mut self, mut batch: Batch<P>) -> Outputs<'_, P> {
         let is_proof = !matches!(self.store, Store::Idle | Store::Failed)
             && batch.number == self.batches
@@ -92,7 +89,10 @@ impl<P: Payload> Replica<P> {
             self.report_stored(&mut batch);
             self.spare_payloads = batch.payloads;
             self.spare_payloads.clear();
-            self.release(batch.outbox);
+            if let Some(reply) = batch.rare.and_then(|it| it.chunk_reply) {
+                self.output.outbox.chunk_reply = Some(reply);
+            }
+            self.release();
         }
         self.outputs_if(is_proof)
     }
@@ -123,8 +123,8 @@ impl<P: Payload> Replica<P> {
     pub fn outputs(&mut self) -> Outputs<'_, P> {
         let may = self.is_asynchronous() && self.store != Store::Installing;
         if may && !self.is_stopped() {
-            let outbox = self.take_messages();
-            self.release(outbox);
+            self.take_messages();
+            self.release();
         }
         self.outputs_if(may)
     }
@@ -138,6 +138,8 @@ impl<P: Payload> Replica<P> {
             payloads: &self.payloads,
             output: &mut self.output,
             is_snapshot_readable: !is_changing,
+            phase: Phase::Sending,
+            fitting: None,
         }
     }
 
@@ -159,65 +161,94 @@ impl<P: Payload> Replica<P> {
         self.store = Store::Failed;
     }
 
-    /// Takes the node's actions: data to store, and messages to send after that.
+    /// Returns `false` if [`take_rare_parts`](Self::take_rare_parts) has nothing to do.
+    fn may_have_rare_parts(&self) -> bool {
+        let actions = self.node.actions();
+        actions.save_current_term
+            || actions.save_voted_for
+            || self.incoming.is_some()
+            || self.own_snapshot.is_finished()
+            || self.chunk_reply.is_some()
+    }
+
+    /// Takes the hard state, the parts of snapshots and the reply to a chunk, if any of them is pending.
+    #[cold]
+    #[allow(clippy::useless_conversion, reason = "bare metal has no box")]
+    fn take_rare_parts(&mut self) -> Option<Rare> {
+        let (chunk, mut snapshot) = self.take_chunk();
+        let installs = self.is_asynchronous() && snapshot.is_some();
+        self.drop_overtaken_snapshot();
+        if let Some(finished) = self.own_snapshot.take_finished() {
+            if !self.is_asynchronous() {
+                self.output.replace_snapshot(finished.clone());
+            }
+            snapshot = Some(finished);
+        }
+        let actions = self.node.actions_mut();
+        let saves_term = core::mem::take(&mut actions.save_current_term);
+        let saves_vote = core::mem::take(&mut actions.save_voted_for);
+        let saves_hard_state = saves_term || saves_vote;
+        let is_changed = saves_hard_state || snapshot.is_some();
+        let writes_snapshot = chunk.is_some() || snapshot.is_some();
+        if !is_changed && !writes_snapshot && self.chunk_reply.is_none() {
+            return None;
+        }
+        Some(Rare::from(RareParts {
+            store: match writes_snapshot {
+                true if installs => Store::Installing,
+                true => Store::WritingSnapshot,
+                false => Store::Writing,
+            },
+            state: is_changed.then(|| self.state(snapshot.as_ref())),
+            saves_hard_state,
+            chunk,
+            snapshot,
+            chunk_reply: self.chunk_reply.take(),
+        }))
+    }
+
+    /// §7: drops an incoming snapshot whose entries have arrived in another way. It would prevent own snapshots.
+    pub(super) fn drop_overtaken_snapshot(&mut self) {
+        if let Some(incoming) = &self.incoming
+            && incoming.snapshot().position().index <= self.node.commit_index()
+        {
+            self.incoming = None;
+        }
+    }
+
+    /// Takes the entries that the node wants to store, unless they must wait.
     ///
     /// thesis §10.2.1: a broadcast depends on no append. So it goes first, in a batch of its own, and the followers
     /// write at the same time as this node. But not twice in a row, or a busy leader would never write. With
     /// asynchronous storage, none of the node's messages depend on the batch.
-    pub(crate) fn take_actions(&mut self, takes_append: bool) -> Batch<P> {
-        let owner = self.node.id();
+    fn take_append(&mut self, may_append: bool) -> Option<LogEntries> {
         let is_asynchronous = self.is_asynchronous();
         let actions = self.node.actions_mut();
         let has_both = actions.broadcast_message.is_some() && actions.append_log_entries.is_some();
         self.append_waits = has_both && !self.append_waits && !is_asynchronous;
-        let saves_term = core::mem::take(&mut actions.save_current_term);
-        let saves_vote = core::mem::take(&mut actions.save_voted_for);
-        let takes_append = takes_append && !self.append_waits;
-        let append = actions.append_log_entries.take_if(|_| takes_append);
-        let mut outbox = match is_asynchronous {
-            true => Outbox::default(),
-            false => self.take_messages(),
-        };
-        outbox.chunk_reply = self.chunk_reply.take();
-        let mut payloads = core::mem::take(&mut self.spare_payloads);
-        if let Some(append) = &append {
-            payloads.extend(self.payloads.of(append).cloned());
-        }
-        Batch {
-            owner,
-            number: 0,
-            state: None,
-            saves_hard_state: saves_term || saves_vote,
-            chunk: None,
-            snapshot: None,
-            append,
-            payloads,
-            outbox,
-        }
+        actions
+            .append_log_entries
+            .take_if(|_| may_append && !self.append_waits)
     }
 
-    /// Takes the node's pending messages, except those that must follow a pending append.
-    pub(crate) fn take_messages(&mut self) -> Outbox {
+    /// Moves the node's pending messages to the outbox, except those that must follow a pending append. Its earlier
+    /// messages that are still there are lost.
+    fn take_messages(&mut self) {
         self.continue_repairs();
-        let actions = self.node.actions_mut();
-        // The emptied list of the outputs before keeps its memory: the node gets it in exchange.
-        let mut sends = core::mem::take(&mut self.output.outbox.sends);
-        while sends.pop_first().is_some() {}
-        let mut outbox = Outbox {
-            set_timer: core::mem::take(&mut actions.set_election_timeout),
-            broadcast: actions.broadcast_message.take(),
-            sends,
-            snapshots_to: BTreeSet::new(),
-            chunk_reply: self.output.outbox.chunk_reply.take(),
-        };
+        let (actions, outbox) = (self.node.actions_mut(), &mut self.output.outbox);
+        outbox.set_timer |= core::mem::take(&mut actions.set_election_timeout);
+        outbox.broadcast = actions.broadcast_message.take();
+        // Unlike `clear`, this keeps the memory of the map, which the node gets in exchange.
+        while !outbox.sends.is_empty() {
+            outbox.sends.pop_first();
+        }
         if !self.append_waits {
             core::mem::swap(&mut outbox.sends, &mut actions.send_messages);
-            outbox.snapshots_to = core::mem::take(&mut actions.install_snapshots);
+            core::mem::swap(&mut outbox.snapshots_to, &mut actions.install_snapshots);
         }
         while let Some((to, call)) = self.output.witnesses.next_call(&mut self.node) {
             outbox.sends.insert(to, call);
         }
-        outbox
     }
 
     /// Records that this batch is stored. thesis §10.2.1: reports this to the node, if storage is asynchronous.
@@ -232,7 +263,7 @@ impl<P: Payload> Replica<P> {
         if let Some(append) = &batch.append {
             self.node.handle_log_persisted(append.last_position());
         }
-        if let Some(snapshot) = batch.snapshot.take() {
+        if let Some(snapshot) = batch.rare.as_mut().and_then(|it| it.snapshot.take()) {
             // Only another node could have brought one that does not fit: nothing that is stored can be trusted then.
             if store != Store::Installing {
                 self.output.replace_snapshot(snapshot);
@@ -241,9 +272,7 @@ impl<P: Payload> Replica<P> {
             }
         }
         self.follow_log(|_| None);
-        let chunk_reply = batch.outbox.chunk_reply.take();
-        batch.outbox = self.take_messages();
-        batch.outbox.chunk_reply = chunk_reply.or(batch.outbox.chunk_reply.take());
+        self.take_messages();
     }
 
     /// The data that is stored in addition to the log.
@@ -280,10 +309,11 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Lets out what has waited for a batch.
-    pub(crate) fn release(&mut self, outbox: Outbox) {
-        let is_timer_left = self.output.outbox.set_timer;
-        if let Some(message) = &outbox.broadcast {
+    /// Prepares the flows and the snapshot transfers for the messages in the outbox, which may be sent now.
+    #[inline]
+    fn release(&mut self) {
+        self.output.broadcast_to = None;
+        if let Some(message) = &self.output.outbox.broadcast {
             let config = self.node.config();
             let own = self.node.id();
             self.output
@@ -293,16 +323,16 @@ impl<P: Payload> Replica<P> {
                 .flows
                 .retain(|id| id != own && config.contains(id));
         }
+        if self.output.outbox.snapshots_to.is_empty() {
+            return;
+        }
         if self.node.role().is_leader() {
             let len = self.output.snapshot.as_ref().map_or(0, Snapshot::len);
-            for &to in &outbox.snapshots_to {
+            for &to in &self.output.outbox.snapshots_to {
                 self.output.sending.begin(to, len);
                 self.output.flows.pause_for_snapshot(to);
             }
         }
-        self.output.broadcast_to = None;
-        self.output.outbox = outbox;
         self.output.outbox.snapshots_to.clear();
-        self.output.outbox.set_timer |= is_timer_left;
     }
 }

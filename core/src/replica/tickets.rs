@@ -115,11 +115,14 @@ impl Proposals {
         is_waiting
     }
 
-    /// The proposals that waited for the index of this position, which is decided now.
-    pub(crate) fn take(&mut self, index: LogIndex) -> impl Iterator<Item = Ticket> {
-        let terms = self.waiting.remove(&index).unwrap_or_default();
-        let ticket = move |term| Ticket(LogPosition { term, index });
-        terms.into_iter().map(ticket)
+    /// The terms of the proposals that waited for this index, which is decided now.
+    #[inline]
+    pub(crate) fn take(&mut self, index: LogIndex) -> Option<heapless::Vec<Term, 4>> {
+        // A follower has none, and need not hash each index.
+        if self.waiting.is_empty() {
+            return None;
+        }
+        self.waiting.remove(&index)
     }
 
     /// The proposals at or below this index, in order: a snapshot stands for them.

@@ -169,6 +169,7 @@ impl Witnesses {
     /// Returns the next call to a witness: a heartbeat without entries, at the position that it must store, or at zero.
     ///
     /// Without asynchronous storage, send it only when the appends that you have taken from the node are stored.
+    #[inline]
     pub fn next_call(&mut self, node: &mut Node) -> Option<(NodeId, Message)> {
         if !self.sync_term(node) {
             return None;
@@ -224,11 +225,13 @@ impl Witnesses {
     }
 
     /// Returns whether [`next_call`](Self::next_call) has something to send.
+    #[inline]
     pub(crate) fn has_call(&self, node: &Node) -> bool {
-        self.next_row_to_call(node).is_some()
+        !self.rows.is_empty() && self.next_row_to_call(node).is_some()
     }
 
     /// Resets the rows and the marks in each new term. Returns whether the node leads a cluster with witnesses.
+    #[inline]
     fn sync_term(&mut self, node: &Node) -> bool {
         let term = Some(node.current_term());
         if !node.role().is_leader() || self.rows.is_empty() {

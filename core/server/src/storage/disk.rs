@@ -38,7 +38,6 @@ pub const SNAPSHOT_LOADED: &str = "continues from a snapshot";
 pub(crate) type Report = Result<Durable, StoreError>;
 
 /// What a task has made durable.
-#[expect(clippy::large_enum_variant, reason = "as for `Task`")]
 pub(crate) enum Durable {
     Batch(Batch<Payload>),
     Snapshot(NewSnapshot),
@@ -54,10 +53,6 @@ impl<S> From<Durable> for Done<S, Payload> {
 }
 
 /// A task for the disk thread.
-#[expect(
-    clippy::large_enum_variant,
-    reason = "nearly every task is a batch, and a box for each would cost more than the copy"
-)]
 pub(crate) enum Task {
     /// Appends a batch to the log.
     Store(Batch<Payload>),

@@ -9,9 +9,9 @@ use super::fault::Fault;
 
 /// Storage I/O for the runtime. A job can run in the background.
 #[derive(Debug)]
-#[expect(
+#[allow(
     clippy::large_enum_variant,
-    reason = "nearly every job is a batch, and a box for each would cost more than the copy"
+    reason = "a batch is large on bare metal, where a box would take memory for each commit"
 )]
 pub enum Job<P> {
     /// Write the batch and fsync it, then report [`Done::Stored`], or [`Done::Failed`] on an error. Only one batch is
