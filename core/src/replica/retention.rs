@@ -1,5 +1,6 @@
 //! How much of the committed log stays in memory, for followers that are behind (§7).
 
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use super::Replica;
@@ -33,13 +34,22 @@ impl<P: Payload> Replica<P> {
         self.node.keep_after(self.extend_for_followers(end, end));
         self.payloads
             .shrink_to_fit(self.node.log(), self.node.log_start().index);
-        self.output.proposals.shrink_to_fit();
+        self.output.proposals.free_if_empty();
+        self.output.reads.free_if_empty();
         self.spare_payloads = Vec::new();
         self.spare_given = Vec::new();
-        // A clone has no spare capacity, not even the empty node that a B-tree keeps. None of these holds a payload.
-        self.node = self.node.clone();
-        self.output = self.output.clone();
-        self.contacts = self.contacts.clone();
+        // A B-tree keeps its last node, which has room for eleven messages.
+        for sends in [
+            &mut self.node.actions_mut().send_messages,
+            &mut self.output.outbox.sends,
+        ] {
+            if sends.is_empty() {
+                *sends = BTreeMap::new();
+            }
+        }
+        if self.output.answers.is_empty() {
+            self.output.answers = VecDeque::new();
+        }
     }
 
     /// Returns whether a new snapshot should wait until a follower has the present one.

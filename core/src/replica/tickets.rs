@@ -83,8 +83,10 @@ impl Proposals {
         self.waiting.len()
     }
 
-    pub(crate) fn shrink_to_fit(&mut self) {
-        self.waiting.shrink_to_fit();
+    pub(crate) fn free_if_empty(&mut self) {
+        if self.waiting.is_empty() {
+            *self = Self::new();
+        }
     }
 
     /// Adds the proposal at this position. If too many wait at its index, the oldest one is removed and returned.
@@ -193,6 +195,12 @@ impl Reads {
         ReadTicket {
             number: self.ended.saturating_add(self.waiting.len() as u64),
             index: token.index,
+        }
+    }
+
+    pub(crate) fn free_if_empty(&mut self) {
+        if self.waiting.is_empty() {
+            self.waiting = VecDeque::new();
         }
     }
 
