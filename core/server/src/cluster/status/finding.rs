@@ -76,6 +76,8 @@ impl Fields {
             | Problem::MemberSilent(node)
             | Problem::MemberTakesNothing(node)
             | Problem::MemberRejectsSnapshot(node)
+            | Problem::MemberOutpaced(node)
+            | Problem::MemberNeedsCopy(node)
             | Problem::Unreachable { node }
             | Problem::RefusedBy { node }
             | Problem::MemberStalled { node }
