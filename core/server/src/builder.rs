@@ -307,6 +307,17 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
+    /// Serves writes, reads and queries as JSON over HTTP at this address, as `HOST:PORT`. Default: off.
+    ///
+    /// The routes are `POST /write`, `/read`, `/query` and `/token`. Whoever reaches the port can read and write the whole
+    /// state, except for web pages. A node with TLS demands a client certificate here, too. This method needs the feature `http`.
+    #[doc(alias("curl", "rest"))]
+    #[cfg(feature = "http")]
+    pub fn json_api(mut self, listen: impl Into<String>) -> Self {
+        self.settings.json_api = Some(listen.into());
+        self
+    }
+
     /// Returns the probes, metrics and status of this node. They already answer while [`start`](Self::start) waits.
     #[must_use]
     pub fn monitor(&self) -> Monitor {

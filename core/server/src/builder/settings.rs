@@ -58,6 +58,8 @@ pub(super) struct Settings {
     pub(super) record: Option<PathBuf>,
     #[cfg(feature = "web")]
     pub(super) web: Option<Web>,
+    #[cfg(feature = "http")]
+    pub(super) json_api: Option<String>,
     pub(super) read_share: u32,
     /// The node's status. It exists before the node does, so that a start that waits can say why.
     pub(super) status: watch::Sender<Status>,
@@ -100,6 +102,8 @@ impl Settings {
             record: None,
             #[cfg(feature = "web")]
             web: None,
+            #[cfg(feature = "http")]
+            json_api: None,
             read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
             monitor: Monitor::new(status.subscribe()),
             status,

@@ -89,6 +89,9 @@ pub struct Serve {
     /// Serve /livez, /readyz, /metrics and /status here
     #[arg(long, env = "RAFTBARE_HTTP", value_name = "HOST:PORT")]
     http: Option<String>,
+    /// Serve writes, reads and queries here, as JSON over HTTP
+    #[arg(long, env = "RAFTBARE_JSON_API", value_name = "HOST:PORT")]
+    json_api: Option<String>,
     /// Whether to create a new cluster if no peer has data. Set it to false once the cluster exists
     #[arg(
         long,
@@ -192,6 +195,9 @@ impl Serve {
         if let Some(address) = given(self.http) {
             builder = builder.http(address);
         }
+        if let Some(address) = given(self.json_api) {
+            builder = builder.json_api(address);
+        }
         if let Some(order) = given(self.accept_command_order) {
             builder = builder.accept_command_order(order);
         }
@@ -253,6 +259,7 @@ fn with_flags(stop: &Stop) -> String {
         ("`election_timeout`", "--election-timeout"),
         ("`listen`", "--listen"),
         ("`http`", "--http"),
+        ("`json_api`", "--json-api"),
         ("`remote_admin`", "--remote-admin"),
         ("`tls`", "--tls-ca, --tls-certificate and --tls-key"),
     ];
