@@ -40,6 +40,9 @@ pub(crate) trait AnyEngine: Any {
     fn replica_mut(&mut self) -> &mut Replica<Payload>;
     fn applied(&self) -> u64;
     fn acknowledge(&mut self, session: u64, first_unacked: u64, now_ms: u64);
+    /// This method belongs to the engine's replicated state.
+    #[cfg(feature = "http")]
+    fn is_overtaken(&self, session: u64, seq: u64) -> bool;
     fn stall(&self) -> Option<Stall>;
     fn stalled_command(&self) -> Option<(u64, &[u8])>;
     fn has_failed_step(&self) -> bool;
@@ -73,6 +76,11 @@ impl<M: StateMachine> AnyEngine for Engine<M, Payload> {
 
     fn acknowledge(&mut self, session: u64, first_unacked: u64, now_ms: u64) {
         self.acknowledge(session, first_unacked, now_ms);
+    }
+
+    #[cfg(feature = "http")]
+    fn is_overtaken(&self, session: u64, seq: u64) -> bool {
+        self.replicated().is_overtaken(session, seq)
     }
 
     fn stall(&self) -> Option<Stall> {

@@ -9,6 +9,8 @@ use crate::backend::{self, BackendProperties};
 use crate::protocol::format::{self, EncodeState, Find};
 #[cfg(feature = "web")]
 use crate::protocol::json;
+#[cfg(feature = "http")]
+use crate::protocol::json_body;
 use crate::storage::command_order::CommandOrder;
 use crate::util::variants::variants_of;
 
@@ -28,6 +30,10 @@ pub(crate) struct MachineType {
     pub(crate) read_json_request: json::ReadRequest,
     #[cfg(feature = "web")]
     pub(crate) write_json_response: json::WriteResponse,
+    #[cfg(feature = "http")]
+    pub(crate) read_json_command: json_body::ReadCommand,
+    #[cfg(feature = "http")]
+    pub(crate) write_json_answer: json_body::WriteAnswer,
 }
 
 impl MachineType {
@@ -46,6 +52,10 @@ impl MachineType {
             read_json_request: json::read_request::<M>,
             #[cfg(feature = "web")]
             write_json_response: json::write_response::<M>,
+            #[cfg(feature = "http")]
+            read_json_command: json_body::read_command::<M>,
+            #[cfg(feature = "http")]
+            write_json_answer: json_body::write_answer::<M>,
         }
     }
 }

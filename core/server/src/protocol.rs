@@ -9,6 +9,8 @@ pub(crate) mod encoding;
 pub(crate) mod format;
 #[cfg(feature = "web")]
 pub(crate) mod json;
+#[cfg(feature = "http")]
+pub(crate) mod json_body;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +18,8 @@ use std::time::Duration;
 
 use raftbare_service::engine;
 use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::error::sqlite_failure;
 
 /// The long-poll timeout: how long a node holds a watch before the client must renew it.
 pub(crate) const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
@@ -27,6 +31,9 @@ pub(crate) const WATCH_KEEPALIVE: Duration = Duration::from_millis(500);
 pub(crate) const MAX_FRAME: usize = 64 << 20;
 /// The maximum length of a command, an answer or a state in such a frame.
 pub(crate) const MAX_CONTENT: usize = MAX_FRAME - 64;
+
+/// The start of the reason for a skipped command. It is a wire format, because the response has no other mark.
+const SKIPPED: &str = "`apply` has failed at this command";
 
 /// A client's request. Nodes before version 0.1.4 know only the first three variants.
 #[derive(Debug, Serialize, Deserialize)]
@@ -159,6 +166,11 @@ impl Response {
             reply => reply,
         }
     }
+}
+
+/// Returns whether the reason of a [`Response::Invalid`] is the result of a log entry, and so holds for all attempts of a write.
+pub(crate) fn is_from_log(reason: &str) -> bool {
+    reason.starts_with(SKIPPED) || sqlite_failure::matches(reason)
 }
 
 impl From<engine::Error> for Response {

@@ -5,6 +5,7 @@
 pub mod bootstrap;
 pub mod checker;
 mod cluster;
+pub mod http;
 #[cfg(feature = "kv")]
 pub mod kv;
 pub mod log;

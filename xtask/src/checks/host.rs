@@ -41,6 +41,13 @@ pub(crate) fn operator() -> Result<()> {
         .args(["--", "--ignored", "--nocapture"]))
 }
 
+/// Runs the ignored tests that call servers with curl and Python.
+pub(crate) fn json_api() -> Result<()> {
+    run(cargo()
+        .args(["test", "--locked", "--test=processes", "--test=tls"])
+        .args(["scripts::", "--", "--ignored"]))
+}
+
 /// Builds the documentation with its private items, which also finds public links to private items.
 pub(crate) fn docs() -> Result<()> {
     run(cargo()

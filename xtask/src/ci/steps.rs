@@ -62,11 +62,12 @@ pub(super) const BACKGROUND: &[Step] = &[
 #[rustfmt::skip]
 pub(super) const REAL_TIME: &[Step] = &[
     step("examples", "the examples, and the README's first command", examples::run, &[Sqlite]),
+    step("json-api", "the manual's calls of a service with curl and Python", host::json_api, &[Curl, Python, Unix]),
     step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Unix, Namespaces, MeasuredRust]),
     step("released", "Rust programs of the newest release, and clusters with its servers", released::run, &[History, Sqlite, Unix]),
     step("released-npm", "JavaScript programs of the newest release", released::npm, &[History, Cross, Node, Browser, Unix, Namespaces]),
     step("e2e", "the visualizer in Chromium, also on servers and boards", visualizer::test, &[Cross, Node, Browser]),
-    step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Node, Unix]),
+    step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Curl, Node, Unix]),
     step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu, Unix]),
     step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu, Unix]),
     step("firefox-npm", "the npm package in Firefox", engines::package_in_firefox, ENGINES).long_only(),

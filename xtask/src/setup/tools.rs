@@ -20,6 +20,7 @@ pub(crate) enum Tool {
     Conda,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
+    Curl,
     /// What checks the deployment files, or downloads their checkers.
     Deploy,
     /// Firefox and WebKit.
@@ -78,6 +79,7 @@ impl Tool {
             Self::Conda if is_installed("micromamba") => Found::Ready,
             Self::Conda => Found::Missing("micromamba is missing: install it".to_owned()),
             Self::Cross => toolchain::find(),
+            Self::Curl => by_package(is_installed("curl"), "curl", "curl is missing: install it"),
             Self::MeasuredRust => toolchain::find_measured(),
             Self::Linux | Self::Unix => match self.other_platform(OS) {
                 None => Found::Ready,

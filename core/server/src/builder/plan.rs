@@ -16,6 +16,8 @@ use crate::net::address::Address;
 use crate::node::launch::NodeConfig;
 use crate::node::network::NetworkConfig;
 use crate::protocol::MAX_FRAME;
+#[cfg(feature = "http")]
+use crate::rpc::json_api::JsonApi;
 use crate::storage::open::{Open, STORE};
 use crate::telemetry::monitor::MAX_PROBES;
 use crate::telemetry::watch_feed::Recorders;
@@ -55,6 +57,11 @@ impl Settings {
             tls: self.tls,
             #[cfg(feature = "web")]
             web: self.web,
+            #[cfg(feature = "http")]
+            json_api: self.json_api.map(|listen| JsonApi {
+                listen,
+                timeout: self.timeout,
+            }),
         };
         let listed = network.initial_cluster.values().chain(&network.peer_list);
         let configured = listed.chain(&network.join).cloned().collect();

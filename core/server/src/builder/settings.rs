@@ -13,6 +13,8 @@ use tokio::sync::watch;
 use crate::admin::recover::Recovery;
 use crate::cluster::bootstrap;
 use crate::machine_type::MachineType;
+#[cfg(feature = "http")]
+use crate::net::listen::parse_explicit;
 use crate::net::tls::Tls;
 use crate::node::connectivity::ConnectivityCheck;
 use crate::node::launch::{RunNode, start};
@@ -122,8 +124,12 @@ impl Settings {
     pub(super) fn start(mut self) -> Task<Result<NodeHandle, Stop>> {
         task(async move {
             data_dir::check_name(&self.data_dir)?;
-            // A node with a peer list can wait for long before it needs this setting.
+            // A node with a peer list can wait for long before it needs these settings.
             self.timing()?;
+            #[cfg(feature = "http")]
+            if let Some(address) = &self.json_api {
+                parse_explicit(address, "`json_api`")?;
+            }
             #[cfg(feature = "http")]
             if let Some(address) = self.http.take() {
                 let server = HttpServer::start(address, self.monitor.clone()).await?;

@@ -3,11 +3,7 @@
 use tracing::warn;
 
 use crate::Error;
-use crate::error::sqlite_failure;
-use crate::protocol::Request;
-
-/// The start of the reason for a skipped command. It is a wire format, because the response has no other mark.
-const SKIPPED: &str = "`apply` has failed at this command";
+use crate::protocol::{Request, is_from_log};
 
 /// The attempts of one call.
 #[derive(Debug, Default)]
@@ -31,8 +27,7 @@ impl Attempts {
     /// A result from the log holds for all attempts. Any other reason depends on the node's binary or settings, so another
     /// node can have accepted the same command.
     pub(super) fn error_for(&self, reason: String) -> Error {
-        let is_from_log = reason.starts_with(SKIPPED) || sqlite_failure::matches(&reason);
-        if self.writes <= 1 || is_from_log {
+        if self.writes <= 1 || is_from_log(&reason) {
             return Error::Invalid(reason);
         }
         warn!(

@@ -121,14 +121,18 @@ pub(crate) async fn read_hello(
     stream: TcpStream,
     tls: Option<&Tls>,
 ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
-    stream.set_nodelay(true)?;
-    let stream = match tls {
-        Some(tls) => tls.accept(stream).await?,
-        None => Box::new(stream),
-    };
-    let mut stream = buffered(stream);
+    let mut stream = buffered(accept_stream(stream, tls).await?);
     let hello = timeout(CONNECT_TIMEOUT, read_frame(&mut stream, MAX_HANDSHAKE)).await??;
     Ok((stream, hello))
+}
+
+/// Prepares an incoming connection. With TLS, this verifies the certificate of the other end.
+pub(crate) async fn accept_stream(stream: TcpStream, tls: Option<&Tls>) -> io::Result<Stream> {
+    stream.set_nodelay(true)?;
+    match tls {
+        Some(tls) => tls.accept(stream).await,
+        None => Ok(Box::new(stream)),
+    }
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {

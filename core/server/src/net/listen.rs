@@ -56,19 +56,21 @@ pub async fn listen(
             settings,
         );
     };
-    let explicit = match Address::parse(explicit) {
-        Ok(address) if !explicit.contains("://") => address.text,
-        _ => {
-            return Err(Stop::usage(format!(
-                "{} needs HOST:PORT, not `{}`: use the host 127.0.0.1, for example, or 0.0.0.0 for all interfaces",
-                settings.listen,
-                explicit.escape_debug()
-            )));
-        }
-    };
+    let explicit = parse_explicit(explicit, settings.listen)?;
     match look_up(explicit).await {
         Ok(resolved) => open(explicit, &resolved, settings),
         Err(error) => Err(cannot_listen(explicit, error, settings)),
+    }
+}
+
+/// Returns the `HOST:PORT` in the value of a setting that says where to listen.
+pub(crate) fn parse_explicit<'a>(explicit: &'a str, setting: &str) -> Result<&'a str, Stop> {
+    match Address::parse(explicit) {
+        Ok(address) if !explicit.contains("://") => Ok(address.text),
+        _ => Err(Stop::usage(format!(
+            "{setting} needs HOST:PORT, not `{}`: use the host 127.0.0.1, for example, or 0.0.0.0 for all interfaces",
+            explicit.escape_debug()
+        ))),
     }
 }
 

@@ -23,6 +23,8 @@ use crate::net::peers::Peers;
 use crate::net::tls::Tls;
 use crate::node::shared_runtime::SharedRuntime;
 use crate::rpc::connection::Connections;
+#[cfg(feature = "http")]
+use crate::rpc::json_api::JsonApi;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::tasks::{job, task};
 use crate::{Monitor, Stop, StopKind};
@@ -58,6 +60,8 @@ pub(crate) struct NetworkConfig {
     pub(crate) tls: Option<Tls>,
     #[cfg(feature = "web")]
     pub(crate) web: Option<crate::rpc::web::Web>,
+    #[cfg(feature = "http")]
+    pub(crate) json_api: Option<JsonApi>,
 }
 
 /// A handle to the runtime and the network thread. Dropping it closes all connections and listeners.
@@ -173,6 +177,16 @@ async fn spawn_tasks(
                 .serve_web(stream, permit, origins.clone())
         };
         tasks.spawn(accept(listener, serve));
+    }
+    #[cfg(feature = "http")]
+    if let Some(api) = &config.json_api {
+        for listener in api.open(config.tls.is_some()).await? {
+            let connections = connections.clone();
+            let timeout = api.timeout;
+            let serve =
+                move |stream, permit| connections.clone().serve_json_api(stream, permit, timeout);
+            tasks.spawn(accept(listener, serve));
+        }
     }
     let (inbox, status) = (connections.inbox.clone(), connections.status.clone());
     let discovery = Discovery::new(

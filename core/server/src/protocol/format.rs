@@ -19,7 +19,7 @@ use crate::util::panics::text_of;
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Format {
     Postcard,
-    #[cfg(feature = "web")]
+    #[cfg(any(feature = "http", feature = "web"))]
     Json,
 }
 
@@ -70,7 +70,7 @@ impl Format {
                 check_encoding(value).map_err(|defect| format!("as bytes, because {defect}"))?;
                 encoding::write(value, to).map_err(|error| format!("as bytes: {error}"))
             }
-            #[cfg(feature = "web")]
+            #[cfg(any(feature = "http", feature = "web"))]
             Self::Json => {
                 serde_json::to_writer(to, value).map_err(|error| format!("as JSON: {error}"))
             }
@@ -94,13 +94,14 @@ pub(crate) fn find<M: Queries>(
     query: &[u8],
 ) -> Result<Vec<u8>, String> {
     let query = match format {
-        Format::Postcard => read_query::<M>(query).map_err(|_| String::new()),
-        #[cfg(feature = "web")]
-        Format::Json => serde_json::from_slice(query).map_err(|error| format!(" ({error})")),
+        Format::Postcard => read_query::<M>(query).map_err(|_| {
+            format!("the node cannot read the query: upgrade all nodes before clients send new queries. {JSON_TYPES}")
+        })?,
+        #[cfg(any(feature = "http", feature = "web"))]
+        Format::Json => serde_json::from_slice(query).map_err(|error| {
+            format!("the node cannot read the query ({error}): correct its JSON, or upgrade all nodes before clients send new queries")
+        })?,
     };
-    let query = query.map_err(|details| {
-        format!("the node cannot read the query{details}: upgrade all nodes before clients send new queries. {JSON_TYPES}")
-    })?;
     // After two seconds, a client would retry at another node.
     let (time, remedy) = (Duration::from_millis(1_500), "run it through `Service`");
     let find = || {

@@ -133,13 +133,16 @@ impl Connections {
         let from = stream.peer_addr()?.ip();
         let handshake = self.read_hello(stream).await;
         let handshake = handshake.and_then(|(stream, hello)| Ok((stream, decode(&hello)?)));
-        let (stream, hello) = handshake.inspect_err(|error| {
-            if error.kind() == io::ErrorKind::InvalidData {
-                self.refusals.log(from, error);
-            }
-        })?;
+        let (stream, hello) = handshake.inspect_err(|error| self.log_refusal(from, error))?;
         drop(handshake_permit);
         self.finish_handshake_and_serve(stream, hello, from).await
+    }
+
+    /// Logs a failed handshake, unless its connection has merely ended.
+    pub(super) fn log_refusal(&self, from: IpAddr, error: &io::Error) {
+        if error.kind() == io::ErrorKind::InvalidData {
+            self.refusals.log(from, error);
+        }
     }
 
     /// Responds to the handshake, and serves the connection unless it is refused.

@@ -153,7 +153,7 @@ impl Connections {
 
     /// Waits until the applied index exceeds `known`. Returns `None` if this node has stopped or is excluded from its
     /// cluster.
-    async fn index_after(&self, known: u64) -> Option<u64> {
+    pub(super) async fn index_after(&self, known: u64) -> Option<u64> {
         let mut status = self.status.clone();
         let status = status
             .wait_for(|it| it.applied > known || exclusion(it).is_some())

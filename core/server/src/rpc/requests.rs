@@ -18,7 +18,6 @@ const START_DELAY: Duration = Duration::from_secs(1);
 
 impl Connections {
     pub(crate) async fn handle_request(&self, request: Request, format: Format) -> Response {
-        // A node that waits at a poison command still has the state before that command.
         let is_stale_read = matches!(
             request,
             Request::Query {
@@ -26,17 +25,8 @@ impl Connections {
                 ..
             }
         );
-        if let Some(problem) = exclusion(&self.status.borrow())
-            && !(is_stale_read && is_poison(&problem))
-        {
-            return Response::Excluded(Finding::of(problem).to_string());
-        }
-        if self.monitor.may_be_second_cluster()
-            && timeout(START_DELAY, self.monitor.peers_asked())
-                .await
-                .is_err()
-        {
-            return Response::Failed;
+        if let Some(refusal) = self.refusal(is_stale_read).await {
+            return refusal;
         }
         match request {
             Request::Write {
@@ -45,21 +35,13 @@ impl Connections {
                 first_unacked,
                 command,
             } => {
-                // This is not `Invalid`, because an earlier attempt of this write can be in the log.
-                if let Some(problem) = write_refusal(&self.status.borrow()) {
-                    return Response::Excluded(Finding::of(problem).to_string());
-                }
                 let write = ClientWrite {
                     session,
                     number: seq,
                     open_from: first_unacked,
                     command,
                 };
-                let command_result = self.machine.backend.command_result;
-                let response = move |end: Completion<'_>| {
-                    command_result(end.answer).map_or_else(Response::Invalid, written)
-                };
-                self.respond(Call::ClientWrite(write), response).await
+                self.write(Call::ClientWrite(write)).await
             }
             Request::Read { .. } | Request::Watch { .. } if self.machine.backend.has_database => {
                 Response::Invalid(
@@ -88,6 +70,37 @@ impl Connections {
             // A state transfer takes over the whole connection, so it cannot be handled here.
             Request::Transfer { .. } => Response::Failed,
         }
+    }
+
+    /// Returns the response with which this node sends a client elsewhere, if it must not serve.
+    pub(super) async fn refusal(&self, is_stale_read: bool) -> Option<Response> {
+        // A node that waits at a poison command still has the state before that command.
+        if let Some(problem) = exclusion(&self.status.borrow())
+            && !(is_stale_read && is_poison(&problem))
+        {
+            return Some(Response::Excluded(Finding::of(problem).to_string()));
+        }
+        if self.monitor.may_be_second_cluster()
+            && timeout(START_DELAY, self.monitor.peers_asked())
+                .await
+                .is_err()
+        {
+            return Some(Response::Failed);
+        }
+        None
+    }
+
+    /// Submits a command. The caller has checked for a [`refusal`](Self::refusal).
+    pub(super) async fn write(&self, call: Call) -> Response {
+        // This is not `Invalid`, because an earlier attempt of this write can be in the log.
+        if let Some(problem) = write_refusal(&self.status.borrow()) {
+            return Response::Excluded(Finding::of(problem).to_string());
+        }
+        let command_result = self.machine.backend.command_result;
+        let response = move |end: Completion<'_>| {
+            command_result(end.answer).map_or_else(Response::Invalid, written)
+        };
+        self.respond(call, response).await
     }
 
     pub(crate) async fn respond(

@@ -29,8 +29,9 @@ use crate::util::tasks::job;
 
 /// The time for one request and its response.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
-const MAX_HEADER_BYTES: usize = 32 << 10;
-const TEXT: &str = "text/plain; charset=utf-8";
+pub(crate) const MAX_HEADER_BYTES: usize = 32 << 10;
+pub(crate) const TEXT: &str = "text/plain; charset=utf-8";
+pub(crate) const JSON: &str = "application/json";
 const SETTINGS: Settings = Settings {
     id: "`http`",
     listen: "`http`",
@@ -128,7 +129,7 @@ async fn route(request: Request<Incoming>, monitor: &Monitor) -> Response<String
         "/status" => {
             let json =
                 serde_json::to_string_pretty(&monitor.status()).expect("a status has a JSON form");
-            response(StatusCode::OK, "application/json", json + "\n")
+            response(StatusCode::OK, JSON, json + "\n")
         }
         _ => response(
             StatusCode::NOT_FOUND,
@@ -145,7 +146,11 @@ fn verdict(result: Result<(), Unhealthy>) -> Response<String> {
     }
 }
 
-fn response(code: StatusCode, content_type: &'static str, body: String) -> Response<String> {
+pub(crate) fn response(
+    code: StatusCode,
+    content_type: &'static str,
+    body: String,
+) -> Response<String> {
     let mut response = Response::new(body);
     *response.status_mut() = code;
     response

@@ -15,6 +15,8 @@ mod file_limit;
 mod peers;
 #[cfg(unix)]
 mod routine;
+#[cfg(unix)]
+mod scripts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;

@@ -3,6 +3,7 @@
 mod backup;
 mod client;
 mod cluster;
+mod json_api;
 mod members;
 mod metrics;
 mod probes;

@@ -14,6 +14,7 @@ mod finalization;
 mod imports;
 mod interrupts;
 mod joins;
+mod json_api;
 mod reads;
 mod rebuilds;
 mod rehearsals;

@@ -5,6 +5,7 @@ mod authority;
 mod doctor;
 mod own_files;
 mod regions;
+mod scripts;
 
 use std::fs;
 use std::io;
