@@ -18,9 +18,9 @@
 //!
 //! # Shutdown
 //!
-//! At SIGTERM or Ctrl-C, an application that has called `shutdown.requested()` gets ten seconds to return; any other is
-//! cancelled. Then a leader hands over, and the node closes its store. After a second signal, or 20 seconds in all, the process
-//! exits with 1 and loses no acknowledged write. SIGHUP is ignored.
+//! At SIGTERM or Ctrl-C, the node stops being ready. An application that has called `shutdown.requested()` gets ten seconds to
+//! return; any other is cancelled. Then a leader hands over, and the node closes its store. After a second signal, or 20 seconds
+//! in all, the process exits with 1 and loses no acknowledged write. SIGHUP is ignored.
 //!
 //! A node also stops if the cluster needs it, or if no other server takes over. It then logs a warning, and still exits with 0.
 //!

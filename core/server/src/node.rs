@@ -47,6 +47,7 @@ use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
 use crate::inbox::{Export, Input, LastStep, ReadProbe};
 use crate::machine_type::MachineType;
+use crate::net::accept::ClientLimit;
 use crate::node::calls::PendingCall;
 use crate::node::connectivity::ConnectivityChecker;
 use crate::node::divergence::Divergence;
@@ -126,6 +127,7 @@ struct Node<M> {
     status: watch::Sender<Status>,
     last_rebuild: LastRebuild,
     quorum: Quorum,
+    clients: ClientLimit,
     poison_log: PoisonLog,
     recording: Recorders,
     /// Counters of completed calls, for the metrics.

@@ -26,6 +26,8 @@ pub(super) const KNOWS_NO_MEMBERS: &str =
 
 pub(super) async fn of_node(handle: &NodeHandle) -> NodeReport {
     let state = match timeout(handle.monitor.read_timeout(), handle.read_barrier()).await {
+        // A restart script must not take the old process for the new one.
+        _ if handle.monitor.is_draining() => State::NotServing,
         // An excluded node refuses its clients.
         Ok(Ok(())) if problems::exclusion(&handle.status()).is_none() => State::Ok,
         _ => State::NotServing,

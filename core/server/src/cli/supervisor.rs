@@ -105,6 +105,7 @@ where
         _ = service.stopped() => return service.shutdown().await,
         () = signals.next() => Ok(()),
     };
+    service.monitor().begin_drain();
     info!("shutting down");
     let stop = async {
         let drained = drain(application, &shutdown).await;

@@ -60,6 +60,11 @@ table! {
     Busy = "busy" {
         trouble(Trouble::BUSY) => at_node(ReduceLoad), "was busy for over 500 ms in one call of `apply` or of a read";
     }
+    TooManyClients = "too_many_clients" {
+        define(TOO_MANY_CLIENTS) => at_node(CorrectSettings),
+            "has turned a client away in the last minute, because its limit on open files allows no more connections. Unless \
+             a client leaks connections, raise that limit with `ulimit -n`, or with LimitNOFILE in a systemd unit";
+    }
     StoreStalled = "store_stalled" {
         problem(StoreStalled) => here(CheckDisk), "the store of this node does not finish a batch";
     }

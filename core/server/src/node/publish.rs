@@ -9,12 +9,15 @@
 //! | a halted apply, this node's own divergence, the end of any problem | in that turn, too |
 //! | other new problems, fault tolerance, leader changes | with the next tick. Even an idle node has a turn every 100 ms |
 
+use std::time::Instant;
+
 use raftbare::{ClusterConfig, Role};
 use raftbare_service::StateMachine;
 use tracing::info;
 
 use super::Node;
 use crate::Problem;
+use crate::cluster::problem_table::TOO_MANY_CLIENTS;
 use crate::cluster::status::Sources;
 use crate::cluster::{duplicates, problems};
 
@@ -132,6 +135,12 @@ impl<M: StateMachine + Send> Node<M> {
         self.backend.add_problems(&self.engine, &mut problems);
         problems.extend(duplicates::problems(&self.network.peers));
         problems.extend(self.store_watch.problem(node.id()));
+        if self.clients.has_refused(Instant::now()) {
+            problems.push(Problem::Troubled {
+                node: node.id(),
+                trouble: TOO_MANY_CLIENTS,
+            });
+        }
         problems
     }
 

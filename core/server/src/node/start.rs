@@ -226,6 +226,7 @@ fn create_node<M: StateMachine + Send>(
         exports: Vec::new(),
         bootstrap,
         quorum: connections.quorum.clone(),
+        clients: connections.clients.clone(),
         discovery_problems: Vec::new(),
         recording,
         work: Work::default(),

@@ -1,6 +1,7 @@
 //! [`Monitor`]: the probes, metrics and status of a node, from before its start until after its stop.
 
 use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ use crate::{Finding, Problem, Status};
 const READ_TIMEOUT_MS: u64 = 2_000;
 /// The most reads that readiness probes have in flight.
 pub(crate) const MAX_PROBES: usize = 64;
+const SHUTTING_DOWN: &str = "the node is shutting down";
 
 /// The probes, metrics and status of a node, for your own HTTP server.
 ///
@@ -34,6 +36,8 @@ pub(crate) const MAX_PROBES: usize = 64;
 /// | opens its store, loads a snapshot, or catches up | yes | no | |
 /// | works through many slow commands, as in a replay, or migrates or replaces its SQLite database | yes | no | `long_work` |
 /// | has diverged from the majority | yes | unless it is quarantined | `diverged`, `quarantined` |
+/// | is at its limit of client connections | yes | yes | `too_many_clients` |
+/// | shuts down, or lets the application of `cli` finish its requests | yes | no | |
 /// | has spent over 3 s in one command, read or log call | no | no | `hung` |
 ///
 /// While a node waits for its store or is blocked, it exports only its role, term, leader, voters, critical members, problems
@@ -56,6 +60,8 @@ struct Shared {
     wait: Mutex<Option<Problem>>,
     /// Whether `start` has yet to make sure that no listed peer has another cluster.
     awaits_peers: watch::Sender<bool>,
+    /// Whether the process will stop the node, which still serves until then. It is never reset.
+    is_draining: AtomicBool,
     timing: Mutex<Timing>,
     probe_limit: Arc<Semaphore>,
     request_times: RequestTimes,
@@ -67,6 +73,7 @@ impl Monitor {
             inbox: Mutex::new(None),
             wait: Mutex::new(None),
             awaits_peers: watch::Sender::new(false),
+            is_draining: AtomicBool::new(false),
             timing: Mutex::new(Timing::DEFAULT),
             probe_limit: Arc::new(Semaphore::new(MAX_PROBES)),
             request_times: RequestTimes::new(),
@@ -112,7 +119,7 @@ impl Monitor {
         };
         let reason = match timeout(self.read_timeout(), probe).await {
             Ok(Some(true)) => return Ok(()),
-            Ok(None) => "the node is shutting down",
+            Ok(None) => SHUTTING_DOWN,
             Err(_) if self.status.borrow().is_lagging => {
                 "the node is catching up: it has lacked committed writes for over a second"
             }
@@ -176,6 +183,15 @@ impl Monitor {
         Duration::from_millis(timeout_ms).min(MAX_READ_TIMEOUT)
     }
 
+    #[cfg(feature = "cli")]
+    pub(crate) fn begin_drain(&self) {
+        self.shared.is_draining.store(true, Relaxed);
+    }
+
+    pub(crate) fn is_draining(&self) -> bool {
+        self.shared.is_draining.load(Relaxed)
+    }
+
     pub(crate) fn set_wait(&self, reason: Option<Problem>) {
         *lock(&self.shared.wait) = reason;
     }
@@ -216,6 +232,9 @@ impl Monitor {
     /// Fails if no read is needed to tell that the node is not ready.
     fn check_status(&self) -> Result<(), Unhealthy> {
         self.live()?;
+        if self.is_draining() {
+            return Err(Unhealthy::new(SHUTTING_DOWN, []));
+        }
         let (status, wait) = (self.status(), *lock(&self.shared.wait));
         match status.blockage().or(wait).or_else(|| exclusion(&status)) {
             Some(problem) => Err(Unhealthy::new(Finding::of(problem), [])),

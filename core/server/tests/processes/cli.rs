@@ -6,7 +6,7 @@ use std::{fs, io, iter};
 
 use clap::Parser;
 use raftbare_kit::process::{Process, Signal, child_settings, stdin_lines, this_test};
-use raftbare_kit::{Processes, wait};
+use raftbare_kit::{Processes, http, ports, wait};
 use raftbare_server::{Builder, cli, ctl};
 
 use crate::{Numbers, POISON};
@@ -143,6 +143,26 @@ fn an_application_can_finish_its_requests() {
     assert_exits(node, 0, "shut down");
 }
 
+#[tokio::test]
+async fn a_draining_node_is_live_but_not_ready() {
+    let hosts = Processes::new(1);
+    let probes = ports::address();
+    let mut node = Process::start(binary(&hosts, 1, "serve").env("RAFTBARE_HTTP", &probes));
+    assert_eq!(ask(&mut node, "drain"), "waiting");
+    let is_ready = async || (http::get(&probes, "/readyz").await.code == 200).then_some(());
+    wait::until_some("the node is ready", is_ready).await;
+    node.signal(Signal::TERM);
+    node.wait_for_log("shutting down");
+    let ready = http::get(&probes, "/readyz").await;
+    assert_eq!(
+        (ready.code, &*ready.body),
+        (503, "the node is shutting down")
+    );
+    assert_eq!(http::get(&probes, "/livez").await.code, 200);
+    let (code, output) = run(&hosts, 1, "status");
+    assert_eq!(code, 5, "{output}");
+}
+
 #[test]
 fn a_second_signal_ends_a_node_that_hangs() {
     let hosts = Processes::new(1);
@@ -218,6 +238,7 @@ fn the_exit_code_says_whether_a_restart_can_help() {
         2,
         "milliseconds, such as 1500",
     );
+    fails("serve --json-api 7110", 2, "--json-api needs HOST:PORT");
     assert!(!hosts.data_dir(1).exists());
     fails(
         "serve --listen http://127.0.0.1:1",

@@ -1,14 +1,15 @@
-//! A service that does not use `cli`, in a shell that allows 256 open files, as on macOS.
+//! A service in a shell that allows 256 open files, as on macOS.
 
 use std::path::PathBuf;
 use std::process::{Command, exit};
 
 use raftbare_kit::process::{Process, child_settings, stdin_lines, this_test};
-use raftbare_kit::{ports, wait};
+use raftbare_kit::{Processes, http, ports, wait};
 use raftbare_server::{Client, Service};
 use tempfile::TempDir;
 
 use crate::Numbers;
+use crate::cli::{ask, binary, run};
 
 #[tokio::main]
 async fn run_node((address, directory): (String, PathBuf)) -> ! {
@@ -27,13 +28,17 @@ fn start(test: &str, options: &str, directory: &TempDir) -> (Process, String) {
     let address = ports::address();
     let settings = (&address, directory.path().join("1"));
     let test = this_test(&format!("file_limit::{test}"), &settings);
+    let mut node = start_limited(&test, options);
+    assert_eq!(node.read_line(), "started");
+    (node, address)
+}
+
+fn start_limited(test: &Command, options: &str) -> Process {
     let variables = test.get_envs().map(|(name, value)| (name, value.unwrap()));
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("ulimit {options} && exec \"$0\" \"$@\"")]);
     shell.arg(test.get_program()).args(test.get_args());
-    let mut node = Process::start(shell.envs(variables));
-    assert_eq!(node.read_line(), "started");
-    (node, address)
+    Process::start(shell.envs(variables))
 }
 
 #[test]
@@ -64,4 +69,30 @@ fn a_low_hard_limit_is_logged() {
     let directory = tempfile::tempdir().unwrap();
     let (mut node, _) = start("a_low_hard_limit_is_logged", "-n 256", &directory);
     node.wait_for_log("256 open files allows only 16 client connections: raise it");
+}
+
+#[tokio::test]
+async fn a_node_that_turns_clients_away_reports_it() {
+    let hosts = Processes::new(1);
+    let api = ports::address();
+    let mut node = start_limited(
+        binary(&hosts, 1, "serve").env("RAFTBARE_JSON_API", &api),
+        "-n 256",
+    );
+    assert_eq!(ask(&mut node, "write"), "Ok(0)");
+    let mut clients = Vec::new();
+    let mut token = String::new();
+    for _ in 0..16 {
+        let mut client = http::Connection::open(&api).await;
+        token = client.post("/token", "1").await.ok();
+        clients.push(client);
+    }
+    let response = http::post(&api, "/write", "1").await;
+    response.assert_fails(503, "not_applied", "too many clients");
+    let retry = http::post(&api, &format!("/write?token={token}"), "1").await;
+    retry.assert_fails(504, "unknown", "too many clients");
+    assert_eq!(clients[0].post("/read", "").await.ok(), "[1]");
+    node.wait_for_log("too_many_clients");
+    let (code, output) = run(&hosts, 1, "doctor");
+    assert!(code == 4 && output.contains("ulimit -n"), "{output}");
 }

@@ -1,11 +1,13 @@
 //! [`ClientLimit`], and the process's limit on open files from which it derives.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use tokio::sync::Semaphore;
 use tracing::warn;
 
 use super::ConnectionPermit;
+use crate::util::lock::lock;
 
 /// File descriptors that clients may not use. They are kept for the store, peers and pending handshakes.
 const RESERVED_FILES: u64 = 250;
@@ -18,11 +20,14 @@ const USUAL_FILES: u64 = 1024;
 const MACOS_FILES: u64 = 10_240;
 /// The limit that is assumed where the operating system has none.
 const UNLIMITED_FILES: u64 = 10_000;
+/// How long a refusal is reported, so that a scrape of the metrics finds it.
+const REFUSAL_MEMORY: Duration = Duration::from_secs(60);
 
 /// Limits the number of client connections. Clones share the limit.
 #[derive(Debug, Clone)]
 pub struct ClientLimit {
     free: Arc<Semaphore>,
+    last_refusal: Arc<Mutex<Option<Instant>>>,
 }
 
 impl ClientLimit {
@@ -40,14 +45,25 @@ impl ClientLimit {
         }
         let clients = usize::try_from(clients).unwrap_or(usize::MAX);
         let free = Arc::new(Semaphore::new(clients.min(Semaphore::MAX_PERMITS)));
-        Self { free }
+        Self {
+            free,
+            last_refusal: Arc::default(),
+        }
     }
 
     /// Returns a permit for one more client, or `None` at the limit.
     #[must_use]
     pub fn take(&self) -> Option<ConnectionPermit> {
-        let permit = self.free.clone().try_acquire_owned().ok()?;
+        let Ok(permit) = self.free.clone().try_acquire_owned() else {
+            *lock(&self.last_refusal) = Some(Instant::now());
+            return None;
+        };
         Some(ConnectionPermit(Arc::new(permit)))
+    }
+
+    /// Returns whether a client was turned away in the minute before `now`.
+    pub(crate) fn has_refused(&self, now: Instant) -> bool {
+        lock(&self.last_refusal).is_some_and(|at| now < at + REFUSAL_MEMORY)
     }
 }
 
@@ -83,4 +99,24 @@ fn raise_soft_limit(wanted: u64) -> Option<u64> {
 #[cfg(not(unix))]
 fn raise_soft_limit(_wanted: u64) -> Option<u64> {
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_is_reported_for_a_minute() {
+        let free = Arc::new(Semaphore::new(1));
+        let limit = ClientLimit {
+            free,
+            last_refusal: Arc::default(),
+        };
+        let start = Instant::now();
+        let _permit = limit.take().unwrap();
+        assert!(!limit.has_refused(start));
+        assert!(limit.take().is_none());
+        assert!(limit.has_refused(start + REFUSAL_MEMORY / 2));
+        assert!(!limit.has_refused(Instant::now() + REFUSAL_MEMORY));
+    }
 }
