@@ -37,6 +37,9 @@ pub enum Error {
     Busy,
     /// No response arrived in time. The cluster may have lost its quorum, or a [`Client`](crate::Client) may be unable to
     /// reconnect. A write also ends this way if one attempt has no response and a node refuses the retry.
+    ///
+    /// The log and `status().problems` of the nodes say what they wait for. If they are healthy, the client's `tracing` log has
+    /// the reason, such as a process that is out of open files (`ulimit -n`).
     TimedOut,
     /// This node has stopped. The [`Stop`] is also the error's [`source`](std::error::Error::source).
     Stopped(Stop),
@@ -82,10 +85,7 @@ impl fmt::Display for Error {
             Self::Busy => engine::Error::Busy.fmt(f),
             // The first four words are a wire format: a joining node of any release tells a timeout by them.
             Self::TimedOut => f.write_str(
-                "no answer in time: perhaps no majority of the nodes is up. If this was a write, it can still be applied later, \
-                 at most once. The log and `status().problems` of the nodes say what they wait for. If they are healthy, a \
-                 `Client` may be unable to connect, as when its process or a node is out of open files (`ulimit -n`): its \
-                 `tracing` log has the reason",
+                "no answer in time: perhaps no majority of the nodes is up, and a write can still be applied later, at most once",
             ),
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Unreachable(reasons) => write!(

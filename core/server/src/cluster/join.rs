@@ -193,6 +193,7 @@ mod tests {
     fn the_text_of_a_timeout_begins_as_in_all_releases() {
         let timeout = crate::Error::TimedOut.to_string();
         assert!(timeout.starts_with("no answer in time"));
+        assert!(!timeout.contains(". "), "an API passes this sentence on");
         assert_eq!(failure(timeout).kind(), StopKind::Unreachable);
         assert_eq!(failure("no room".into()).kind(), StopKind::Refused);
     }

@@ -50,7 +50,7 @@ impl fmt::Display for Error {
             Self::Unwritable => f.write_str("the command cannot be serialized"),
             Self::Busy => f.write_str("too many requests are waiting: try again later"),
             Self::TimedOut => f.write_str(
-                "no answer in time: perhaps no majority of the nodes is up. The command can still be applied later, at \
+                "no answer in time: perhaps no majority of the nodes is up, and a write can still be applied later, at \
                  most once",
             ),
             Self::Refused(refused) => refused.fmt(f),
