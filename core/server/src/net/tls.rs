@@ -156,7 +156,7 @@ impl Tls {
                 "the key {key} does not belong to the certificate {certificate}: use two files that were made together"
             ),
             Error::InvalidCertificate(_) => unusable(&self.certificate, "certificate"),
-            _ => unusable(&self.key, "private key"),
+            _ => pem::unsupported_key(&self.key),
         }
     }
 }

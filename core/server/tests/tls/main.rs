@@ -1,6 +1,7 @@
 //! Nodes and clients with TLS, and those that they must refuse.
 
 mod authority;
+mod causes;
 #[cfg(unix)]
 mod doctor;
 mod own_files;

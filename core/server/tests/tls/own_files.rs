@@ -25,7 +25,7 @@ fn finding(node: &Service<Bytes>, kind: &str) -> Option<Finding> {
     findings.find(|it| it.kind == kind)
 }
 
-async fn reported(node: &Service<Bytes>, kind: &str) -> Finding {
+pub(crate) async fn reported(node: &Service<Bytes>, kind: &str) -> Finding {
     until_some(kind, async || finding(node, kind)).await
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
 
+use super::pem::KEY_KINDS;
 use super::{Tls, refused};
 use crate::net::tls_report::TlsFailure;
 
@@ -42,7 +43,27 @@ impl Defect {
                 "lacks an extended key usage",
                 "a node needs both serverAuth and clientAuth, and a client needs clientAuth",
             ),
-            _ if is_foreign(error) => new(
+            UnsupportedSignatureAlgorithmContext { .. }
+            | UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => new(
+                "is signed with an unsupported kind of key or hash",
+                &format!("sign it with SHA-256 or SHA-384, and give the CA a key of {KEY_KINDS}"),
+            ),
+            _ if is_of_ca(error) => new(
+                &format!("is self-signed or that of a CA, with CA:TRUE ({CA_AS_LEAF})"),
+                &format!(
+                    "use one with CA:FALSE that the authority in {} has signed",
+                    ca.display()
+                ),
+            ),
+            UnknownIssuer => new(
+                &format!(
+                    "is not from the authority in {}, or lacks an intermediate certificate",
+                    ca.display()
+                ),
+                "append any intermediate certificates to its file. If it is self-signed or from another CA, make one with \
+                 the cluster's CA, and check that `ca` has that CA",
+            ),
+            BadSignature => new(
                 &format!("is not from the authority in {}", ca.display()),
                 "make one with this authority, or replace that file if it does not have the cluster's CA",
             ),
@@ -54,6 +75,13 @@ impl Defect {
             ),
         }
     }
+}
+
+/// rustls has no variant for this error of its verifier.
+const CA_AS_LEAF: &str = "CaUsedAsEndEntity";
+
+pub(super) fn is_of_ca(error: &CertificateError) -> bool {
+    matches!(error, CertificateError::Other(it) if format!("{it:?}").contains(CA_AS_LEAF))
 }
 
 /// `BadSignature` results from a different CA with the same name.
@@ -98,8 +126,17 @@ impl Tls {
             AlertDescription::CertificateExpired => format!(
                 "the other end refuses {certificate}, which has expired or is not valid yet: renew it, or check the clocks"
             ),
-            AlertDescription::UnknownCA | AlertDescription::DecryptError => format!(
-                "the other end refuses {certificate}, because it trusts another authority: use the same `ca` at both ends"
+            AlertDescription::UnknownCA => format!(
+                "the other end refuses {certificate}, because it trusts another authority, or because this certificate is \
+                 self-signed or lacks an intermediate certificate: use the same `ca` at both ends, and append any \
+                 intermediate certificates to this file"
+            ),
+            AlertDescription::CertificateUnknown => format!(
+                "the other end refuses {certificate}: check that it is neither self-signed nor that of a CA, and see the log there"
+            ),
+            AlertDescription::DecryptError => format!(
+                "the other end refuses {certificate}, because it trusts another authority, or does not support the key of \
+                 the CA: use the same `ca` at both ends, and see the log there"
             ),
             AlertDescription::InternalError => {
                 let remedy = "check that its key and its certificate belong together";

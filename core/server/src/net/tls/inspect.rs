@@ -12,7 +12,7 @@ use tokio_rustls::rustls::{CertificateError, Error};
 use x509_cert::certificate::{CertificateInner, Raw};
 use x509_cert::der::{DateTime, Decode as _};
 
-use super::explain::Defect;
+use super::explain::{Defect, is_of_ca};
 use super::{Tls, client_verifier, pem, provider, server_name};
 use crate::net::stream::Stream;
 use crate::net::tls_report::{Expiry, Inspection};
@@ -69,22 +69,50 @@ impl Tls {
         let now = UnixTime::now();
         let as_client =
             client_verifier(files.roots.clone())?.verify_client_cert(leaf, intermediates, now);
-        as_client.map_err(|error| self.describe(&error))?;
+        as_client.map_err(|error| self.describe(&error, &files.chain))?;
         let Some(name) = server_name(address) else {
             return Ok(());
         };
         let servers = WebPkiServerVerifier::builder_with_provider(files.roots, provider());
         let servers = servers.build().map_err(|error| error.to_string())?;
         let as_server = servers.verify_server_cert(leaf, intermediates, &name, &[], now);
-        as_server.map(drop).map_err(|error| self.describe(&error))
+        as_server
+            .map(drop)
+            .map_err(|error| self.describe(&error, &files.chain))
     }
 
-    fn describe(&self, error: &Error) -> String {
+    /// Says more than [`Defect::of`] can without the chain: that it is self-signed, or which issuer it lacks.
+    fn defect_of_issuer(&self, error: &CertificateError, chain: &[Certificate]) -> Option<Defect> {
+        let ca = self.ca.display();
+        let is_unknown = matches!(error, CertificateError::UnknownIssuer);
+        let leaf = chain.first()?.tbs_certificate();
+        if leaf.issuer() == leaf.subject() && (is_unknown || is_of_ca(error)) {
+            return Some(Defect {
+                fact: "is self-signed".into(),
+                remedy: format!(
+                    "use a certificate that a separate CA has signed, with that CA in {ca}"
+                ),
+            });
+        }
+        let last = Path::find(chain, &[]).chain.last()?.tbs_certificate();
+        let issuer = last.issuer();
+        (is_unknown && issuer != last.subject()).then(|| Defect {
+            fact: format!("is not from the authority in {ca}, or lacks an intermediate certificate"),
+            remedy: format!(
+                "neither file has the issuer `{issuer}`. If that is an intermediate CA, append its certificate to the first \
+                 file. Otherwise, replace the file that is not from the cluster's CA"
+            ),
+        })
+    }
+
+    fn describe(&self, error: &Error, chain: &[CertificateDer<'_>]) -> String {
         let file = self.certificate.display();
         let Error::InvalidCertificate(error) = error else {
             return format!("{file} cannot be used: {error}");
         };
-        let Defect { fact, remedy } = Defect::of(error, &self.ca);
+        let Defect { fact, remedy } = self
+            .defect_of_issuer(error, &parse(chain))
+            .unwrap_or_else(|| Defect::of(error, &self.ca));
         let limit = match error {
             CertificateError::ExpiredContext { not_after, .. } => Some(not_after),
             CertificateError::NotValidYetContext { not_before, .. } => Some(not_before),

@@ -6,6 +6,8 @@ use std::path::Path;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
+pub(super) const KEY_KINDS: &str = "ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits";
+
 /// Returns at least one certificate.
 pub(super) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let text = read(path, "certificate")?;
@@ -16,7 +18,25 @@ pub(super) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, 
 
 pub(super) fn key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
     let text = read(path, "private key")?;
-    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| unusable(path, "private key"))
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| {
+        let has = |header| text.contains(header);
+        if has("BEGIN ENCRYPTED PRIVATE KEY") || has("Proc-Type: 4,ENCRYPTED") {
+            let path = path.display();
+            format!("the key {path} has a passphrase: use a copy without one, from `openssl pkey -in {path} -out NEW_FILE`")
+        } else if has("BEGIN OPENSSH PRIVATE KEY") || has("BEGIN DSA PRIVATE KEY") {
+            unsupported_key(path)
+        } else {
+            unusable(path, "private key")
+        }
+    })
+}
+
+/// The crypto provider does not say why it rejects a key.
+pub(super) fn unsupported_key(path: &Path) -> String {
+    let path = path.display();
+    format!(
+        "the key {path} is of an unsupported kind, or is damaged: make a key with `openssl genpkey`, and a certificate for it. Use {KEY_KINDS}"
+    )
 }
 
 pub(super) fn unusable(path: &Path, content: &str) -> String {
