@@ -328,6 +328,9 @@ impl<M: StateMachine + Send> Builder<M> {
     ///
     /// Returns once the node is running. The other nodes need not be up yet: requests wait for them.
     ///
+    /// If the data directory or a port is in use, the start waits two seconds for it before it fails. So it can directly follow
+    /// the `drop` of a node, or a start that was cancelled.
+    ///
     /// A node that has an address and bootstraps alone first listens for a second. If a member of an existing cluster
     /// connects to it, its volume is probably missing, and it stops. That is best effort:
     /// [`allow_bootstrap`](Self::allow_bootstrap) is the guarantee.

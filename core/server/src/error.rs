@@ -1,5 +1,6 @@
 //! The public error types: [`Error`] for a failed request, and [`Stop`] for a node that cannot run.
 
+pub(crate) mod release;
 pub(crate) mod sqlite_failure;
 
 use std::fmt;

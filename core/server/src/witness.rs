@@ -15,6 +15,7 @@ use tracing::info;
 
 use crate::admin::socket;
 use crate::cluster::certificates::log_own;
+use crate::error::release::ReleaseWait;
 use crate::net::accept::accept;
 use crate::net::address::Address;
 use crate::net::listen::{Settings, listen};
@@ -168,7 +169,13 @@ impl WitnessBuilder {
     /// Accepts the servers' links, and joins the cluster if so configured. Returns only on a fatal error.
     async fn run(self, started: oneshot::Sender<()>) -> Result<(), Stop> {
         let join_id = self.join.as_ref().map(|it| it.0);
-        let voter = Arc::new(Voter::open(&self.data_dir, join_id, self.tls.clone())?);
+        let mut wait = ReleaseWait::default();
+        let voter = loop {
+            match Voter::open(&self.data_dir, join_id, self.tls.clone()) {
+                Ok(voter) => break Arc::new(voter),
+                Err(stop) => wait.for_lock(stop).await?,
+            }
+        };
         let settings = Settings {
             id: "the address of this witness",
             listen: "`listen`",

@@ -1,7 +1,6 @@
 //! [`Service::with_peers`]: starts a node that has a peer list and no node ID.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
 
 use raftbare_service::StateMachine;
 use tokio::task::spawn_blocking;
@@ -16,6 +15,7 @@ use crate::cluster::peer_list::empty_node::{Assignment, EmptyNode};
 use crate::cluster::peer_list::rule::{self, StoredStep};
 use crate::cluster::peer_list::waiting::{Wait, WaitLog, advise};
 use crate::cluster::problem_table::{JOINING, NO_ADDRESS};
+use crate::error::release::ReleaseWait;
 use crate::inbox::Input;
 use crate::net::handshake::survey::LogState;
 use crate::net::listen::{self, listen};
@@ -28,9 +28,6 @@ use crate::storage::open::{STORE, stored_id};
 use crate::storage::{blank, markers};
 use crate::util::tasks::job;
 use crate::{Service, Status, Stop, StopKind};
-
-/// How long a start waits for a locked store. `restore` and a dropped start release their locks a moment late.
-const LOCK_WAIT: Duration = Duration::from_secs(2);
 
 impl<M: StateMachine + Send> Service<M> {
     /// Returns a builder for a node that needs no node ID: all nodes get the same `peers`, at every start.
@@ -93,7 +90,7 @@ impl Settings {
         }
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
         self.monitor.set_awaits_peers(surveyor.peers.len() > 1);
-        let mut locked_since = None;
+        let mut wait = ReleaseWait::default();
         loop {
             let result = self.attempt(&address, &surveyor).await;
             self.monitor.set_wait(None);
@@ -102,14 +99,8 @@ impl Settings {
                     self.monitor.set_awaits_peers(false);
                     return Ok(handle);
                 }
-                Ok(None) => locked_since = None,
-                Err(stop)
-                    if stop.kind() == StopKind::Locked
-                        && locked_since.get_or_insert_with(Instant::now).elapsed() < LOCK_WAIT =>
-                {
-                    sleep(LOCK_WAIT / 20).await;
-                }
-                Err(stop) => return Err(advise(self.id, stop)),
+                Ok(None) => wait = ReleaseWait::default(),
+                Err(stop) => wait.for_lock(advise(self.id, stop)).await?,
             }
         }
     }

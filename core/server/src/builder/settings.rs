@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use crate::admin::recover::Recovery;
 use crate::cluster::bootstrap;
+use crate::error::release::ReleaseWait;
 use crate::machine_type::MachineType;
 #[cfg(feature = "http")]
 use crate::net::listen::parse_explicit;
@@ -140,8 +141,14 @@ impl Settings {
                 (self.machine.backend.check)()?;
                 return Box::pin(self.start_with_peers()).await;
             }
-            let open = self.opener();
-            start(self.into_config(open)?).await
+            let mut wait = ReleaseWait::default();
+            loop {
+                let config = self.clone().into_config(self.opener())?;
+                match start(config).await {
+                    Ok(handle) => return Ok(handle),
+                    Err(stop) => wait.for_lock(stop).await?,
+                }
+            }
         })
     }
 

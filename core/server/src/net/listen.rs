@@ -14,6 +14,7 @@ use tracing::{info, warn};
 
 use super::address::Address;
 use super::resolve::{LOOPBACK, resolve, resolve_literal};
+use crate::error::release::bind_when_free;
 use crate::{Stop, StopKind};
 
 const UNSPECIFIED: [IpAddr; 2] = [
@@ -50,15 +51,12 @@ pub async fn listen(
                 settings.id
             );
         }
-        return open(
-            address,
-            &bind_addresses(address, &resolved, is_local)?,
-            settings,
-        );
+        let local = bind_addresses(address, &resolved, is_local)?;
+        return bind_when_free(|| async { open(address, &local, settings) }).await;
     };
     let explicit = parse_explicit(explicit, settings.listen)?;
     match look_up(explicit).await {
-        Ok(resolved) => open(explicit, &resolved, settings),
+        Ok(resolved) => bind_when_free(|| async { open(explicit, &resolved, settings) }).await,
         Err(error) => Err(cannot_listen(explicit, error, settings)),
     }
 }

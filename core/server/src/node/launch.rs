@@ -86,8 +86,11 @@ pub(crate) async fn start(config: NodeConfig) -> Result<NodeHandle, Stop> {
     let (handle, Connections { peers, .. }) = launch(config).await?;
     if peers.identity.waits_to_bootstrap_alone() {
         let mut status = handle.status.clone();
-        if status.wait_for(|it| it.has_vote).await.is_err() {
-            return Err(handle.stopped().await);
+        let has_vote = async { status.wait_for(|it| it.has_vote).await.is_ok() };
+        tokio::select! {
+            biased;
+            true = has_vote => {}
+            stop = handle.stopped() => return Err(stop),
         }
     }
     // A node can have the whole log and still be a learner, if its previous process died while it was joining.

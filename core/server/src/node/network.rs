@@ -169,7 +169,8 @@ async fn spawn_tasks(
     }
     #[cfg(feature = "web")]
     if let Some(web) = &config.web {
-        let listener = crate::rpc::web::listen(web).await?;
+        let listener =
+            crate::error::release::bind_when_free(|| crate::rpc::web::listen(web)).await?;
         let (connections, origins) = (connections.clone(), web.origins.clone());
         let serve = move |stream, permit| {
             connections

@@ -176,4 +176,13 @@ mod tests {
         made.unwrap();
         open(1, dir.path()).unwrap();
     }
+
+    #[test]
+    fn a_start_that_loses_the_race_to_make_a_store_can_retry() {
+        let dir = tempfile::tempdir().unwrap();
+        open(1, dir.path()).unwrap();
+        let late = LogStore::make(&dir.path().join(STORE), owner(1), |_| Ok(()));
+        assert_eq!(late.unwrap_err().into_stop().kind(), StopKind::Locked);
+        open(1, dir.path()).unwrap();
+    }
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 /// All texts that were written. The answer is their number.
 #[derive(Default, Serialize, Deserialize)]
-struct Texts(Vec<String>);
+pub(crate) struct Texts(Vec<String>);
 
 impl StateMachine for Texts {
     type Command = String;
@@ -27,7 +27,7 @@ impl StateMachine for Texts {
     }
 }
 
-type Cluster = raftbare_kit::Cluster<Texts>;
+pub(crate) type Cluster = raftbare_kit::Cluster<Texts>;
 
 #[tokio::test]
 async fn every_node_writes_and_reads() {

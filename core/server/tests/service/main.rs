@@ -7,4 +7,5 @@ mod json_api;
 mod members;
 mod metrics;
 mod probes;
+mod restarts;
 mod web;

@@ -134,7 +134,12 @@ impl LogStore {
         let new = &Self::unfinished(path);
         data_dir::create_private(new)?;
         // Lock before cleaning up, because another process may be creating this store too.
-        let files = DiskDirectory::open(new, true)?;
+        let files = DiskDirectory::open(new, true);
+        // That process, or a start that was cancelled, may also have finished since the caller has looked.
+        if Self::exists(path)? {
+            return Err(StoreError::in_use());
+        }
+        let files = files?;
         for left_over in files.names()? {
             files.remove(&left_over)?;
         }
