@@ -10,6 +10,7 @@ use raftbare_service::engine::{Member, MemberState, Membership, member_entry, me
 
 #[cfg(feature = "ctl")]
 mod inspect;
+mod quorum;
 
 use crate::cluster::witness_links::{WitnessEndpoint, is_of_cluster};
 use crate::net::handshake::{Details, Hello, dial};

@@ -19,24 +19,32 @@ const MARKER: &str = "removed";
 pub(crate) fn remember(store: &Path, node: &Node, stop: &Stop) {
     if stop.kind() == StopKind::Removed
         && node.config().voters.contains(&node.id())
-        && let Err(error) = replace(&store.join(MARKER), &[])
+        && let Err(error) = replace(&path(store, node), &[])
     {
         warn!(%error, "cannot write the removal marker: do not restart this node");
     }
 }
 
 /// Returns the file which says that this node was removed, if that file exists.
-pub(crate) fn marker(store: &Path) -> Option<PathBuf> {
-    Some(store.join(MARKER)).filter(|it| it.exists())
+pub(crate) fn marker(store: &Path, node: &Node) -> Option<PathBuf> {
+    Some(path(store, node)).filter(|it| it.exists())
+}
+
+/// A custom node has no such store directory, and can share its data directory with other nodes.
+fn path(store: &Path, node: &Node) -> PathBuf {
+    match store.is_dir() {
+        true => store.join(MARKER),
+        false => store.with_file_name(format!("node-{}.{MARKER}", node.id())),
+    }
 }
 
 /// Returns the reason to stop for a node that was removed, unless it was itself recovered since.
 pub(crate) fn check(store: &Path, node: &Node) -> Result<(), Stop> {
-    let Some(marker) = marker(store) else {
+    let Some(marker) = marker(store, node) else {
         return Ok(());
     };
     if node.peers().next().is_none() {
-        let removed = std::fs::remove_file(marker).and_then(|()| data_dir::sync(store));
+        let removed = std::fs::remove_file(&marker).and_then(|()| data_dir::sync_name(&marker));
         return removed.map_err(failure);
     }
     let text = format!(

@@ -82,7 +82,7 @@ pub enum Witnesses {
     Lost,
 }
 
-/// Like [`Builder::recover`], for a store that is already open.
+/// Like [`Builder::recover`], for a store that is already open. Refuses while the other members have a quorum.
 pub async fn recover(
     id: u64,
     store: (Box<dyn Store>, Stored<Payload>),
@@ -97,6 +97,8 @@ pub async fn recover(
         return Err(Stop::usage(text).with_kind(StopKind::WrongData));
     }
     recovery.check_membership(None).await?;
+    let has_witnesses = matches!(witnesses, Witnesses::Dismiss(_));
+    recovery.check_quorum_lost(has_witnesses).await?;
     if let Witnesses::Dismiss(configured) = witnesses {
         let parse = |(id, text): (u64, String)| Ok((id, WitnessEndpoint::parse(&text)?));
         let endpoints: Result<_, String> = configured.into_iter().map(parse).collect();

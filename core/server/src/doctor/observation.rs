@@ -264,11 +264,11 @@ impl View {
         }
     }
 
-    pub(super) fn serves(&self) -> bool {
+    pub(crate) fn serves(&self) -> bool {
         self.serves == Some(true)
     }
 
-    pub(super) fn has_data(&self) -> bool {
+    pub(crate) fn has_data(&self) -> bool {
         !self.members.is_empty()
     }
 
@@ -278,7 +278,7 @@ impl View {
             .any(|it| kinds.contains(&it.known_kind()))
     }
 
-    pub(super) fn is(&self, member: &MemberView) -> bool {
+    pub(crate) fn is(&self, member: &MemberView) -> bool {
         self.id == member.id && (self.store == member.store || self.store == 0 || member.store == 0)
     }
 }

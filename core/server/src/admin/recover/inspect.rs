@@ -51,7 +51,8 @@ impl Recovery {
         }
         let others = config.unique_nodes().map(NodeId::get);
         let others = Vec::from_iter(others.filter(|it| *it != id));
-        if let Some(marker) = removal::marker(&path).filter(|_| !others.is_empty()) {
+        if let Some(marker) = removal::marker(&path, replica.node()).filter(|_| !others.is_empty())
+        {
             let text = format!(
                 "it was removed, so its cluster has gone on without it: take a member of that cluster. Only if all of them \
                  are gone for good, move the file {} aside, and repeat this",
