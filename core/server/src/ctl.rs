@@ -27,6 +27,7 @@ mod changes;
 #[cfg(feature = "sqlite")]
 mod database;
 mod doctor;
+mod key_value;
 mod offline;
 mod output;
 mod service_flag;

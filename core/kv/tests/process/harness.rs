@@ -55,6 +55,22 @@ impl Nodes {
         nodes
     }
 
+    /// Starts a cluster of `count` servers. Each has the whole membership, and the color "red". Server 1 leads.
+    pub(crate) fn running(count: u64) -> Self {
+        let mut nodes = Self::new(count);
+        nodes[1].wait_for_log(LISTED);
+        nodes.run(&["put", "color", "red"]);
+        for id in 2..=count {
+            nodes.start(id, &[]);
+            nodes.until(&["add-node", &nodes.peer(id)], "is a voter");
+        }
+        // A server that has been elected has the whole log.
+        for id in (1..=count).rev() {
+            nodes.until(&["transfer", &id.to_string()], &format!("node {id} leads"));
+        }
+        nodes
+    }
+
     pub(crate) fn start(&mut self, id: u64, arguments: &[&str]) {
         let mut command = kv::serve(KV, id, &self.addresses, &self.dir);
         self.processes.start(id, command.args(arguments));

@@ -9,6 +9,8 @@ mod check;
 #[cfg(unix)]
 mod clients;
 #[cfg(unix)]
+mod doctor;
+#[cfg(unix)]
 mod fencing;
 #[cfg(unix)]
 mod harness;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::application::Application;
 use super::backup::{describe, is_readable, restorable};
+use super::key_value;
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
 use super::target;
@@ -84,6 +85,11 @@ impl Restore {
             return Err(cannot(Stop::store(StopKind::UnreadableData, text)).into());
         }
         is_readable(&self.file, &summary, application).map_err(cannot)?;
+        if summary.service == key_value::NAME && self.layout.is_none() {
+            print(
+                "Warning: the key-value server cannot use a store that this tool restores. Use `raftbare-kv restore`.",
+            );
+        }
         let content = describe(&summary);
         if !self.accept_data_loss {
             return Err(Failure::unconfirmed(&format!(
@@ -137,6 +143,9 @@ impl Recover {
         let (dir, tls) = (&self.data_dir, self.tls.tls());
         check_user(dir)?;
         check_stopped(dir).await?;
+        if !dir.join(STORE).exists() {
+            key_value::refuse_recovery(dir)?;
+        }
         if let Some(tls) = &tls {
             tls.check().map_err(Failure::usage)?;
         }

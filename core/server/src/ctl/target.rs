@@ -69,7 +69,7 @@ impl Target {
         words.extend(self.arguments(None)?);
         words.extend(self.service.arguments());
         words.extend(self.tls.arguments());
-        shlex::try_join(words.iter().map(String::as_str)).ok()
+        command_line(&words)
     }
 
     async fn connect_to_port(&self, address: &str) -> Outcome<Stream> {
@@ -94,6 +94,11 @@ impl Target {
             })
         })
     }
+}
+
+/// Quotes and joins words for a shell.
+pub(super) fn command_line(words: &[String]) -> Option<String> {
+    shlex::try_join(words.iter().map(String::as_str)).ok()
 }
 
 /// Returns the words before this subcommand on the command line. An application can nest the subcommands.
