@@ -24,19 +24,20 @@
 
 mod args;
 pub mod lists;
+mod status;
 
-use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::Parser as _;
 use raftbare_server::ctl;
+use raftbare_server::internal::folder;
+use raftbare_server::internal::log;
 use tracing::level_filters::LevelFilter;
 
 use self::args::{
     AnyCommand, Cli, ClusterArgs, Command, Peers, RecoverArgs, ServeArgs, WitnessArgs,
 };
-use crate::client::survey;
 use crate::lab::{bench, check, cluster, growth, watched};
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::server::{self, recovery, witness};
@@ -48,8 +49,13 @@ use crate::v1::store;
 #[must_use]
 pub fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
+    let default_level = match cli.command {
+        AnyCommand::Own(_) => LevelFilter::INFO,
+        _ => LevelFilter::OFF,
+    };
+    log::subscriber(cli.log_level.unwrap_or(default_level)).init();
     let admin = match cli.command {
-        AnyCommand::Own(command) => return run_to_exit(command, cli.log),
+        AnyCommand::Own(command) => return run_to_exit(command),
         AnyCommand::Wait(args) => ctl::Command::Wait(args),
         AnyCommand::Backup(args) => ctl::Command::Backup(args),
         AnyCommand::Verify(args) => ctl::Command::Verify(args),
@@ -59,14 +65,7 @@ pub fn main() -> ExitCode {
     admin.run_for::<Pairs>()
 }
 
-fn run_to_exit(command: Command, log: LevelFilter) -> ExitCode {
-    tracing_subscriber::fmt()
-        // Otherwise the subscriber panics once standard error is closed.
-        .log_internal_errors(false)
-        .with_max_level(log)
-        .with_writer(std::io::stderr)
-        .with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr()))
-        .init();
+fn run_to_exit(command: Command) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
@@ -129,10 +128,11 @@ async fn run(command: Command) -> Result<(), Failure> {
             print_line(format_args!("node {id} leads"))
         }
         Command::Recover(args) => recover(args).await,
-        Command::Status { peers } => show_status(&peers.by_id()?).await,
+        Command::Status { peers } => status::show(&peers.by_id()?).await,
         Command::Check { files } => check::run(&files),
         Command::Bench { dir, seconds, keys } => {
             let dir = dir.unwrap_or_else(std::env::temp_dir);
+            folder::check_name(&dir)?;
             match keys {
                 Some(keys) => growth::run(&dir, keys).await,
                 None => bench::run(&dir, seconds).await,
@@ -148,6 +148,7 @@ async fn run_cluster(args: ClusterArgs) -> Result<(), Failure> {
         "raftbare-kv"
     };
     let dir = args.dir.unwrap_or_else(|| std::env::temp_dir().join(name));
+    folder::check_name(&dir)?;
     let options = cluster::Options {
         dir,
         port: args.port,
@@ -230,47 +231,6 @@ async fn write_key(peers: &Peers, write: Write) -> Result<(), Failure> {
             Err(Failure::failed(format!("the value is {value:?}")))
         }
         Outcome::NotAsExpected(None) => Err(Failure::failed("there is no such key")),
-        _ => Ok(()),
-    }
-}
-
-async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
-    let (mut responses, mut no_response) = (0, "no node answers");
-    let mut clusters = BTreeMap::<u64, Vec<u64>>::new();
-    for (id, address) in peers {
-        match survey(address).await {
-            Err(error) if witness::has_answered(&error) => {
-                no_response = "no server answers";
-                let state = witness::describe(address).await;
-                print_line(format_args!("node {id} at {address}: {state}"))?;
-            }
-            Err(error) => print_line(format_args!(
-                "node {id} at {address} does not answer: {error}"
-            ))?,
-            Ok((status, cluster, findings, tolerance)) => {
-                if let Some(cluster) = cluster {
-                    clusters.entry(cluster).or_default().push(*id);
-                }
-                responses += 1;
-                print_line(format_args!("node {id} at {address}: {status}{findings}"))?;
-                if let Some(tolerance) = tolerance {
-                    print_line(format_args!("  fault tolerance: {tolerance}"))?;
-                }
-            }
-        }
-    }
-    if clusters.len() > 1 {
-        let mut groups: Vec<_> = clusters.into_values().collect();
-        groups.sort();
-        let groups: Vec<_> = groups.iter().map(|it| format!("{it:?}")).collect();
-        print_line(format_args!(
-            "these addresses lead to different clusters, of the nodes {}: check --peers, and whether a node has started \
-             without its volume. Until you know which cluster has your data, delete no data directory",
-            groups.join(" and ")
-        ))?;
-    }
-    match responses {
-        0 => Err(Failure::failed(no_response)),
         _ => Ok(()),
     }
 }

@@ -242,6 +242,7 @@ pub(crate) fn open_store(
         let message = format!("the store {} cannot be used: {error}", path.display());
         Failure::new(Failure::STORE, message)
     };
+    folder::check_name(dir)?;
     folder::make(dir).map_err(|error| {
         let dir = dir.display();
         let message = format!("cannot create the data directory {dir}: {error}");

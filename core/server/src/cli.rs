@@ -30,7 +30,7 @@
 //! and the metrics do not wait. A node warns of an unknown `RAFTBARE_` variable.
 //!
 //! A separate thread writes the log to standard error. If nobody reads it, 10,000 lines wait, further lines are dropped, and the
-//! log later says how many.
+//! log later says how many. Each event or panic is one line with escaped control characters, so a client's text cannot forge a line.
 
 // May import `ctl` and the modules before it in `lib.rs`.
 
@@ -41,9 +41,10 @@ mod supervisor;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{Parser, Subcommand};
 use raftbare_service::StateMachine;
 
+use crate::telemetry::log::{LEVELS, LevelFilter, parse_level, subscriber};
 use crate::{Builder, ctl};
 pub use serve::Serve;
 pub use supervisor::{ApplicationError, Shutdown};
@@ -51,7 +52,16 @@ pub use supervisor::{ApplicationError, Shutdown};
 /// Runs a node of this service, or administers its cluster
 #[derive(Debug, Parser)]
 #[command(after_help = ctl::EXIT_CODES)]
-enum Cli {
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+    /// The level of the log on standard error
+    #[arg(long, global = true, value_parser = parse_level, value_name = LEVELS, display_order = 990)]
+    log_level: Option<LevelFilter>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
     /// Run a node
     Serve(Serve),
     #[command(flatten)]
@@ -64,9 +74,16 @@ enum Cli {
 /// Call this from a plain `fn main`, without `#[tokio::main]`, and return its result.
 #[must_use]
 pub fn main<M: StateMachine + Send>(configure: impl FnOnce(Builder<M>) -> Builder<M>) -> ExitCode {
-    match Cli::parse() {
-        Cli::Serve(node) => node.run(configure, async |_, _| Ok(())),
-        Cli::Admin(command) => command.run_for::<M>(),
+    let cli = Cli::parse();
+    match cli.command {
+        Command::Serve(node) => node.run(configure, async |_, _| Ok(())),
+        Command::Admin(command) => {
+            if let Some(level) = cli.log_level {
+                // The application may have its own subscriber.
+                let _ = subscriber(level).try_init();
+            }
+            command.run_for::<M>()
+        }
     }
 }
 
@@ -75,5 +92,21 @@ mod tests {
     #[test]
     fn no_two_arguments_conflict() {
         <super::Cli as clap::CommandFactory>::command().debug_assert();
+    }
+
+    #[test]
+    fn each_subcommand_takes_a_log_level() {
+        for line in [
+            "app status -d x --log-level warn",
+            "app serve -d x --peers y --log-level warn",
+            "app --log-level warn serve -d x --peers y",
+        ] {
+            let cli = <super::Cli as clap::Parser>::try_parse_from(line.split(' ')).unwrap();
+            let parsed = format!("{cli:?}");
+            assert!(
+                parsed.contains("WARN") && !parsed.contains("INFO"),
+                "{parsed}"
+            );
+        }
     }
 }

@@ -14,5 +14,6 @@ pub(crate) mod resumable;
 pub(crate) mod running_command;
 pub(crate) mod signals;
 pub(crate) mod tasks;
+pub(crate) mod text;
 pub(crate) mod variants;
 pub(crate) mod watch_pace;

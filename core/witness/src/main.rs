@@ -1,16 +1,18 @@
 //! `raftbare-witness`: the third voter of two servers. `raftbare-witness --help`
 
-use std::io::{IsTerminal as _, Write as _, stderr};
+use std::io::{Write as _, stderr};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
+use raftbare_server::internal::log::{self, LevelFilter};
 use raftbare_server::internal::signals::ignore_hangup;
+use raftbare_server::internal::text::one_line;
 use raftbare_server::{Stop, Witness};
 
 const AFTER_HELP: &str = "\
 Name this witness in the settings of both servers, or let it join:
-  raftbare-witness --address gamma:7100 --dir witness-data --id 3 --join alpha:7100
+  raftbare-witness --address gamma:7100 --data-dir witness-data --id 3 --join alpha:7100
 
 You can stop it at any time. Never start it with an older copy of its data directory.
 
@@ -27,8 +29,8 @@ struct Cli {
     #[arg(long, value_name = "HOST:PORT")]
     address: String,
     /// The data directory
-    #[arg(long)]
-    dir: PathBuf,
+    #[arg(long, alias = "dir", value_name = "DIR")]
+    data_dir: PathBuf,
     /// Ask this server to add the witness. The servers then need no new settings
     #[arg(long, value_name = "HOST:PORT", requires = "id")]
     join: Option<String>,
@@ -38,6 +40,9 @@ struct Cli {
     /// The address to listen on. By default, it follows from --address
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
+    /// The level of the log on standard error
+    #[arg(long, default_value = "info", value_parser = log::parse_level, value_name = log::LEVELS)]
+    log_level: LevelFilter,
     /// The CA certificate, if the servers use TLS
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", requires_all = ["tls_certificate", "tls_key"])]
@@ -55,13 +60,7 @@ struct Cli {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
     let cli = Cli::parse();
-    tracing_subscriber::fmt()
-        // Otherwise the subscriber panics once standard error is closed.
-        .log_internal_errors(false)
-        .with_writer(stderr)
-        .with_ansi(stderr().is_terminal())
-        .with_target(false)
-        .init();
+    log::subscriber(cli.log_level).with_target(false).init();
     if let Err(error) = ignore_hangup() {
         let _ = writeln!(stderr(), "error: cannot install a signal handler: {error}");
         return ExitCode::FAILURE;
@@ -70,12 +69,12 @@ async fn main() -> ExitCode {
         Ok(witness) => witness.stopped().await,
         Err(stop) => stop,
     };
-    let _ = writeln!(stderr(), "error: {stop}");
+    let _ = writeln!(stderr(), "error: {}", one_line(&stop));
     ExitCode::from(stop.exit_code())
 }
 
 async fn start(cli: Cli) -> Result<Witness, Stop> {
-    let mut witness = Witness::builder(cli.address, cli.dir);
+    let mut witness = Witness::builder(cli.address, cli.data_dir);
     if let Some((id, member)) = cli.id.zip(cli.join) {
         witness = witness.join(id, member);
     }

@@ -80,6 +80,15 @@ fn assert_ignores_sighup(witness: &mut Process) {
 fn wrong_options_get_help() {
     assert_ends(&["--help"], 0, "Exit codes");
     assert_ends(
+        &[
+            "--address=127.0.0.1:1",
+            "--data-dir=~/unused",
+            "--log-level=warn",
+        ],
+        2,
+        "begins with `~`",
+    );
+    assert_ends(
         &["--address", "127.0.0.1", "--dir", "unused"],
         2,
         "has no port",

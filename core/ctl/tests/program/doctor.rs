@@ -22,6 +22,7 @@ async fn the_commands_of_the_doctor_work_as_pasted() {
     eventually(&dir, "doctor", 0, "healthy");
     cluster.kill(3).await;
     expect(&cluster.path(3), "doctor", 1, "Run it at another node");
+    expect(&cluster.path(3), "status --log-level debug", 1, "node");
     let output = eventually(&dir, "doctor", 4, "remove 3");
     assert!(paste(&dir, &output, "remove 3").contains("is removed"));
     eventually(&dir, "doctor", 0, "healthy");

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 use raftbare_server::ctl;
+use raftbare_server::internal::log;
 use tracing::level_filters::LevelFilter;
 
 use super::lists::{self, List, Peer};
@@ -24,14 +25,9 @@ const CHECK_EXIT_CODES: &str =
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: AnyCommand,
-    /// The level of the log on standard error
-    #[arg(
-        long,
-        global = true,
-        default_value = "info",
-        value_name = "off|error|warn|info|debug"
-    )]
-    pub(crate) log: LevelFilter,
+    /// The level of the log on standard error [default: info, or off for the subcommands of the admin tool]
+    #[arg(long, visible_alias = "log", global = true, value_parser = log::parse_level, value_name = log::LEVELS)]
+    pub(crate) log_level: Option<LevelFilter>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -116,7 +112,8 @@ pub(crate) enum Command {
         #[command(flatten)]
         peers: Peers,
     },
-    /// Recover from quorum loss: make one stopped server the only member. Writes that only the other servers had are lost
+    /// Recover from quorum loss: make one stopped server the only member. This has no dry run, and writes that only the
+    /// other servers had are lost
     Recover(RecoverArgs),
     /// Show the role and the progress of each node
     Status {
@@ -133,7 +130,7 @@ pub(crate) enum Command {
     /// Measure commits per second and latency of three nodes on this machine
     Bench {
         /// A directory on the disk to measure; the stores are removed afterwards [default: the system's temporary directory]
-        #[arg(long)]
+        #[arg(long = "data-dir", visible_alias = "dir")]
         dir: Option<PathBuf>,
         /// The duration of each measurement
         #[arg(long, default_value_t = 5)]
@@ -149,7 +146,7 @@ pub(crate) enum Command {
 pub(crate) struct ClusterArgs {
     /// The directory for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary
     /// directory]
-    #[arg(long)]
+    #[arg(long = "data-dir", visible_alias = "dir")]
     pub(super) dir: Option<PathBuf>,
     /// The port of node 1; the other nodes use the following ports. 0 picks free ports
     #[arg(long, default_value_t = 7001)]
@@ -180,7 +177,11 @@ pub(crate) struct ServeArgs {
     #[command(flatten)]
     pub(super) peers: Peers,
     /// The data directory
-    #[arg(long, default_value = "raftbare-kv-data")]
+    #[arg(
+        long = "data-dir",
+        visible_alias = "dir",
+        default_value = "raftbare-kv-data"
+    )]
     pub(super) dir: PathBuf,
     /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
     #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
@@ -222,7 +223,11 @@ pub(crate) struct WitnessArgs {
     #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
     pub(super) address: String,
     /// The data directory. Never start from an older copy of it
-    #[arg(long, default_value = "raftbare-witness-data")]
+    #[arg(
+        long = "data-dir",
+        visible_alias = "dir",
+        default_value = "raftbare-witness-data"
+    )]
     pub(super) dir: PathBuf,
     /// Ask this server to add the witness. The servers then need no `--witness`
     #[arg(long, value_parser = lists::address, value_name = "HOST:PORT", requires = "id")]
@@ -244,7 +249,11 @@ pub(crate) struct RecoverArgs {
     #[arg(long)]
     pub(super) id: u64,
     /// The data directory of this server
-    #[arg(long, default_value = "raftbare-kv-data")]
+    #[arg(
+        long = "data-dir",
+        visible_alias = "dir",
+        default_value = "raftbare-kv-data"
+    )]
     pub(super) dir: PathBuf,
     /// All other members, including a witness. They can never rejoin
     #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]

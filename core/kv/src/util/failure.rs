@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use raftbare_server::internal::text::one_line;
 use raftbare_server::{Problem, Stop};
 
 /// Why a subcommand failed: a message for the operator, and an exit code for scripts.
@@ -45,7 +46,11 @@ impl From<Stop> for Failure {
         } else {
             stop.exit_code()
         };
-        Self::new(code, stop.to_string())
+        let message = one_line(stop).replace(
+            "move that directory aside, and start the node with its peer list, or else with `join` and a node ID that was never used",
+            "run `serve` with an --id that was never used, and `add-node`",
+        );
+        Self::new(code, message)
     }
 }
 

@@ -15,6 +15,8 @@ mod fencing;
 #[cfg(unix)]
 mod harness;
 mod nodes;
+#[cfg(unix)]
+mod recovery;
 #[cfg(target_os = "linux")]
 mod snapshots;
 #[cfg(unix)]
@@ -108,6 +110,43 @@ fn a_directory_that_cannot_be_is_named() {
     assert_eq!(code, Some(3), "{error}");
     let named = format!("cannot create the data directory {}: ", directory.display());
     assert!(error.contains(&named), "{error}");
+}
+
+#[test]
+fn all_subcommands_take_the_usual_flags_and_refuse_a_quoted_directory() {
+    let above = tempfile::tempdir().unwrap();
+    let dir = above.path().join("\"data\"");
+    let flags = ["--data-dir", dir.to_str().unwrap(), "--log-level", "warn"];
+    let address = ports::address();
+    for (line, text) in [
+        (
+            &*format!("serve --id 1 --stop-with-stdin --peers 1={address}"),
+            "has quotes",
+        ),
+        (&format!("witness --address {address}"), "has quotes"),
+        ("cluster --port 0 --seconds 1", "has quotes"),
+        ("bench --seconds 1", "has quotes"),
+        ("recover --id 1 --others 2", "there is no store"),
+    ] {
+        let (code, error) = said(&kv(&Vec::from_iter(line.split(' ').chain(flags))));
+        assert!(code == Some(2) && error.contains(text), "{line}: {error}");
+    }
+    assert!(!dir.exists());
+    std::fs::create_dir(&dir).unwrap();
+    let peers = format!("--peers=1={address}");
+    let output = kv(&[
+        "serve",
+        "--id=1",
+        &peers,
+        "--stop-with-stdin",
+        "--dir",
+        flags[1],
+        "--log=off",
+    ]);
+    assert!(
+        output.status.success() && output.stderr.is_empty(),
+        "{output:?}"
+    );
 }
 
 #[test]

@@ -55,6 +55,14 @@ fn a_node_of_another_cluster_is_not_added_and_both_keep_their_writes() {
 }
 
 #[test]
+fn status_tells_clusters_apart_that_have_no_identity() {
+    let mut nodes = Nodes::stopped(3);
+    nodes.start(1, &["--create-cluster", "1", "--keep-old-format"]);
+    nodes.start(2, &["--create-cluster", "2,3"]);
+    nodes.until(&["status"], "different clusters, of the nodes [1] and [2]");
+}
+
+#[test]
 fn two_nodes_that_each_create_a_cluster_do_not_share_a_third() {
     // The fourth initial voter never comes, so the first cluster gets no identity.
     let mut nodes = Nodes::stopped(4);

@@ -1,14 +1,18 @@
 //! [`Log`]: writes to standard error on its own thread, so that a full pipe cannot block the node.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
-use std::io::{self, IsTerminal as _, Write};
+use std::io::{self, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{Sender, SyncSender, channel, sync_channel};
 use std::time::Duration;
-use std::{env, panic, thread};
+use std::{panic, thread};
 
 use tracing::level_filters::LevelFilter;
+
+use crate::telemetry::log::subscriber;
+use crate::util::panics::text_of;
+use crate::util::text::one_line;
 
 /// The most lines that wait for the writer. Further lines are dropped.
 const MAX_LINES: usize = 10_000;
@@ -33,10 +37,7 @@ impl Log {
     pub(super) fn install(level: LevelFilter) -> Self {
         let log = Self::new(io::stderr());
         let (events, panics) = (log.clone(), log.clone());
-        let subscriber = tracing_subscriber::fmt()
-            .with_max_level(level)
-            .with_ansi(io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none())
-            .with_writer(move || events.clone());
+        let subscriber = subscriber(level).with_writer(move || events.clone());
         if subscriber.try_init().is_ok() {
             // The node survives a panic in `apply`, but the default hook would block it.
             panic::set_hook(Box::new(move |panic| panics.print_panic(panic)));
@@ -72,7 +73,13 @@ impl Log {
 
     fn print_panic(&self, panic: &panic::PanicHookInfo<'_>) {
         let (thread, backtrace) = (thread::current(), Backtrace::capture());
-        let mut text = format!("thread '{}' {panic}\n", thread.name().unwrap_or_default());
+        let name = thread.name().unwrap_or_default();
+        let location = panic
+            .location()
+            .map(ToString::to_string)
+            .unwrap_or_default();
+        let message = one_line(text_of(panic.payload()));
+        let mut text = format!("thread '{name}' panicked at {location}: {message}\n");
         if backtrace.status() == BacktraceStatus::Captured {
             text += &backtrace.to_string();
         }

@@ -16,6 +16,8 @@ use super::log::Log;
 use super::supervisor::{self, ApplicationError, Shutdown};
 use crate::ctl::{self, TlsFlags, parse_witness};
 use crate::net::accept::raise_file_limit;
+use crate::telemetry::log::{LEVELS, parse_level};
+use crate::util::text::one_line;
 use crate::{Builder, Service, Stop, StopKind};
 
 const EXIT_CODES: &str = "\
@@ -123,8 +125,8 @@ pub struct Serve {
         long,
         env = "RAFTBARE_LOG_LEVEL",
         default_value = "info",
-        value_parser = Trimmed(str::parse::<LevelFilter>),
-        value_name = "off|error|warn|info|debug"
+        value_parser = parse_level,
+        value_name = LEVELS
     )]
     log_level: LevelFilter,
     #[command(flatten)]
@@ -154,7 +156,8 @@ impl Serve {
     /// node shuts down, and the exit code is 1.
     ///
     /// Unless you have installed a `tracing` subscriber, this installs one, and replaces the panic hook. Both write to
-    /// standard error, and drop lines instead of blocking. Install your own panic hook in `configure`.
+    /// standard error, escape control characters, and drop lines instead of blocking. Install your own panic hook in
+    /// `configure`.
     #[must_use]
     pub fn run<M, F>(
         self,
@@ -264,5 +267,5 @@ fn with_flags(stop: &Stop) -> String {
         ("`tls`", "--tls-ca, --tls-certificate and --tls-key"),
     ];
     let replace = |text: String, (method, flag)| text.replace::<&str>(method, flag);
-    flags.into_iter().fold(stop.to_string(), replace)
+    flags.into_iter().fold(one_line(stop), replace)
 }

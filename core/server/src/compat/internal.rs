@@ -25,7 +25,8 @@ pub mod disk {
 
 pub mod folder {
     pub use crate::storage::data_dir::{
-        create as make, create_private as make_private, is_in_memory, private_file, sync, sync_name,
+        check_name, create as make, create_private as make_private, is_in_memory, private_file,
+        sync, sync_name,
     };
 }
 
@@ -43,6 +44,11 @@ pub mod links {
 
 pub mod listen {
     pub use crate::net::listen::{Settings, listen};
+}
+
+#[cfg(feature = "log")]
+pub mod log {
+    pub use crate::telemetry::log::{EscapedFields, LEVELS, LevelFilter, parse_level, subscriber};
 }
 
 pub mod record {
@@ -86,6 +92,10 @@ pub mod store {
 
 pub mod stream {
     pub use crate::net::stream::{CONNECT_TIMEOUT as PATIENCE, Connection, Stream};
+}
+
+pub mod text {
+    pub use crate::util::text::one_line;
 }
 
 pub mod tls {

@@ -54,6 +54,7 @@ use crate::telemetry::watch_feed::Recorders;
 use crate::telemetry::watchdog::Watchdog;
 use crate::util::panics::text_of;
 use crate::util::progress::LongWork;
+use crate::util::text::one_line;
 use crate::{Action, Monitor, Status, Stop, StopKind};
 
 /// Creates a node, reports the result to `started`, and runs the node on this thread until it stops.
@@ -427,7 +428,7 @@ fn run_until_stopped<M: StateMachine + Send>(
     advise: impl FnOnce(Stop) -> Stop,
 ) -> Stop {
     let stop = catch_unwind(AssertUnwindSafe(|| node.run())).unwrap_or_else(|panic| {
-        let text = text_of(&*panic);
+        let text = one_line(text_of(&*panic));
         Stop::failed(
             StopKind::Panic,
             format!("the state machine has panicked: {text}"),
@@ -442,6 +443,6 @@ fn run_until_stopped<M: StateMachine + Send>(
     node.backend.close(&mut node.engine);
     drop(node);
     let stop = advise(stop);
-    info!(reason = %stop, "the node has stopped");
+    info!(reason = %one_line(&stop), "the node has stopped");
     stop
 }

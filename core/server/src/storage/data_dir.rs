@@ -16,15 +16,41 @@ pub(crate) fn close_later(file: File) {
     }
 }
 
-/// Refuses a new data directory whose name ends in a line end or a space. An environment file can add them unseen, and the
-/// node would start empty beside its data.
-pub(crate) fn check_name(path: &Path) -> Result<(), Stop> {
-    match path.to_string_lossy().ends_with(char::is_whitespace) && !path.exists() {
-        true => Err(Stop::usage(format!(
-            "the name of the data directory {path:?} ends in a line end or a space: remove that from the setting, and save \
-             its file with Unix line ends"
+/// Refuses a new data directory whose name has syntax that was meant for a shell. An environment file passes that on
+/// literally, and the node would start empty beside its data. An existing directory can have any name.
+pub fn check_name(path: &Path) -> Result<(), Stop> {
+    match mistake_in(path, Path::exists) {
+        Some(mistake) => Err(Stop::usage(format!(
+            "the name of the data directory {path:?} {mistake}. If you want this name, create the directory first"
         ))),
-        false => Ok(()),
+        None => Ok(()),
+    }
+}
+
+/// Returns what is wrong with the name of a new directory, and the remedy. `exists` says which directories exist.
+fn mistake_in(path: &Path, exists: impl Fn(&Path) -> bool) -> Option<&'static str> {
+    const QUOTES: [char; 8] = ['"', '\'', '`', '‘', '’', '“', '”', '„'];
+    let new = path.ancestors().take_while(|it| !exists(it));
+    let new_names = Vec::from_iter(new.filter_map(|it| Some(it.file_name()?.to_string_lossy())));
+    // An apostrophe within a name, as in `o'brien`, quotes nothing.
+    let is_quoted = |name: &str| name.contains('"') || name.trim_matches(QUOTES) != name;
+    let text = path.to_string_lossy();
+    if new_names.is_empty() {
+        None
+    } else if text.ends_with(char::is_whitespace) {
+        Some(
+            "ends in a line end or a space: remove that from the setting, and save its file with Unix line ends",
+        )
+    } else if text.starts_with(char::is_whitespace) {
+        Some("begins with a space: remove that from the setting")
+    } else if new_names.iter().any(|it| is_quoted(it)) {
+        Some("has quotes, which no shell has removed: write the setting without them")
+    } else if text.starts_with('~') {
+        Some("begins with `~`, which no shell has expanded: write the full path")
+    } else if new_names.iter().any(|it| it.contains(" # ")) {
+        Some("includes a comment: move the comment to a line of its own")
+    } else {
+        None
     }
 }
 
@@ -138,6 +164,27 @@ mod tests {
         // Relative to the working directory.
         assert_eq!(changed("data"), [Path::new("")]);
         assert!(sync(Path::new("")).is_ok());
+    }
+
+    #[test]
+    fn only_a_new_directory_is_refused_for_shell_syntax() {
+        let exists = |it: &Path| it == Path::new("/srv/'old'");
+        for (path, mistake) in [
+            ("\"/srv/data\"", "quotes"),
+            ("'/srv/data'/", "quotes"),
+            ("/srv/“data”/1", "quotes"),
+            ("~/data", "`~`"),
+            ("~", "`~`"),
+            (" /srv/data", "begins with a space"),
+            ("/srv/data  # note", "comment"),
+        ] {
+            let found = mistake_in(Path::new(path), exists);
+            assert!(found.is_some_and(|it| it.contains(mistake)), "{path}");
+            assert_eq!(mistake_in(Path::new(path), |_| true), None);
+        }
+        for path in ["/srv/'old'/data", "o'brien", "/RUNNER~1/data", "node #1"] {
+            assert_eq!(mistake_in(Path::new(path), exists), None, "{path}");
+        }
     }
 
     /// On every Linux `/dev` is in memory; `/proc` is no tmpfs.

@@ -9,7 +9,7 @@ use raftbare_kit::process::{Process, Signal, child_settings, stdin_lines, this_t
 use raftbare_kit::{Processes, http, ports, wait};
 use raftbare_server::{Builder, cli, ctl};
 
-use crate::{Numbers, POISON};
+use crate::{FORGERY, Numbers, POISON};
 
 #[derive(Parser)]
 enum Cli {
@@ -45,6 +45,10 @@ fn serve(node: cli::Serve) -> ExitCode {
                         std::thread::sleep(wait::TIMEOUT);
                     };
                     numbers.read(hang).await?;
+                }
+                "quote" => {
+                    tracing::warn!(field = %FORGERY, "message {FORGERY}");
+                    return Err(FORGERY.into());
                 }
                 "return" => return Ok(()),
                 "fail" => return Err("no licence".into()),
@@ -256,6 +260,41 @@ fn the_exit_code_says_whether_a_restart_can_help() {
     fs::write(hosts.data_dir(1).join("store/service"), "other").unwrap();
     fails("serve", 3, "\"other\"");
     fails("recover", 3, "\"other\"");
+}
+
+#[test]
+fn the_text_of_a_client_stays_text_in_the_log() {
+    let hosts = Processes::new(1);
+    let mut node = start(&hosts, 1);
+    assert_eq!(ask(&mut node, "poison"), "false");
+    node.send_line("quote");
+    node.wait();
+    let log = node.log();
+    assert!(
+        !log.contains(['\x1b', '\r', '\u{2028}']) && !log.contains("\nforged"),
+        "{log:?}"
+    );
+    for source in ["panicked at", "field=", "error: "] {
+        let is_escaped = |it: &str| it.contains(source) && it.contains(r"\r\nforged");
+        assert!(log.lines().any(is_escaped), "{source}: {log}");
+    }
+}
+
+#[test]
+fn an_empty_log_level_is_the_default_but_an_empty_switch_is_an_error() {
+    let hosts = Processes::new(1);
+    let with_empty = |name| Process::start(binary(&hosts, 1, "serve").env(name, ""));
+    for name in [
+        "RAFTBARE_TLS_CA",
+        "RAFTBARE_WITNESS",
+        "RAFTBARE_HOLD_UPGRADES",
+        "RAFTBARE_ALLOW_BOOTSTRAP",
+    ] {
+        assert_exits(with_empty(name), 2, "error: ");
+    }
+    let mut node = with_empty("RAFTBARE_LOG_LEVEL");
+    node.send_line("fail");
+    assert_exits(node, 1, "listens");
 }
 
 #[test]

@@ -38,13 +38,15 @@ impl StateMachine for Numbers {
 
     fn apply(&mut self, number: u64, _context: &Context) -> usize {
         self.0.push(number);
-        assert_ne!(number, POISON, "a planted panic");
+        assert_ne!(number, POISON, "a planted panic{FORGERY}");
         self.0.len() - 1
     }
 }
 
 /// The number at which all nodes panic.
 const POISON: u64 = 3;
+/// A text with which a client could clear the terminal and forge a log line.
+const FORGERY: &str = "\x1b[2J\u{2028}\r\nforged";
 
 #[derive(Serialize, Deserialize)]
 struct Settings {

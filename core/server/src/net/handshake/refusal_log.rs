@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use tracing::{debug, warn};
 
 use super::Refusal;
+use crate::util::text::one_line;
 
 /// The refusals that were logged in the last minute. Clones share the history.
 ///
@@ -40,7 +41,7 @@ impl RefusalLog {
         logged.retain(|_, at| at.elapsed() < Self::WINDOW);
         let line = (
             from,
-            reason.to_string().chars().take(Self::MAX_CHARS).collect(),
+            one_line(reason).chars().take(Self::MAX_CHARS).collect(),
         );
         if logged.len() < Self::MAX_LINES && !logged.contains_key(&line) {
             warn!(%from, reason = %line.1, "a connection is refused");

@@ -1,0 +1,78 @@
+//! `recover` beside members that are still running.
+
+use raftbare_kit::ports;
+
+use crate::harness::Nodes;
+use crate::{kv, said};
+
+fn recover_first(nodes: &Nodes, others: &str) -> (Option<i32>, String) {
+    let dir = nodes.dir.to_str().unwrap();
+    said(&kv(&[
+        "recover", "--id=1", "--others", others, "--dir", dir,
+    ]))
+}
+
+#[track_caller]
+fn assert_refused(nodes: &Nodes, others: &str) {
+    let (code, error) = recover_first(nodes, others);
+    assert!(
+        code == Some(1) && error.contains("still has a quorum"),
+        "{code:?}: {error}"
+    );
+}
+
+#[test]
+fn recover_refuses_until_the_quorum_is_lost() {
+    let mut nodes = Nodes::running(3);
+    nodes[1].kill();
+    // The others have not elected a leader yet.
+    assert_refused(&nodes, "2,3");
+    nodes.run(&["put", "color", "blue"]);
+    assert_refused(&nodes, "2,3");
+
+    // A survivor without a majority is no obstacle.
+    nodes[3].kill();
+    assert_eq!(recover_first(&nodes, "2,3"), (Some(0), String::new()));
+    nodes.start(1, &[]);
+    let (code, error) = nodes.exit_of(2);
+    assert!(code == Some(3) && error.contains("`add-node`"), "{error}");
+    assert_eq!(nodes.run(&["get", "color"]), "red");
+
+    // A node that has learned of its removal cannot help to revive the old cluster.
+    nodes.stop(1);
+    nodes.start(2, &[]);
+    let (code, error) = nodes.exit_of(2);
+    assert!(
+        code == Some(3) && error.contains("node-2.removed"),
+        "{error}"
+    );
+}
+
+#[test]
+fn recover_refuses_while_the_other_server_serves_with_the_witness() {
+    let address = ports::address();
+    let witness = ["--witness", &format!("4={address}")];
+    let mut nodes = Nodes::pair([&witness; 2]);
+    nodes.start_witness(4, &address, &[]);
+    nodes.until(&["status"], "voters [1, 2, 4]");
+    nodes.until(&["transfer", "1"], "node 1 leads");
+    nodes.until(&["transfer", "2"], "node 2 leads");
+    nodes[1].kill();
+    assert_refused(&nodes, "2,4");
+    nodes.run(&["put", "color", "blue"]);
+}
+
+#[test]
+fn status_tells_a_recovered_node_from_its_old_cluster() {
+    let mut nodes = Nodes::running(3);
+    (1..=3).for_each(|id| nodes[id].kill());
+    assert_eq!(recover_first(&nodes, "2,3").0, Some(0));
+    (2..=3).for_each(|id| nodes.start(id, &[]));
+    // The old members do not find node 1 at its new address.
+    nodes.addresses.insert(1, ports::address());
+    nodes.start(1, &[]);
+    nodes.until(
+        &["status"],
+        "different clusters, of the nodes [1] and [2, 3]",
+    );
+}
