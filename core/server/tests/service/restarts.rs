@@ -72,4 +72,16 @@ async fn a_cancelled_start_can_be_repeated() {
     assert!(cluster.builder(1).start().now_or_never().is_none());
     let node = cluster.builder(1).start().await.unwrap();
     assert_eq!(node.write("first".into()).await, Ok(1));
+    node.shutdown().await.unwrap();
+
+    // This start has opened its store by the time that it is cancelled.
+    let joining = || cluster.base::<Texts>(3).address(cluster.address(3));
+    let mut cancelled = Box::pin(joining().join(ports::address()).start());
+    tokio::select! {
+        started = &mut cancelled => panic!("{started:?}"),
+        () = until("the node runs", || std::net::TcpStream::connect(cluster.address(3)).is_ok()) => {}
+    }
+    let repeated = joining().join(&peers[0]).start();
+    let third = overlapping(cancelled, repeated).await.unwrap();
+    assert_eq!(third.write("second".into()).await, Ok(2));
 }
