@@ -29,7 +29,7 @@ struct Cli {
     #[arg(long, value_name = "HOST:PORT")]
     address: String,
     /// The data directory
-    #[arg(long, alias = "dir", value_name = "DIR")]
+    #[arg(long = "dir", visible_alias = "data-dir", value_name = "DIR")]
     data_dir: PathBuf,
     /// Ask this server to add the witness. The servers then need no new settings
     #[arg(long, value_name = "HOST:PORT", requires = "id")]

@@ -26,7 +26,7 @@ pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: AnyCommand,
     /// The level of the log on standard error [default: info, or off for the subcommands of the admin tool]
-    #[arg(long, visible_alias = "log", global = true, value_parser = log::parse_level, value_name = log::LEVELS)]
+    #[arg(long = "log", visible_alias = "log-level", global = true, value_parser = log::parse_level, value_name = log::LEVELS)]
     pub(crate) log_level: Option<LevelFilter>,
 }
 
@@ -130,7 +130,7 @@ pub(crate) enum Command {
     /// Measure commits per second and latency of three nodes on this machine
     Bench {
         /// A directory on the disk to measure; the stores are removed afterwards [default: the system's temporary directory]
-        #[arg(long = "data-dir", visible_alias = "dir")]
+        #[arg(long, visible_alias = "data-dir")]
         dir: Option<PathBuf>,
         /// The duration of each measurement
         #[arg(long, default_value_t = 5)]
@@ -146,7 +146,7 @@ pub(crate) enum Command {
 pub(crate) struct ClusterArgs {
     /// The directory for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary
     /// directory]
-    #[arg(long = "data-dir", visible_alias = "dir")]
+    #[arg(long, visible_alias = "data-dir")]
     pub(super) dir: Option<PathBuf>,
     /// The port of node 1; the other nodes use the following ports. 0 picks free ports
     #[arg(long, default_value_t = 7001)]
@@ -177,11 +177,7 @@ pub(crate) struct ServeArgs {
     #[command(flatten)]
     pub(super) peers: Peers,
     /// The data directory
-    #[arg(
-        long = "data-dir",
-        visible_alias = "dir",
-        default_value = "raftbare-kv-data"
-    )]
+    #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
     pub(super) dir: PathBuf,
     /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
     #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
@@ -224,8 +220,8 @@ pub(crate) struct WitnessArgs {
     pub(super) address: String,
     /// The data directory. Never start from an older copy of it
     #[arg(
-        long = "data-dir",
-        visible_alias = "dir",
+        long,
+        visible_alias = "data-dir",
         default_value = "raftbare-witness-data"
     )]
     pub(super) dir: PathBuf,
@@ -249,11 +245,7 @@ pub(crate) struct RecoverArgs {
     #[arg(long)]
     pub(super) id: u64,
     /// The data directory of this server
-    #[arg(
-        long = "data-dir",
-        visible_alias = "dir",
-        default_value = "raftbare-kv-data"
-    )]
+    #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
     pub(super) dir: PathBuf,
     /// All other members, including a witness. They can never rejoin
     #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
