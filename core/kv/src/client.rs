@@ -148,8 +148,14 @@ impl Client {
     /// Sends a request to the current leader, and retries until it responds or the request times out.
     async fn call(&mut self, request: &Request) -> Result<Answer, Failure> {
         let started = Instant::now();
+        let mut last_problem = String::new();
+        let mut has_response = false;
         loop {
-            let problem = match self.attempt(request).await {
+            let result = self.attempt(request).await;
+            // What a running node says explains more than the silence of another.
+            let is_telling = result.is_ok() || !has_response;
+            has_response |= result.is_ok();
+            let problem = match result {
                 Ok(Answer::NotLeader(Some(leader))) => {
                     let known = self.peers.get(&leader.id).cloned();
                     self.stream = None;
@@ -184,9 +190,12 @@ impl Client {
                     format!("{}: {error}", address.unwrap_or_default())
                 }
             };
+            if is_telling {
+                last_problem = problem;
+            }
             if started.elapsed() >= self.request_timeout {
                 let seconds = self.request_timeout.as_secs();
-                let message = format!("gave up after {seconds} s; last error: {problem}");
+                let message = format!("gave up after {seconds} s; last error: {last_problem}");
                 return Err(Failure::failed(message));
             }
             sleep(Duration::from_millis(20)).await;

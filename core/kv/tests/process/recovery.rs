@@ -1,4 +1,4 @@
-//! `recover` beside members that are still running.
+//! Quorum loss, and `recover` beside members that are still running.
 
 use raftbare_kit::ports;
 
@@ -75,4 +75,23 @@ fn status_tells_a_recovered_node_from_its_old_cluster() {
         &["status"],
         "different clusters, of the nodes [1] and [2, 3]",
     );
+}
+
+#[test]
+fn a_client_names_the_lost_quorum_and_not_the_last_dead_node() {
+    let mut nodes = Nodes::running(3);
+    nodes[1].kill();
+    nodes[3].kill();
+    std::thread::scope(|scope| {
+        // With lists of different lengths, the clients end their rounds at different nodes.
+        let mut list = [1, 2, 3].map(|id| nodes.peer(id)).join(",");
+        for id in 4..8 {
+            list = format!("{list},{id}={}", ports::address());
+            let peers = list.clone();
+            scope.spawn(move || {
+                let (_, error) = said(&kv(&["put", "color", "blue", "--peers", &peers]));
+                assert!(error.contains("there is no leader"), "{error}");
+            });
+        }
+    });
 }

@@ -237,7 +237,7 @@ table! {
         problem(CommandUnreadable { .. }) => here(CorrectBinary),
             "this node votes, but cannot read command {index}, or write its answer. If its binary has changed a command, as with \
              a new field, undo that, and append a variant such as `AddV2`. An answer cannot have serde's `flatten`. Otherwise \
-             its binary is too old";
+             its binary is too old, and it needs that of the node that has accepted the command";
     }
     RollbackClosing = "rollback_closing" {
         trouble(RollbackWindow::CLOSING) => DOCTOR,

@@ -45,7 +45,7 @@ impl Failure {
     }
 
     pub(super) fn undecided() -> Self {
-        let reason = "this node is stopping, or has no answer in time, and the command can still be applied: retry at another \
+        let reason = "this node is stopping, or reaches no quorum in time, and the command can still be applied: retry at another \
                       node if the write has a token, or else read the state first";
         Self::new(UNDECIDED, reason)
     }
