@@ -20,7 +20,9 @@ pub(crate) struct Write {
     pub(crate) snapshot: Option<Vec<u8>>,
 }
 
-pub(crate) struct Journal(Database);
+pub(crate) struct Journal {
+    database: Database,
+}
 
 impl Journal {
     /// Opens the store of a host that has run before. Without its store, it would forget its votes and acknowledgements.
@@ -31,7 +33,7 @@ impl Journal {
                     .into(),
             );
         }
-        Ok(Self(database))
+        Ok(Self { database })
     }
 
     /// Creates the store of a new host. Call this only when an operator says so, never because the store is missing.
@@ -40,7 +42,7 @@ impl Journal {
         transaction.open_table(RECORDS)?;
         transaction.open_table(SNAPSHOTS)?;
         transaction.commit()?;
-        Ok(Self(database))
+        Ok(Self { database })
     }
 
     /// Stores all writes in one synced transaction.
@@ -48,7 +50,7 @@ impl Journal {
         if writes.iter().all(|write| write.batch.is_empty()) {
             return Ok(());
         }
-        let transaction = self.0.begin_write()?;
+        let transaction = self.database.begin_write()?;
         let mut records = transaction.open_table(RECORDS)?;
         let mut snapshots = transaction.open_table(SNAPSHOTS)?;
         for write in writes {
@@ -77,7 +79,7 @@ impl Journal {
     /// Reads the records of one group, for its restart.
     pub(crate) fn replay(&self, group: GroupId) -> Result<Stored<Command>> {
         let group = group as u64;
-        let records = self.0.begin_read()?.open_table(RECORDS)?;
+        let records = self.database.begin_read()?.open_table(RECORDS)?;
         let mut stored = Stored::default();
         for row in records.range((group, 0)..=(group, u64::MAX))? {
             let (key, value) = row?;
@@ -88,7 +90,7 @@ impl Journal {
     }
 
     pub(crate) fn snapshot(&self, group: GroupId) -> Result<Vec<u8>> {
-        let snapshots = self.0.begin_read()?.open_table(SNAPSHOTS)?;
+        let snapshots = self.database.begin_read()?.open_table(SNAPSHOTS)?;
         let bytes = snapshots.get(group as u64)?;
         let bytes = bytes.ok_or_else(|| format!("group {group} has lost its snapshot"))?;
         Ok(bytes.value().to_vec())

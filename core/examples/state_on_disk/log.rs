@@ -15,7 +15,9 @@ const BLOCKS: TableDefinition<(u64, u64), &[u8]> = TableDefinition::new("blocks"
 const BLOCK_BYTES: usize = 16_000;
 const PRUNE_STEP_BLOCKS: usize = 64;
 
-pub(crate) struct Log(Database);
+pub(crate) struct Log {
+    database: Database,
+}
 
 impl Log {
     /// Opens the store of a node that has run before. Without its store, it would forget its votes and acknowledgements.
@@ -26,7 +28,7 @@ impl Log {
                     .into(),
             );
         }
-        Ok(Self(database))
+        Ok(Self { database })
     }
 
     /// Creates the store of a new node. Call this only when an operator says so, never because the store is missing.
@@ -35,12 +37,12 @@ impl Log {
         transaction.open_table(RECORDS)?;
         transaction.open_table(BLOCKS)?;
         transaction.commit()?;
-        Ok(Self(database))
+        Ok(Self { database })
     }
 
     pub(crate) fn load(&self) -> Result<Stored<Vec<u8>>> {
         let mut stored = Stored::default();
-        for row in self.0.begin_read()?.open_table(RECORDS)?.iter()? {
+        for row in self.database.begin_read()?.open_table(RECORDS)?.iter()? {
             let (key, value) = row?;
             stored.load(key.value(), value.value())?;
         }
@@ -55,7 +57,7 @@ impl Log {
         if batch.changes().next().is_none() {
             return Ok(());
         }
-        let transaction = self.0.begin_write()?;
+        let transaction = self.database.begin_write()?;
         let mut records = transaction.open_table(RECORDS)?;
         for change in batch.changes() {
             match change {
@@ -74,7 +76,7 @@ impl Log {
     /// Appends to the snapshot at this index. Offset 0 discards an earlier attempt.
     pub(crate) fn write_snapshot(&self, index: LogIndex, offset: u64, bytes: &[u8]) -> Result<()> {
         let index = index.get();
-        let transaction = self.0.begin_write()?;
+        let transaction = self.database.begin_write()?;
         let mut blocks = transaction.open_table(BLOCKS)?;
         blocks.retain_in((index, offset)..=(index, u64::MAX), |_, _| false)?;
         let offsets = (offset..).step_by(BLOCK_BYTES);
@@ -87,7 +89,7 @@ impl Log {
 
     pub(crate) fn read_snapshot(&self, snapshot: &Snapshot, offset: u64) -> Result<impl BufRead> {
         let reader = BlockReader {
-            blocks: self.0.begin_read()?.open_table(BLOCKS)?,
+            blocks: self.database.begin_read()?.open_table(BLOCKS)?,
             index: snapshot.position().index.get(),
             offset,
         };
@@ -104,12 +106,12 @@ impl Log {
     /// Deletes a few blocks of snapshots that are older than the stored one. Deleting all at once would stall a leader.
     pub(crate) fn prune_before(&self, current: &Snapshot) -> Result<()> {
         let older = ..(current.position().index.get(), 0);
-        let blocks = self.0.begin_read()?.open_table(BLOCKS)?;
+        let blocks = self.database.begin_read()?.open_table(BLOCKS)?;
         let Some(last) = blocks.range(older)?.take(PRUNE_STEP_BLOCKS).last() else {
             return Ok(());
         };
         let (key, _) = last?;
-        let transaction = self.0.begin_write()?;
+        let transaction = self.database.begin_write()?;
         transaction
             .open_table(BLOCKS)?
             .retain_in(..=key.value(), |_, _| false)?;

@@ -19,7 +19,9 @@ pub(crate) fn append(key: u64, bytes: &[u8]) -> Vec<u8> {
 }
 
 /// The rows and the applied index always change in one transaction, so no command is applied twice.
-pub(crate) struct State(Database);
+pub(crate) struct State {
+    database: Database,
+}
 
 impl State {
     pub(crate) fn new(database: Database) -> Result<Self> {
@@ -27,7 +29,7 @@ impl State {
         transaction.open_table(ROWS)?;
         transaction.open_table(APPLIED)?;
         transaction.commit()?;
-        Ok(Self(database))
+        Ok(Self { database })
     }
 
     /// Builds the first state of a new cluster, which counts as log index 1. Does nothing if there already is a state.
@@ -44,32 +46,36 @@ impl State {
     }
 
     pub(crate) fn applied(&self) -> Result<LogIndex> {
-        applied_in(&self.0.begin_read()?.open_table(APPLIED)?)
+        applied_in(&self.database.begin_read()?.open_table(APPLIED)?)
     }
 
     pub(crate) fn get(&self, key: u64) -> Result<Vec<u8>> {
-        row_in(&self.0.begin_read()?.open_table(ROWS)?, key)
+        row_in(&self.database.begin_read()?.open_table(ROWS)?, key)
     }
 
     pub(crate) fn begin_update(&self) -> Result<Update> {
-        let mut transaction = self.0.begin_write()?;
+        let mut transaction = self.database.begin_write()?;
         transaction.set_durability(Durability::None)?;
-        Ok(Update(transaction))
+        Ok(Update { transaction })
     }
 
     /// Makes all earlier updates durable.
     pub(crate) fn sync(&self) -> Result<()> {
-        Ok(self.0.begin_write()?.commit()?)
+        Ok(self.database.begin_write()?.commit()?)
     }
 
     pub(crate) fn checkpoint(&self) -> Result<Checkpoint> {
-        let rows = self.0.begin_read()?.open_table(ROWS)?;
-        Ok(Checkpoint(rows.range_owned(0..=u64::MAX)?))
+        let rows = self.database.begin_read()?.open_table(ROWS)?;
+        Ok(Checkpoint {
+            rows: rows.range_owned(0..=u64::MAX)?,
+        })
     }
 }
 
 /// An atomic change without a sync. redb writes a large one to the file as its cache fills.
-pub(crate) struct Update(WriteTransaction);
+pub(crate) struct Update {
+    transaction: WriteTransaction,
+}
 
 impl Update {
     pub(crate) fn apply(&self, command: &[u8]) -> Result<()> {
@@ -78,7 +84,7 @@ impl Update {
             return Ok(());
         };
         let key = u64::from_le_bytes(*key);
-        let mut rows = self.0.open_table(ROWS)?;
+        let mut rows = self.transaction.open_table(ROWS)?;
         let mut row = row_in(&rows, key)?;
         row.extend(bytes);
         rows.insert(key, row.as_slice())?;
@@ -87,8 +93,8 @@ impl Update {
 
     /// Replaces all rows by those of a [`Checkpoint`].
     pub(crate) fn replace(&self, mut snapshot: impl BufRead) -> Result<()> {
-        self.0.delete_table(ROWS)?;
-        self.0.open_table(ROWS)?;
+        self.transaction.delete_table(ROWS)?;
+        self.transaction.open_table(ROWS)?;
         while !snapshot.fill_buf()?.is_empty() {
             let mut len = [0; 4];
             snapshot.read_exact(&mut len)?;
@@ -100,23 +106,27 @@ impl Update {
     }
 
     pub(crate) fn commit(self, applied: LogIndex) -> Result<()> {
-        if applied_in(&self.0.open_table(APPLIED)?)? == applied {
-            return Ok(self.0.abort()?);
+        if applied_in(&self.transaction.open_table(APPLIED)?)? == applied {
+            return Ok(self.transaction.abort()?);
         }
-        self.0.open_table(APPLIED)?.insert((), applied.get())?;
-        Ok(self.0.commit()?)
+        self.transaction
+            .open_table(APPLIED)?
+            .insert((), applied.get())?;
+        Ok(self.transaction.commit()?)
     }
 }
 
 /// A cursor in a read transaction. Until you drop it, the file grows with each update.
-pub(crate) struct Checkpoint(OwnedRange<u64, &'static [u8]>);
+pub(crate) struct Checkpoint {
+    rows: OwnedRange<u64, &'static [u8]>,
+}
 
 impl Checkpoint {
     /// Returns about `len` more bytes, or none at the end. Each row is the command that creates it, after its length.
     pub(crate) fn read(&mut self, len: usize) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         while bytes.len() < len
-            && let Some(row) = self.0.next()
+            && let Some(row) = self.rows.next()
         {
             let (key, value) = row?;
             let command = append(key.value(), value.value());
