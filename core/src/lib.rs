@@ -75,8 +75,8 @@
 //!   does not get that configuration.
 //! - You send snapshots yourself (§7). The node only says who needs one.
 //! - A reply to a call of an older term has the sequence number 0, so that it cannot pass for the reply to a newer call.
-//! - Terms, indexes and sequence numbers end at `u64::MAX`. A node that reaches this limit no longer starts elections or accepts
-//!   proposals.
+//! - Terms and indexes end at `u64::MAX`. A node that reaches this limit no longer starts elections or accepts proposals.
+//!   Sequence numbers end at 2^50 - 1, and begin again in each term.
 //!
 //! # Memory
 //!

@@ -1,5 +1,4 @@
-//! The section "Examples and Common Patterns" of the document. Each example stands here as a user would have
-//! typed it, with its gaps filled in as its comments say.
+//! Common uses of the API of raftbare 0.2.2, each written as an application would write it.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,7 +12,7 @@ use raftbare_tests::values::{
 
 const LOG: &str = "snapshot {0,1,2} log 0/0[term(1)]";
 
-/// "Basic Cluster Creation".
+/// Basic cluster creation.
 #[test]
 fn basic_cluster_creation() {
     let node_ids = [NodeId::new(0), NodeId::new(1), NodeId::new(2)];
@@ -67,7 +66,7 @@ fn basic_cluster_creation() {
     }
 }
 
-/// "Proposing Commands", up to the wait.
+/// Proposing commands, up to the wait.
 fn propose_command(
     leader: &mut Node,
     waiting: &mut VecDeque<&'static str>,
@@ -111,7 +110,7 @@ fn proposing_commands() {
     assert_eq!(other.voted_for(), Some(id(0))); // where to try next
 }
 
-/// "Handling Message Delivery", with the destination beside the message.
+/// Handling message delivery, with the destination beside the message.
 fn deliver(nodes: &mut [Node], messages: &[(NodeId, Message)]) -> Vec<(NodeId, Message)> {
     let mut answers = Vec::new();
     for (destination, msg) in messages {
@@ -154,7 +153,7 @@ fn handling_message_delivery() {
     assert!(nodes.iter().all(|node| node.log() == nodes[0].log()));
 }
 
-/// "Taking Snapshots".
+/// Taking snapshots.
 fn take_snapshot(node: &mut Node) {
     let commit_index = node.commit_index();
     let (position, config) = node
@@ -185,7 +184,7 @@ fn taking_snapshots() {
     assert_eq!(fresh, Node::start(id(9)));
 }
 
-/// "Configuration Changes".
+/// Configuration changes.
 fn add_node_to_cluster(leader: &mut Node, new_node_id: NodeId) -> LogPosition {
     let new_config = leader.config().to_joint_consensus(&[new_node_id], &[]);
     leader.propose_config(new_config)
@@ -208,7 +207,7 @@ fn configuration_changes() {
     assert!(node.get_commit_status(position).is_in_progress()); // two of the four to come
     node.handle_message(append_reply(2, 2, 3, position));
     assert!(node.get_commit_status(position).is_committed());
-    // "Once committed, a second configuration is automatically proposed to finalize the transition".
+    // Once the joint configuration is committed, the leader proposes the final one.
     assert_eq!(*node.config(), config(&[0, 1, 2, 3]));
     assert_eq!(node.log().last_position().index, position.index + index(1));
     let position = remove_node_from_cluster(&mut node, id(2));
@@ -220,7 +219,7 @@ fn configuration_changes() {
     assert_eq!(*other.config(), config(&[0, 1, 2]));
 }
 
-/// "Node Restart Pattern".
+/// Node restart pattern.
 trait PersistentStorage {
     fn load_term(&self) -> Term;
     fn load_voted_for(&self) -> Option<NodeId>;
@@ -272,7 +271,7 @@ fn node_restart_pattern() {
     assert_eq!(after.commit_index(), index(7)); // the snapshot's
 }
 
-/// "Election Timeout Handling".
+/// Election timeout handling.
 fn handle_timeout_expiration(node: &mut Node) -> Vec<u32> {
     node.handle_election_timeout();
     let mut timeouts_ms = Vec::new();
@@ -309,7 +308,7 @@ fn election_timeout_handling() {
     assert_eq!(handle_timeout_expiration(&mut Node::start(id(7))), [300]);
 }
 
-/// "Pipelining Commands".
+/// Pipelining commands.
 #[test]
 fn pipelining_commands() {
     let mut node = leader(0, 2, LOG);
@@ -328,7 +327,7 @@ fn pipelining_commands() {
     );
 }
 
-/// "Linearizable Reads". Returns the number to wait for.
+/// Linearizable reads. Returns the number to wait for.
 fn linearizable_read(leader: &mut Node) -> Option<MessageSeqNo> {
     if !leader.heartbeat() {
         return None; // Not the leader
@@ -358,13 +357,13 @@ fn linearizable_reads() {
     assert!(other.actions().is_empty());
 }
 
-/// "Error Handling Patterns".
+/// Error handling patterns.
 #[test]
 fn error_handling_patterns() {
     let mut node = follower(1, 2, Some(0), LOG);
     let before = node.clone();
     assert!(node.propose_command().is_invalid());
-    assert_eq!(node.voted_for(), Some(id(0))); // "Redirect client to current leader hint"
+    assert_eq!(node.voted_for(), Some(id(0))); // The leader to redirect the client to.
     let new_config = node.config().to_joint_consensus(&[NodeId::new(3)], &[]);
     assert!(node.propose_config(new_config).is_invalid());
     assert!(!node.heartbeat());
@@ -378,7 +377,7 @@ fn error_handling_patterns() {
     assert_eq!(node, before);
 }
 
-/// "Checking Commit Status".
+/// Checking commit status.
 fn wait_for_commit(node: &mut Node, position: LogPosition, inputs: Vec<Message>) -> CommitStatus {
     for input in inputs {
         let status = node.get_commit_status(position);

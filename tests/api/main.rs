@@ -1,4 +1,4 @@
-//! The documented API, item by item: names, signatures, meanings, and the document's own examples.
+//! The API of raftbare 0.2.2, which this crate implements, item by item: names, signatures, meanings and common uses.
 
 mod additive;
 mod examples;

@@ -1,5 +1,5 @@
-//! Every documented item exists with its name and signature. Most of these tests check types, so they fail to compile
-//! if an item has changed.
+//! Every item of raftbare 0.2.2 exists with its name and signature. Most of these tests check types, so they fail to
+//! compile if an item has changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{Debug, Display};
@@ -230,7 +230,7 @@ fn the_documented_fields_can_be_written_and_read() {
     assert!(install_snapshots.contains(&id(8)));
 }
 
-/// Names every variant without a `_` arm, as the users of the document do.
+/// Names every variant without a `_` arm, as the users of raftbare 0.2.2 can.
 #[test]
 fn there_are_the_documented_variants_and_no_others() {
     fn action(action: Action) -> &'static str {

@@ -1,4 +1,4 @@
-//! Behaviour that the paper leaves open and users rely on: numbers, unknown nodes, order, equality, taking some
+//! Behavior that the paper leaves open and users rely on: numbers, unknown nodes, order, equality, taking some
 //! actions.
 
 use raftbare::{Action, LogEntries, LogEntry, Message, Node};

@@ -1,6 +1,6 @@
 //! Compares this crate with others of the same shape, as shown in `docs/reference/performance.md`.
 //!
-//! The expectations for the other crates are their present behaviour. If one improves, this test fails: update the
+//! The expectations for the other crates are their present behavior. If one improves, this test fails: update the
 //! README then.
 
 use std::collections::VecDeque;

@@ -4,7 +4,7 @@ from collections import defaultdict
 
 
 class Peripheral:
-    """A block of registers that keep what is written. Subclasses add behaviour."""
+    """A block of registers that keep what is written. Subclasses add behavior."""
 
     irq: int | None = None
     """The interrupt number. Only a peripheral with an interrupt gets calls of `advance`."""

@@ -10,7 +10,7 @@ use std::task::{Poll, Waker};
 use embedded_io_async::{ErrorType, Read, Write};
 use raftbare_embedded::link::Bus;
 
-/// The behaviour of a chip and its driver, with the settings of the board's package.
+/// The behavior of a chip and its driver, with the settings of the board's package.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Chip {
     /// Most bytes that are not on the wire yet when `flush` returns.
