@@ -46,6 +46,19 @@
 
 extern crate alloc;
 
+// A module imports only from the rows above it.
+//
+// | Module | Job |
+// |---|---|
+// | `codec`, `random`, `peer_frame` | serialization and its checks; a seeded generator; the tags of the frames between servers |
+// | `bootstrap` | the rule for when a node without data may create a cluster |
+// | `predecessor`, `machine`, `raw` | the formats of an older application; the traits that users implement |
+// | `driver` | timers, storage jobs, snapshots and apply, around a `Replica` |
+// | `state` | everything that the log determines: entries, sessions, membership, the snapshot format |
+// | `engine` | requests on any node, with backpressure; dry runs of commands; membership changes; versions |
+// | `maintenance` | optional steps: poison recovery, session expiry, consistency checks, diagnostics, the witness policy |
+// | `witness`, `check`, `compat` | a witness's record, frames and protocol; the determinism check; deprecated names |
+// | `control_plane` | one turn of a server: the order of those steps, the fault tolerance, and the handover at a shutdown |
 pub mod bootstrap;
 mod check;
 mod codec;

@@ -1,6 +1,8 @@
 //! [`Skim`]: a deserializer that decodes all of a value, but keeps only the beginning of each long collection.
 //!
 //! So it finds out whether a large state can be decoded, without the memory for another copy. The resulting value is useless.
+//!
+//! The check ends early if a `Deserialize` implementation rejects a value, and it can miss a variant with serde's `skip`.
 
 use alloc::string::String;
 use alloc::vec::Vec;

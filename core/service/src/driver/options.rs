@@ -24,6 +24,7 @@ pub struct Options {
     /// driver serializes the state itself, which blocks the node.
     pub has_copy: bool,
     /// A snapshot is due after this many bytes of commands. `None`: the threshold grows with the state.
+    /// Raise it, and `replica.snapshot_after`, to trade memory for fewer snapshots.
     pub snapshot_bytes: Option<u64>,
     /// Whether a node that cannot decode a command continues to vote and to store the log. Otherwise the node stops, as
     /// does the only member of a cluster. An engine sets this itself.
