@@ -18,9 +18,9 @@ const INTRODUCTION: &str = "\
 Look up the `kind` of a problem here. You find that label in a server's `/status`, in the metric `raftbare_problems_by_kind`, and in
 the JSON of `raftbare-ctl`. Labels never change, so alerts and scripts can rely on them. The wording can change.
 
-Each entry has the messages of one kind, each with a remedy that is safe whatever the other nodes hold. \"This node\" is the node that
-reports the problem, and `N` is the node ID in the message. Where the right step depends on the other nodes,
-[the doctor](../guides/administration.md#the-doctor) asks them and prints the steps in order. It changes nothing:
+Each entry has the messages of one kind, and remedies that are safe whatever the other nodes hold. \"This node\" is the node that
+reports the problem, and `N` is the node ID in the message. **If a message has no remedy here, keep all data directories, and run
+[the doctor](../guides/administration.md#the-doctor) at a running node,** because the right step depends on the other nodes:
 
 ```sh
 raftbare-ctl doctor --data-dir DIR
@@ -43,24 +43,24 @@ fn page() -> String {
     page
 }
 
-/// Describes the rows of one kind. A remedy that they share appears once.
+/// Describes the rows of one kind. A remedy that they share appears once. The introduction has the advice to run the doctor.
 fn entry(rows: &[&Row]) -> String {
     let is_other = rows[0].kind == Kind::Other;
     let is_of_tool = !is_other && rows.iter().all(|row| matches!(row.source, Source::Named));
+    let has_remedy = |row: &Row| row.advice.action != Action::RunDoctor;
     let first_remedy = remedy(rows[0]);
     let is_shared = rows.iter().all(|row| remedy(row) == first_remedy);
     let bullet = if rows.len() > 1 { "- " } else { "" };
     let mut text = String::new();
     for row in rows {
         text += &format!("{bullet}{}.\n", fact(row));
-        if !is_shared {
+        if !is_shared && has_remedy(row) {
             text += &format!("  **Remedy:** {}.\n", remedy(row));
         }
     }
     if is_of_tool {
-        text +=
-            "\n**Remedy:** Follow the steps of `raftbare-ctl doctor`. No metric has this kind.\n";
-    } else if is_shared {
+        text += "\nNo metric has this kind.\n";
+    } else if is_shared && has_remedy(rows[0]) {
         text += &format!("\n**Remedy:** {first_remedy}.\n");
     }
     text
