@@ -1,7 +1,10 @@
 //! Followers that lack entries get several calls at once.
 
+use raftbare::Message;
 use raftbare::replica::ReplicaOptions;
+use raftbare_tests::values::{config, with_non_voters};
 
+use crate::cluster::Cluster;
 use crate::timed::{Site, Timed};
 
 const FAR: Site = Site {
@@ -87,4 +90,37 @@ fn limits_are_raised_node_by_node_under_load() {
     assert!(longest <= 900, "{longest} ms: more than an election");
     let applied = [1, 2, 3].map(|node| timed.applied(node));
     assert!(applied.iter().all(|&it| it == applied[0]), "{applied:?}");
+}
+
+#[test]
+fn a_learner_that_is_removed_and_added_during_its_repair_gets_each_entry_once() {
+    let mut cluster: Cluster = Cluster::founded(2, &ReplicaOptions::default());
+    cluster.add(3);
+    cluster.propose_config(1, with_non_voters(&[1, 2], &[3]));
+    cluster.settle();
+    cluster.silent.insert(3);
+    let lost = cluster.propose(1, b"lost").position().index.get();
+    cluster.settle();
+    cluster.silent.clear();
+
+    // The reply to a heartbeat shows the loss.
+    cluster.replica(1).handle_timeout();
+    cluster.run(1);
+    cluster.deliver();
+    cluster.run(3);
+    cluster.deliver();
+
+    // The broadcast of the removal leaves in a batch of its own, while the repair is still pending.
+    cluster.propose_config(1, config(&[1, 2]));
+    cluster.step(1);
+    cluster.propose_config(1, with_non_voters(&[1, 2], &[3]));
+    cluster.run(1);
+
+    let sent = cluster.wire.iter().flat_map(|it| match &it.message {
+        Some(Message::AppendEntriesCall { entries, .. }) if it.to == 3 => {
+            Vec::from_iter(entries.iter_with_positions().map(|(at, _)| at.index.get()))
+        }
+        _ => Vec::new(),
+    });
+    assert_eq!(Vec::from_iter(sent), [lost, lost + 1, lost + 2]);
 }

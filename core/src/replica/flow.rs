@@ -88,13 +88,21 @@ impl Flows {
     const RESTART_SILENCE: u8 = 4;
 
     /// Adds a flow for each of `peers` that has none. A new term first discards all flows.
-    pub(crate) fn add_followers(&mut self, term: Term, peers: impl Iterator<Item = NodeId>) {
+    ///
+    /// A repair can outlive its flow, if the follower is removed and added again. `repair_start` returns the index before
+    /// the entries of such a pending repair, so that the follower does not get them with a broadcast too.
+    pub(crate) fn add_followers(
+        &mut self,
+        term: Term,
+        peers: impl Iterator<Item = NodeId>,
+        repair_start: impl Fn(NodeId) -> Option<LogIndex>,
+    ) {
         if self.term.replace(term) != Some(term) {
             self.flows.clear();
         }
         for id in peers {
             if let Err(slot) = self.flows.binary_search_by_key(&id, |flow| flow.id) {
-                self.flows.insert(slot, Flow::new(id));
+                self.flows.insert(slot, Flow::new(id, repair_start(id)));
             }
         }
     }
@@ -257,10 +265,10 @@ impl Flow {
     /// this long at most if it restarts with higher limits too quickly for the leader to notice.
     const MAX_BACKOFF: u8 = 38;
 
-    fn new(id: NodeId) -> Self {
+    fn new(id: NodeId, sent_index: Option<LogIndex>) -> Self {
         Self {
             id,
-            sent_index: None,
+            sent_index,
             in_flight: heapless::Deque::new(),
             withheld: 0,
             window: Window::default(),
@@ -339,7 +347,7 @@ mod tests {
 
     fn flows() -> Flows {
         let mut flows = Flows::default();
-        flows.add_followers(Term::new(1), [NodeId::new(2)].into_iter());
+        flows.add_followers(Term::new(1), [NodeId::new(2)].into_iter(), |_| None);
         flows
     }
 

@@ -316,9 +316,18 @@ impl<P: Payload> Replica<P> {
         if let Some(message) = &self.output.outbox.broadcast {
             let config = self.node.config();
             let own = self.node.id();
+            let repair_start = |id| {
+                // The calls to a witness are no repairs, and bypass flow control.
+                if self.output.witnesses.contains(id) {
+                    return None;
+                }
+                let taken = self.output.outbox.sends.get(&id);
+                let repair = taken.or_else(|| self.node.actions().send_messages.get(&id))?;
+                Some(repair.entries()?.prev_position().index)
+            };
             self.output
                 .flows
-                .add_followers(message.term(), self.node.peers());
+                .add_followers(message.term(), self.node.peers(), repair_start);
             self.output
                 .flows
                 .retain(|id| id != own && config.contains(id));
