@@ -114,7 +114,7 @@ const LAYERS: &[&[&str]] = &[
         "replica::store",
         "replica::witnesses",
     ],
-    &["defmt", "defmt::replica"],
+    &["defmt", "defmt::replica", "defmt::storage"],
     // Text only.
     &["guide"],
 ];

@@ -1,14 +1,13 @@
 //! `defmt::Format` for every public type (feature `defmt`), in the notation of [`crate::notation`].
 //!
 //! Does not use `Display`, so that a microcontroller sends numbers and leaves the text to
-//! the host.
+//! the host. Lengths stand in for payloads and the bytes of snapshots. `cargo xtask docs` fails if a type has no format.
 
 use alloc::collections::BTreeSet;
 
 use defmt::{Format, Formatter, write};
 
-use crate::codec::{DecodeError, DecodeProblem, Limits, NoRoom};
-use crate::replica::{Problem, ReadTicket, Refusal, Snapshot, StoredError, Ticket};
+use crate::codec::{DecodeError, DecodeProblem, Limits, NoRoom, Payloads};
 use crate::witness::{Answer, Record, Witness, Witnesses};
 use crate::{
     Action, Actions, ClusterConfig, CommitStatus, Event, Log, LogEntries, LogEntry, LogIndex,
@@ -17,6 +16,7 @@ use crate::{
 };
 
 mod replica;
+mod storage;
 
 macro_rules! format_integer {
     ($($name:ident),*) => {
@@ -245,6 +245,12 @@ impl Format for NoRoom {
     }
 }
 
+impl Format for Payloads<'_> {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "{=usize} payloads", self.clone().count());
+    }
+}
+
 impl Format for Limits {
     fn format(&self, f: Formatter<'_>) {
         write!(
@@ -386,19 +392,3 @@ impl Format for Witnesses {
         self.ids().for_each(|id| write!(f, " {}", id));
     }
 }
-
-/// Every public type has a format, but for those that are generic over a payload or carry bytes; a new one without
-/// does not compile.
-const _: () = {
-    const fn formats<T: Format>() {}
-    formats::<(NodeId, Term, LogIndex, MessageSeqNo)>();
-    formats::<(LogPosition, Role, ClusterConfig, LogEntry, LogEntries)>();
-    formats::<(Log, CommitStatus, Message, MessageHeader, Action)>();
-    formats::<(Actions, Node, ReadStatus, ReadToken)>();
-    formats::<(MessageKind, NodeOptions, StableLeadership)>();
-    formats::<(Event, StepDown, TransferOutcome)>();
-    formats::<(NoRoom, Limits, DecodeError, DecodeProblem)>();
-    formats::<(Ticket, ReadTicket, Snapshot, Refusal, StoredError)>();
-    formats::<Problem>();
-    formats::<(Record, Answer, Witness, Witnesses)>();
-};

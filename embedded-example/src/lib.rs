@@ -10,7 +10,8 @@
 //! A board provides byte readers and writers, a flash, a clock and an LED, and calls [`node::run`] or
 //! [`Service::run`](service::Service::run).
 //!
-//! The feature `defmt` implements `defmt::Format` for the public types, and logs starts, elections, members and stops.
+//! The feature `defmt` implements `defmt::Format` for the public types except links, stores and the console, which hold your
+//! drivers. It also logs starts, elections, members and stops.
 #![no_std]
 #![deny(missing_docs)]
 

@@ -3,6 +3,7 @@
 //! May import `measure`, `release`, `visualizer`, `firmware`, `npm`, `setup` and `util`.
 
 pub(crate) mod chaos;
+mod defmt;
 pub(crate) mod deploy;
 pub(crate) mod engines;
 pub(crate) mod examples;

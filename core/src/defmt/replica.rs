@@ -1,8 +1,74 @@
-//! The formats of the types in [`crate::replica`].
+//! The formats of a [`Replica`], its requests and its outputs.
 
 use defmt::{Format, Formatter, write};
 
-use crate::replica::{Problem, ReadTicket, Refusal, Snapshot, StoredError, Ticket, Trouble};
+use crate::replica::{
+    ChunkToSend, Envelope, Output, Outputs, Payload, Problem, ReadTicket, Refusal, Refused,
+    Replica, Ticket, Trouble,
+};
+
+impl<P: Payload> Format for Replica<P> {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "{} applied {}", self.node(), self.applied());
+        if self.is_stopped() {
+            write!(f, ", stopped");
+        }
+    }
+}
+
+impl<P: Payload> Format for Output<'_, P> {
+    fn format(&self, f: Formatter<'_>) {
+        match self {
+            Self::SetTimer(role) => write!(f, "SetTimer {}", role),
+            Self::Send(to, envelope) => write!(f, "Send {} {}", to, envelope),
+            Self::SendChunk(to, chunk) => write!(f, "SendChunk {} {}", to, chunk),
+            Self::LoadSnapshot(snapshot) => write!(f, "LoadSnapshot {}", snapshot),
+            Self::Apply {
+                position,
+                payload,
+                ticket,
+            } => {
+                let len = payload.as_ref().len();
+                write!(f, "Apply {} of {=usize} bytes, {}", position, len, ticket);
+            }
+            Self::ConfigCommitted {
+                position,
+                config,
+                ticket,
+            } => write!(f, "ConfigCommitted {} {}, {}", position, config, ticket),
+            Self::Rejected(ticket) => write!(f, "Rejected {}", ticket),
+            Self::Unknown(ticket) => write!(f, "Unknown {}", ticket),
+            Self::ReadReady(ticket) => write!(f, "ReadReady {}", ticket),
+            Self::ReadLost(ticket) => write!(f, "ReadLost {}", ticket),
+        }
+    }
+}
+
+/// Does not list the outputs, because iterating consumes them.
+impl<P> Format for Outputs<'_, P> {
+    fn format(&self, f: Formatter<'_>) {
+        match self.node {
+            Some(node) => write!(f, "outputs of node {}", node.id()),
+            None => write!(f, "no outputs"),
+        }
+    }
+}
+
+impl<P: Payload> Format for Envelope<'_, P> {
+    fn format(&self, f: Formatter<'_>) {
+        match self.message() {
+            Some(message) => write!(f, "{}", message),
+            None => write!(f, "reply to a chunk, or notice"),
+        }
+    }
+}
+
+impl Format for ChunkToSend {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "{=usize} bytes at {=u64}", self.len(), self.offset());
+        write!(f, " of {}", self.snapshot());
+    }
+}
 
 impl Format for Ticket {
     fn format(&self, f: Formatter<'_>) {
@@ -16,13 +82,10 @@ impl Format for ReadTicket {
     }
 }
 
-impl Format for Snapshot {
+impl<P: AsRef<[u8]>> Format for Refused<P> {
     fn format(&self, f: Formatter<'_>) {
-        let (position, config, len) = (self.position(), self.config(), self.len());
-        match self.is_marker() {
-            true => write!(f, "marker {} {}", position, config),
-            false => write!(f, "snapshot {} {} of {=u64} bytes", position, config, len),
-        }
+        let len = self.payload.as_ref().len();
+        write!(f, "{=usize} bytes refused: {}", len, self.reason);
     }
 }
 
@@ -86,27 +149,5 @@ impl Format for Problem {
 impl Format for Trouble {
     fn format(&self, f: Formatter<'_>) {
         write!(f, "{=str}", self.0);
-    }
-}
-
-impl Format for StoredError {
-    fn format(&self, f: Formatter<'_>) {
-        match self {
-            Self::Record(error) => write!(f, "a record is damaged: {}", error),
-            Self::NotOneEntry(last) => write!(f, "a record of not one entry, up to {}", last),
-            Self::Payload(at) => write!(f, "no payload at {}", at),
-            Self::Gap { expected, found } => write!(f, "{} follows {}", found, expected),
-            Self::TermBehind { stored, last } => write!(f, "term {} behind {}", stored, last),
-            Self::AppliedAhead { applied, last } => {
-                write!(f, "applied {} ahead of {}", applied, last);
-            }
-            Self::StateBehind { applied, needed } => {
-                write!(f, "applied {} behind {}", applied, needed);
-            }
-            Self::NotEmpty => write!(f, "the store already belongs to a cluster"),
-            Self::NotAVoter(id) => write!(f, "node {} is not an initial voter", id),
-            Self::MemberNotLost(id) => write!(f, "node {} is a member, too", id),
-            Self::NoMember(id) => write!(f, "node {} is not another member", id),
-        }
     }
 }

@@ -204,6 +204,15 @@ enum Content<'a, P> {
 }
 
 impl<P: AsRef<[u8]>> Value<'_, P> {
+    /// The log record, unless this is the value of the state.
+    #[cfg(feature = "defmt")]
+    pub(crate) fn record(&self) -> Option<&Record<'_, P>> {
+        match &self.0 {
+            Content::Record(record) => Some(record),
+            Content::State(_) => None,
+        }
+    }
+
     /// Encodes the value. Returns the number of bytes written. See [`codec`] for the format.
     pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
         match &self.0 {

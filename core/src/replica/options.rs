@@ -23,6 +23,7 @@ use crate::{NodeOptions, StableLeadership};
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct ReplicaOptions {
     /// Maximum number of entries in a call. A longer call is shortened, and the rest follows after the reply. Default
     /// 1,024.

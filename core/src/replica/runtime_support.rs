@@ -10,6 +10,7 @@ use crate::{LogIndex, LogPosition, MessageSeqNo, NodeId};
 
 /// For the runtimes of this project: a moment in the term of a leader, for [`Replica::has_quorum_without`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct QuorumCheck {
     last_position: LogPosition,
     last_call: MessageSeqNo,

@@ -1,5 +1,6 @@
 //! The tasks that are plain cargo commands for this machine.
 
+use super::defmt;
 use crate::util::{
     long::LONG,
     process::{cargo, run, target_dir},
@@ -48,12 +49,13 @@ pub(crate) fn json_api() -> Result<()> {
         .args(["scripts::", "--", "--ignored"]))
 }
 
-/// Builds the documentation with its private items, which also finds public links to private items.
+/// Builds the documentation with its private items, which also finds public links to private items, and types without a defmt format.
 pub(crate) fn docs() -> Result<()> {
     run(cargo()
         .env("RUSTDOCFLAGS", "-D warnings")
         .args(["doc", "--locked", "--no-deps", "--all-features"])
-        .arg("--document-private-items"))
+        .arg("--document-private-items"))?;
+    defmt::check(&target_dir().join("doc/raftbare"))
 }
 
 /// Runs the same scenarios on this crate and on other crates with a similar API.
