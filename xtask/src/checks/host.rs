@@ -45,7 +45,7 @@ pub(crate) fn operator() -> Result<()> {
 /// Runs the ignored tests that call servers with curl and Python.
 pub(crate) fn json_api() -> Result<()> {
     run(cargo()
-        .args(["test", "--locked", "--test=processes", "--test=tls"])
+        .args(["test", "--locked", "--test=deployment"])
         .args(["scripts::", "--", "--ignored"]))
 }
 

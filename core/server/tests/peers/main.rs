@@ -1,6 +1,6 @@
 //! Nodes with a peer list and no node IDs: the bootstrap, replacements, and the reasons to wait.
 
-#[path = "../tls/authority.rs"]
+#[path = "../deployment/tls/authority.rs"]
 mod authority;
 mod bootstrap;
 mod hosts;

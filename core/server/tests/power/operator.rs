@@ -9,7 +9,7 @@
 
 mod actions;
 mod advice;
-#[path = "../tls/authority.rs"]
+#[path = "../deployment/tls/authority.rs"]
 mod authority;
 mod binary;
 mod certificates;

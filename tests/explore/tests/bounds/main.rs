@@ -9,8 +9,11 @@ use raftbare_explore::step::Local;
 use raftbare_explore::trace;
 use raftbare_sim::script::Script;
 
+mod async_storage;
 mod elections;
+mod flaws;
 mod grant;
+mod properties;
 mod witness;
 
 fn ids(ids: &[u64]) -> Vec<NodeId> {

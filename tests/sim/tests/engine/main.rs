@@ -5,7 +5,9 @@ mod database;
 mod diary;
 mod divergence;
 mod fleet;
+mod incidents;
 mod maintenance;
+mod majority;
 mod members;
 mod migrations;
 mod narrow;
@@ -14,8 +16,8 @@ mod panics;
 mod quorum_time;
 mod refusals;
 mod rollbacks;
-#[path = "../common/seeds.rs"]
 mod seeds;
+mod service;
 mod versions;
 mod witness;
 

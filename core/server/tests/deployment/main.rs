@@ -1,0 +1,6 @@
+//! Nodes as they are deployed: in processes of their own, and with TLS.
+//!
+//! Both modules have tests that wait half a minute. Cargo runs one binary at a time, so in one binary those waits overlap.
+
+mod processes;
+mod tls;

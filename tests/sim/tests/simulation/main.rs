@@ -1,0 +1,13 @@
+//! Simulated clusters of `Node` and `Replica`, and the checkers that judge them.
+//!
+//! These tests are one binary, so that the generic simulator is compiled and optimized once.
+
+mod async_storage;
+mod checked;
+mod checker;
+mod common;
+mod flaws;
+mod nodes;
+mod replica;
+mod store;
+mod your_integration;
