@@ -191,20 +191,27 @@ fn the_service_finds_all_pairs_in_the_stores_of_servers() {
     }
 }
 
-#[tokio::test]
-async fn the_stores_of_services_are_read_and_go_on() {
-    for name in SERVICES {
-        let copy = tempfile::tempdir().expect("a directory");
-        let store = directory().join(name).with_extension("store");
-        unpack_directory(&store, &copy.path().join("store")).expect("it is there");
-        let found = match *name {
-            VERSIONED => service::describe::<service::Versioned>(copy.path()).await,
-            DATED | SEGMENTS => service::describe::<service::Dated>(copy.path()).await,
-            _ => service::describe::<service::Numbers>(copy.path()).await,
-        };
-        let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
-        compare(&format!("{name}.txt"), &found);
-    }
+#[test]
+fn the_stores_of_services_are_read_and_go_on() {
+    std::thread::scope(|scope| {
+        for name in SERVICES {
+            scope.spawn(move || compare_service(name));
+        }
+    });
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn compare_service(name: &str) {
+    let copy = tempfile::tempdir().expect("a directory");
+    let store = directory().join(name).with_extension("store");
+    unpack_directory(&store, &copy.path().join("store")).expect("it is there");
+    let found = match name {
+        VERSIONED => service::describe::<service::Versioned>(copy.path()).await,
+        DATED | SEGMENTS => service::describe::<service::Dated>(copy.path()).await,
+        _ => service::describe::<service::Numbers>(copy.path()).await,
+    };
+    let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
+    compare(&format!("{name}.txt"), &found);
 }
 
 #[tokio::test]
@@ -265,24 +272,32 @@ async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
     Ok(())
 }
 
-#[tokio::test]
-async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> {
-    for (name, endings) in DATABASES {
-        let (from, copy) = (directory().join(name), tempfile::tempdir()?);
-        let (node, restored) = (copy.path().join("node"), copy.path().join("restored"));
-        unpack_directory(&from.with_extension("store"), &node.join("store"))?;
-        for ending in *endings {
-            let bytes = unpack(&from.with_extension(format!("{ending}.gz")))?;
-            std::fs::write(node.join("state").with_extension(ending), bytes)?;
+#[test]
+fn databases_and_their_backups_are_read_and_go_on() {
+    // Each start of a node waits for an election, so the cases run side by side.
+    std::thread::scope(|scope| {
+        for (name, endings) in DATABASES {
+            scope.spawn(move || compare_database(name, endings).expect(name));
         }
-        raftbare_server::restore(node.join("state").with_extension(endings[0]), 1, &restored)?;
-        for directory in [node, restored] {
-            let found = match *name {
-                MIGRATED => sqlite::describe::<sqlite::DatedRows>(&directory).await?,
-                _ => sqlite::describe::<sqlite::Rows>(&directory).await?,
-            };
-            compare(&format!("{name}.txt"), &found);
-        }
+    });
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn compare_database(name: &str, endings: &[&str]) -> anyhow::Result<()> {
+    let (from, copy) = (directory().join(name), tempfile::tempdir()?);
+    let (node, restored) = (copy.path().join("node"), copy.path().join("restored"));
+    unpack_directory(&from.with_extension("store"), &node.join("store"))?;
+    for ending in endings {
+        let bytes = unpack(&from.with_extension(format!("{ending}.gz")))?;
+        std::fs::write(node.join("state").with_extension(ending), bytes)?;
+    }
+    raftbare_server::restore(node.join("state").with_extension(endings[0]), 1, &restored)?;
+    for directory in [node, restored] {
+        let found = match name {
+            MIGRATED => sqlite::describe::<sqlite::DatedRows>(&directory).await?,
+            _ => sqlite::describe::<sqlite::Rows>(&directory).await?,
+        };
+        compare(&format!("{name}.txt"), &found);
     }
     Ok(())
 }

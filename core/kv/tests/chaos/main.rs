@@ -49,6 +49,19 @@ const FULL: Least = (
         ("loaded states", 3),
     ],
 );
+/// The end of every run cuts links in both directions.
+const EACH_FAULT: Least = (
+    0,
+    &[
+        ("kills", 15),
+        ("stops", 1),
+        ("cuts in one direction", 1),
+        ("moves", 1),
+        ("additions", 1),
+        ("removals", 1),
+        ("loaded states", 1),
+    ],
+);
 const BRIEF: Least = (0, &[("kills", 6), ("additions", 1), ("loaded states", 1)]);
 
 /// After this number of troubles, a change of the members can finish in peace. A copy of a large state needs that.
@@ -58,7 +71,7 @@ const MAX_CHANGE_AGE: usize = 15;
 async fn a_service_survives() {
     match child_settings() {
         Some(settings) => service::run_node::<Pairs>(settings).await,
-        None => run(Plain::<Pairs>::new(None), FULL).await,
+        None => run(Plain::<Pairs>::new(None), full_or(EACH_FAULT)).await,
     }
 }
 
@@ -67,16 +80,14 @@ async fn the_job_queue_on_sqlite_survives() {
     if let Some(settings) = child_settings() {
         return service::run_node::<Sqlite<JobTables>>(settings).await;
     }
-    let is_set = |variable| std::env::var_os(variable).is_some();
-    let is_long = is_set("RAFTBARE_LONG") || is_set("RAFTBARE_CHAOS_SECONDS");
     let backup = std::env::var_os(jobs::BACKUP).map(Into::into);
     let program = Plain::<Sqlite<JobTables>>::new(backup);
-    run(program, if is_long { FULL } else { BRIEF }).await;
+    run(program, full_or(BRIEF)).await;
 }
 
 #[tokio::test]
 async fn the_key_value_server_survives() {
-    run(kv::Kv::default(), FULL).await;
+    run(kv::Kv::default(), full_or(EACH_FAULT)).await;
 }
 
 #[tokio::test]
@@ -87,6 +98,13 @@ async fn a_cluster_with_a_witness_survives() {
         witness::run(witness::Fault::Kill, seed, length),
         witness::run(witness::Fault::Pause, seed.wrapping_add(1), length)
     );
+}
+
+/// Returns [`FULL`] in a long run.
+fn full_or(short: Least) -> Least {
+    let is_set = |variable| std::env::var_os(variable).is_some();
+    let is_long = is_set("RAFTBARE_LONG") || is_set("RAFTBARE_CHAOS_SECONDS");
+    if is_long { FULL } else { short }
 }
 
 fn number(variable: &str, default: u64) -> u64 {

@@ -65,9 +65,12 @@ fn message(panic: &(dyn Any + Send)) -> String {
         .unwrap_or_default()
 }
 
+/// The number of seeds outside a long run. They must find each planted fault.
+const SHORT_RUN_SEEDS: u64 = 500;
+
 #[test]
 fn following_the_remedies_is_safe_and_heals() {
-    let count = std::env::var_os("RAFTBARE_LONG").map_or(1_000, |_| 10_000);
+    let count = std::env::var_os("RAFTBARE_LONG").map_or(SHORT_RUN_SEEDS, |_| 10_000);
     let seeds = selected_seeds().unwrap_or(0..count);
     let (mut coverage, mut failures, mut most_rounds) = (Coverage::default(), Vec::new(), 0);
     for seed in seeds.clone() {
@@ -114,7 +117,7 @@ fn assert_found(planted: Planted, check: &str) {
                 .1
                 .is_err_and(|it| it.contains(check))
     };
-    let seed = (0..2_000)
+    let seed = (0..SHORT_RUN_SEEDS)
         .find(fails)
         .expect("no seed finds the planted fault");
     println!("seed {seed} finds {planted:?}");

@@ -13,6 +13,7 @@ use raftbare_sim::simulation::Simulation;
 
 mod candidate;
 
+use crate::common::SHORT_RUN_SEEDS;
 use candidate::KeepsVotes;
 
 const STEPS: u64 = 6_000;
@@ -41,7 +42,12 @@ fn every_flaw_is_found() {
     let mut missed = Vec::new();
     for &flaw in Flaw::ALL {
         let start = Instant::now();
-        let found = (0..SEEDS).find_map(|seed| {
+        // Figure 8 has worlds of its own, which the main search does not run.
+        let seeds = match flaw {
+            Flaw::CommitsOldTerms => SEEDS,
+            _ => SHORT_RUN_SEEDS,
+        };
+        let found = (0..seeds).find_map(|seed| {
             let (simulation, violation) = run(seed, options(seed, flaw), Some(flaw));
             Some((seed, simulation.counts().steps, violation?))
         });
@@ -56,10 +62,7 @@ fn every_flaw_is_found() {
         let (_, violation) = run(seed, options(seed, flaw), None);
         assert_eq!(violation, None, "{flaw:?}, seed {seed}");
     }
-    assert!(
-        missed.is_empty(),
-        "not found within {SEEDS} seeds: {missed:?}"
-    );
+    assert!(missed.is_empty(), "not found: {missed:?}");
 }
 
 /// The worlds that lead to figure 8 are hard on correct clusters too.

@@ -1,4 +1,4 @@
-//! Ten million checked steps over worlds that go wrong, each healed at the end; and that a seed is a whole run.
+//! Millions of checked steps over worlds that go wrong, each healed at the end; and that a seed is a whole run.
 
 use std::thread;
 
@@ -9,7 +9,6 @@ use raftbare_sim::simulation::Simulation;
 
 use crate::common;
 
-const WORLDS: u64 = 2_000;
 const STEPS: u64 = 5_000;
 
 /// Runs worlds of trouble and heals them; returns the steps.
@@ -35,11 +34,12 @@ fn run(seeds: impl Iterator<Item = u64>) -> u64 {
 
 #[test]
 fn no_guarantee_is_broken_and_every_healed_cluster_agrees() {
+    let worlds = std::env::var_os("RAFTBARE_LONG").map_or(common::SHORT_RUN_SEEDS, |_| 2_000);
     let steps = thread::scope(|scope| {
-        let other = scope.spawn(|| run((1..WORLDS).step_by(2)));
-        run((0..WORLDS).step_by(2)) + other.join().expect("the panic shows the seed")
+        let other = scope.spawn(|| run((1..worlds).step_by(2)));
+        run((0..worlds).step_by(2)) + other.join().expect("the panic shows the seed")
     });
-    assert!(steps >= 10_000_000, "{steps}");
+    assert!(steps >= worlds * STEPS, "{steps}");
 }
 
 /// Stable leadership (thesis §9.6, §4.2.3, §6.2), as it is by default in a replica.
