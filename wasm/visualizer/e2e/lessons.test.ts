@@ -173,8 +173,26 @@ test("somebody new finds the lessons, and goes from one to the next", () =>
     expect(await list.getByRole("button", { name: /Electing a leader/ }).innerText()).toContain("✓ done");
     await button(page, "Leave the lesson").click();
     expect(await page.getByRole("region", { name: "Lesson", exact: true }).count()).toBe(0);
+    await button(page, "Pause").click();
     await expect.poll(() => page.evaluate("location.hash")).toMatch(/^#s=/);
   }));
+
+test.each([
+  ["Leave the lesson", "#lesson=election-restriction&step=7"],
+  ["Playground", `#lesson=${names.at(-1)}&step=99&lecture`],
+])("“%s” at %s leads to a playground that replaces a crashed leader", (exit, hash) =>
+  visit(
+    DESKTOP,
+    async (page) => {
+      await button(page, exit).click();
+      expect(await page.locator(".more").innerText()).toContain("This is Raft");
+      await button(page, "Crash the leader").click();
+      await page.getByLabel("Speed").selectOption("0.2");
+      await expect.poll(async () => Object.values(await roles(page))).toContain("leader");
+    },
+    { hash, drawers: [] },
+  ),
+);
 
 test("a step plays automatically up to its end, and goes back and again by key", () =>
   visit(

@@ -5,7 +5,7 @@ import { startFocus } from "./view/focus.js";
 import { startKeys } from "./view/keys.js";
 import { startLectures } from "./view/lecture.js";
 import { startLessons } from "./view/lesson-state.js";
-import { welcome } from "./view/playground.js";
+import { welcome } from "./view/welcome.js";
 import { startDropping } from "./view/recording.js";
 import { openHash, startSharing } from "./view/sharing.js";
 import "./style/base.css";

@@ -108,6 +108,6 @@ export const electionRestriction: Lesson = {
     speed: 0.01,
     code: { excerpt: vote, lines: ["is_up_to_date"] },
     isDone: hasTriedAgain,
-    done: "A higher term does not help: node 5 can win only after another leader has given it x = 8.",
+    done: "Node 5 cannot win until it has x = 8. Timers are stalled here: time out node 2 to get a leader.",
   },
 };

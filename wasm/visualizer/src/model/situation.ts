@@ -29,7 +29,7 @@ export function situation(
   }
   const leaders = servers.filter(({ node }) => node?.role === "leader");
   if (leaders.length > 1) return { says: `${nodes(leaders, "Nodes")} believe that they lead. The later term wins.` };
-  if (leader === undefined) return { says: election(servers) };
+  if (leader === undefined) return { says: election(servers, moment) };
   const own = Number(leader.id);
   const linked = voters.map(Number).filter((id) => id === own || !(isCut(own, id) || isCut(id, own)));
   if (linked.length < voters.length && 2 * linked.length <= voters.length) {
@@ -40,8 +40,15 @@ export function situation(
   return leadership(leader, servers, moment);
 }
 
-function election(servers: readonly ServerState[]): string {
+/** No slider sets such a long election timeout, but a run that was saved in a lesson can have it. */
+const STALLED_TIMEOUT_US = 10_000_000;
+
+function election(servers: readonly ServerState[], { settings }: Shown): string {
   const candidates = servers.filter(({ node }) => node?.role === "candidate");
+  const [shortestTimeout] = settings.election;
+  if (shortestTimeout >= STALLED_TIMEOUT_US) {
+    return "There is no leader, and this run has very slow timers. Click on a node, and press “Time out now”.";
+  }
   if (candidates.length === 0) return "There is no leader. The first node whose timer runs out will ask for votes.";
   const asks = candidates.length === 1 ? "asks" : "ask";
   return `${nodes(candidates, "Nodes")} ${asks} for votes. A majority of them makes a leader.`;

@@ -30,6 +30,7 @@ function Buttons({ step }: { step: Step }) {
   const isExercise = state.isExercise.value;
   const isStill = !isExercise && (step.plot === undefined || state.place.value === 0);
   const following = state.nextLesson();
+  const isEnd = isExercise && following === undefined;
   return (
     <div class={state.place.value === 0 ? "row first" : "row"}>
       <button type="button" onClick={state.back} disabled={state.place.value === 0} title="b">
@@ -41,11 +42,10 @@ function Buttons({ step }: { step: Step }) {
       <button
         type="button"
         class={isExercise && !state.isDone.value ? "next" : "next main"}
-        onClick={state.next}
-        disabled={isExercise && following === undefined}
+        onClick={isEnd ? state.leaveLesson : state.next}
         title={isExercise ? following?.title : "n"}
       >
-        {isExercise ? "Next lesson" : "Next"}
+        {isEnd ? "Playground" : isExercise ? "Next lesson" : "Next"}
       </button>
     </div>
   );

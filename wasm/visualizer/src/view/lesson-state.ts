@@ -22,6 +22,7 @@ import {
   view,
   watchRecording,
 } from "./store.js";
+import { PLAYGROUND_SPEED, welcome } from "./welcome.js";
 
 const SPEED = 0.025;
 /** In such a window, drawers are beside the stage, and take none of its height. */
@@ -84,10 +85,22 @@ export function toggleLecture(): void {
   if (lesson.value === undefined || recording.value !== undefined) openLesson(LESSONS[0]!);
 }
 
+/** Starts a new playground. A lesson's run must not outlive its texts: it can have stalled timers and planted bugs. */
 export function leaveLesson(): void {
+  if (lesson.value === undefined) return;
+  batch(() => {
+    closeLesson();
+    welcome();
+  });
+}
+
+/** The caller replaces the lesson's run, or has done so. */
+function closeLesson(): void {
   leaveLecture();
   lesson.value = undefined;
   played = undefined;
+  stopAt.value = undefined;
+  speed.value = PLAYGROUND_SPEED;
 }
 
 /** The lesson after the one that is open. */
@@ -201,7 +214,7 @@ export function startLessons(): void {
     const open = lesson.peek();
     if (open === undefined || played === undefined || recording.peek() !== undefined) return;
     // A user who has started another run has left the lesson.
-    if (branches.value.some(({ run, forkedAt }) => forkedAt === undefined && run !== played?.run)) return leaveLesson();
+    if (branches.value.some(({ run, forkedAt }) => forkedAt === undefined && run !== played?.run)) return closeLesson();
     // An exercise that begins in the past is no part of the lesson's own run, which can neither reach nor solve it.
     const isInRun = open.exercise.from === undefined;
     const { run } = branch.peek();

@@ -5,7 +5,7 @@ import { scenarioText } from "../engine/scenario.js";
 import { acceptHash, cancelPendingHash, pushHash, replaceHash } from "./address.js";
 import { lesson, lessonHash, openLessonOf, place } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
-import { welcome } from "./playground.js";
+import { welcome } from "./welcome.js";
 import { beginCalm, beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
 
 /** A longer history is put into a link only on request. */
