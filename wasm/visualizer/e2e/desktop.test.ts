@@ -242,6 +242,7 @@ test("a forgotten vote ends in two leaders, with a way to just before", () =>
     await page.getByRole("button", { name: "Two leaders" }).click();
     const guarantees = page.getByRole("region", { name: "Guarantees" });
     expect(await guarantees.innerText()).toMatch(/✕ Election Safety[^✓]*\d and \d lead term 2/);
+    expect(await page.locator(".more").innerText()).toContain("planted bug, “Forget the vote”");
     expect(await events(page)).toMatch(
       /1 leads term 2 with the votes of 1 and 3[\s\S]*2 leads term 2 with the votes of 2 and 3/,
     );

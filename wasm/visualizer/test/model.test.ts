@@ -137,8 +137,8 @@ describe("words", () => {
 
   test("sort what is broken into figure 3 and the rest", () => {
     const broken = (property: string, isFatal: boolean) => ({ property, detail: "so", line: 3, isFatal });
-    const { five, others } = guarantees([broken("Persist before send", false), broken("Log Matching", true)]);
-    expect(five.filter((one) => one.broken).map(({ name }) => name)).toEqual(["Log Matching"]);
+    const { figure3, others } = guarantees([broken("Persist before send", false), broken("Log Matching", true)]);
+    expect(figure3.filter((one) => one.broken).map(({ name }) => name)).toEqual(["Log Matching"]);
     expect(others.map(({ property }) => property)).toEqual(["Persist before send"]);
   });
 });

@@ -8,6 +8,7 @@ import {
   messageKind,
 } from "raftbare/simulator";
 import { withCommand } from "./commands.js";
+import { flawLabel } from "./flaws.js";
 import type { Moment } from "./moment.js";
 import { addNote } from "./notes.js";
 import { END, isAlone, isWitnessed, narrateWitnesses, positionFor } from "./witness.js";
@@ -303,7 +304,7 @@ function narrateIntervention(moment: Moment, { line, flight, played, before }: S
         moment,
         "broken",
         [],
-        line.endsWith(" -") ? "The bug is removed." : `A bug is active: ${line.split(" ")[2]}.`,
+        line.endsWith(" -") ? "The bug is removed." : `A bug is active: ${flawLabel(line.split(" ")[2] ?? "")}.`,
       );
   }
 }

@@ -5,6 +5,7 @@ import { narrate } from "./narrate.js";
 import { addNote } from "./notes.js";
 import { recordActions, recordEvent, recordRequest, refreshRequests } from "./record.js";
 import type { Trace } from "./trace.js";
+import { explainViolation, violationText } from "./violations.js";
 import { watch } from "./watch.js";
 
 /** Writes the story of a cluster, and adds its steps to a trace. */
@@ -45,7 +46,7 @@ function follow(moment: Moment, step: Step): void {
   narrate(moment, step);
   refreshRequests(moment, before.outline);
   const violation = played.failure?.violation;
-  if (violation !== undefined) addNote(moment, "broken", [], `${violation.property} is broken: ${violation.detail}`);
+  if (violation !== undefined) addNote(moment, "broken", [], violationText(violation, moment.commands));
 }
 
 function recordNextIndex(moment: Moment, { from, to, payload }: Flight): void {
@@ -64,8 +65,8 @@ function recordDetail(moment: Moment, line: string, event: ScriptEvent): void {
     case "nodeEvent":
       return recordEvent(moment, Number(event.node), event.text);
     case "noted": {
-      const { property, detail } = event.violation;
-      return addNote(moment, "broken", [], `A promise to Raft is broken: ${property}. ${detail}`);
+      const explanation = explainViolation(event.violation, moment.commands);
+      return addNote(moment, "broken", [], `A promise to Raft is broken: ${explanation}.`);
     }
   }
 }

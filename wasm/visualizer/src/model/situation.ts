@@ -1,6 +1,7 @@
 import type { ServerState } from "raftbare/simulator";
 import { type Outgoing, valueAt } from "../engine/client.js";
 import type { Shown, Timeline } from "../engine/timeline.js";
+import { violationText } from "../engine/violations.js";
 import { presentLeader } from "./log.js";
 import { presentConfig } from "./majorities.js";
 
@@ -17,7 +18,7 @@ export function situation(
   isCut: Timeline["isCut"] = () => false,
 ): Situation {
   const broken = moment.broken.find(({ isFatal }) => isFatal);
-  if (broken !== undefined) return { says: `${broken.property} is broken: ${broken.detail}.` };
+  if (broken !== undefined) return { says: violationText(broken, moment.commands) };
   const voters = [...(presentConfig(servers)?.voters ?? [])];
   const down = servers.filter(({ id, node }) => node === undefined && voters.includes(id));
   const left = voters.length - down.length;

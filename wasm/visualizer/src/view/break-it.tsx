@@ -1,4 +1,6 @@
-import { FLAW_SWITCHES, guarantees } from "../model/guarantees.js";
+import { FLAW_SWITCHES } from "../engine/flaws.js";
+import { explainViolation } from "../engine/violations.js";
+import { guarantees } from "../model/guarantees.js";
 import { act, isPlaying, move, timeline, view } from "./store.js";
 
 function jump(line: number): void {
@@ -11,27 +13,27 @@ export function BreakIt() {
   const { moment } = view.value;
   // Later violations in this branch are known, too.
   const broken = view.value.isAtEnd ? moment.broken : [...new Set([...timeline.value.broken, ...moment.broken])];
-  const { five, others } = guarantees(broken);
+  const { figure3, others } = guarantees(broken);
   const first = broken.find(({ isFatal }) => isFatal) ?? broken[0];
   return (
     <section class="card break-it" aria-label="Guarantees">
       <h2>Guarantees, and how to break them</h2>
       <ul class="guarantees">
-        {five.map(({ name, text, section, broken: how }) => (
-          <li key={name} class={how ? "broken" : "holds"}>
+        {figure3.map(({ name, text, section, broken: violation }) => (
+          <li key={name} class={violation ? "broken" : "holds"}>
             <b>
-              {how ? "✕" : "✓"} {name}
+              {violation ? "✕" : "✓"} {name}
             </b>{" "}
             <small>{section}</small>
             <br />
-            {how ? how.detail : text}
+            {violation ? explainViolation(violation, moment.commands) : text}
           </li>
         ))}
         {others.map(({ property, detail }) => (
           <li key={property} class="warning">
             <b>! {property}</b>
             <br />
-            {detail}
+            {explainViolation({ property, detail }, moment.commands)}
           </li>
         ))}
       </ul>

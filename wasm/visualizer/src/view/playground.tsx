@@ -1,4 +1,5 @@
 import { computed } from "@preact/signals";
+import { flawLabel } from "../engine/flaws.js";
 import { crashLeader, restartAll, send } from "./acts.js";
 import { Situation, suggestion } from "./situation.js";
 import { branch, servers, view } from "./store.js";
@@ -9,6 +10,12 @@ const command = computed(() => {
 });
 const hasLeader = computed(() => servers.value.some(({ node }) => node?.role === "leader"));
 const isAllUp = computed(() => servers.value.every(({ node }) => node !== undefined));
+const subtitle = computed(() => {
+  const { flaw, broken } = view.value.moment;
+  if (flaw !== undefined) return `This run has a planted bug, “${flawLabel(flaw)}”. You can remove it under “Break it”.`;
+  if (broken.length > 0) return "Raft's guarantees hold only while all nodes follow its rules and keep what they stored.";
+  return "This is Raft: machines keep the same log of commands, so that their value survives crashes.";
+});
 
 /** The simulation without a lesson: what happens, and what to try next. */
 export function Playground() {
@@ -17,7 +24,7 @@ export function Playground() {
     <section class="prompter playground" aria-label="Playground">
       <div class="words">
         <Situation />
-        <p class="more">This is Raft: machines keep the same log of commands, so that their value survives crashes.</p>
+        <p class="more">{subtitle.value}</p>
       </div>
       <div class="row">
         <button type="button" class={`send ${look("send")}`} disabled={!hasLeader.value} onClick={send}>
