@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { HANDLES } from "../src/view/drawer-state.js";
-import { DESKTOP, LOW_PHONE, goTo, needs, problems, visit, withBrowser } from "./tools.js";
+import { ADDRESS, DESKTOP, LOW_PHONE, goTo, needs, problems, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -241,4 +241,18 @@ test("log repair tells rejections from acknowledgements, and Shift+Space goes ba
       expect(await page.locator(".flight.reply .token").count()).toBe(0);
     },
     { hash: "#lesson=log-repair&step=4&lecture", drawers: [] },
+  ));
+
+test("the page links the paper, and the manual only if its site names one", () =>
+  visit(
+    STILL,
+    async (page) => {
+      const target = (name: string | RegExp) => page.getByRole("link", { name }).getAttribute("href");
+      expect(await page.locator("a").allTextContents()).toEqual(["Raft paper"]);
+      await page.evaluate(() => document.head.insertAdjacentHTML("beforeend", '<link rel="help" href="../a.html">'));
+      await button(page, "Learn").click();
+      expect(await target(/^In Search of an Understandable/)).toBe(await target("Raft paper"));
+      expect(await target("The manual")).toBe(new URL("../a.html", ADDRESS).href);
+    },
+    { drawers: [] },
   ));

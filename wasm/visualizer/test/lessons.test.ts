@@ -126,6 +126,13 @@ test("the lesson on disks shows what it says: what is on disks is counted, whose
   expect(at(9, 2)).toBe("7 7 7");
 });
 
+test("the glossary, and the sentences that a lecture shows, state the rules of §5.4", () => {
+  const lecture = (name: string) => LESSONS.find((lesson) => lesson.name === name)!.steps.map(({ says }) => says);
+  expect(GLOSSARY.commit).toContain("own term");
+  expect(lecture("figure-8")).toContainEqual(expect.stringMatching(/commits.*only.*own term/));
+  expect(lecture("election-restriction")).toContainEqual(expect.stringMatching(/newer.*last term.*length/));
+});
+
 test("lessons have names of their own", () => {
   expect(new Set(LESSONS.map(({ name }) => name)).size).toBe(LESSONS.length);
   for (const { name } of LESSONS) expect(name).toMatch(/^[a-z0-9-]+$/);

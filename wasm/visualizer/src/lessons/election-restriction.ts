@@ -59,8 +59,8 @@ export const electionRestriction: Lesson = {
       speed: 0.01,
     },
     {
-      says: "Each voter compares the logs: nodes 2 and 3 have newer ones, and refuse.",
-      more: "The log whose last entry has the later term is newer; with equal terms, the longer one. Node 5 gets only two of five votes.",
+      says: "Nodes 2 and 3 refuse, as their logs are newer: the last term decides, then length.",
+      more: "Node 5 gets only two of five votes. In the paper, a voter that refuses replies “no”. In this library it stays silent, with the same result.",
       plot: [wait(30)],
       counts: [{ votesFor: 5 }],
       nodes: [2, 3],

@@ -133,8 +133,8 @@ export const figure8: Lesson = {
       code: { excerpt: vote, lines: ["is_up_to_date"] },
     },
     {
-      says: "The new leader overwrites x = 7, although a majority had it.",
-      more: "Had node 1 answered the client, a committed write would be lost. So a leader commits by counting only entries of its own term.",
+      says: "x = 7 is overwritten, so a leader commits by majority only entries of its own term.",
+      more: "Had node 1 answered the client, a committed write would be lost. An older entry is committed only together with one of the leader's term.",
       counts: [{ entry: "x = 7" }],
       // The heartbeat tells node 1, and so the client, what has become of x = 7.
       plot: [restart(1), until(lastTerms(5n, 1, 2, 3, 4), commits(5, 4)), timeOut(5), until(allHave("x = 8")), answer],

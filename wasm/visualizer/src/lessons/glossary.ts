@@ -6,7 +6,7 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   client: "A program that uses the cluster: it gives commands to the leader, and waits for the answer.",
   cluster: "The nodes that work together. To others they look like one computer that never fails.",
   command: "Something that a client wants done, such as “set x to 5”. Raft does not look inside.",
-  commit: "An entry is committed as soon as a majority has it for good. From then on it is never lost or changed.",
+  commit: "A leader commits an entry of its own term once a majority has stored it, and with it all earlier entries: they are never lost. For an entry of an older term, a majority alone is not enough.",
   configuration: "The list of nodes that belong to the cluster. It is an entry of the log, too.",
   disk: "It keeps the data that a node must not forget: its term, its vote and its log. This data survives a crash.",
   entry: "One place in the log: a command, the start of a term, or a new configuration.",
@@ -16,6 +16,8 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   leader: "The one node that decides what comes next in the log. The others copy from it.",
   log: "The list of all commands, in order. Each node has a copy of it.",
   majority: "More than half: two of three, three of five. Any two majorities have a node in common.",
+  "next index":
+    "Where the leader's next request to a follower begins. The paper's leader stores it; this library sends new entries to all nodes, so the flag moves on even for a node that is down.",
   node: "One computer of the cluster, or one program that runs Raft.",
   partition: "The network is broken in two: nodes on one side hear nothing of those on the other side.",
   position: "The name of an entry: its term and its index, such as 2/5. It says nothing about the command.",
@@ -25,5 +27,5 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   term: "A time with at most one leader. Terms have numbers; a higher one is later, and always wins.",
   timer: "How long a node waits to hear from a leader. Its length is chosen by chance each time.",
   vote: "A node's consent to a leader. It has one vote in each term, and stores it before it says so.",
-  witness: "A node that votes, but has no log and never leads. It stores its term, its vote and one position.",
+  witness: "A node that votes, but has no log and never leads; the Raft paper has none. It stores its term, its vote and one position.",
 };

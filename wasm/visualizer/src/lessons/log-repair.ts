@@ -48,7 +48,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "Nodes 4 and 5 have newer logs and refuse, but node 1 still gets four [[votes|vote]].",
-      more: "A log is newer if its last entry has a later term, or the same term and a higher index.",
+      more: "A log is newer if its last entry has a later term, or the same term and a higher index. The next lesson shows why voters check that.",
       counts: [{ votesFor: 1 }],
       plot: [timeOut(1), until(has("leader", 1))],
       nodes: [4, 5],
@@ -57,7 +57,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "The new leader sends an entry of term 8, and names the entry before it.",
-      more: "It sends from its next index for each [[follower]], the blue flag. A follower accepts only if it has the entry before that flag.",
+      more: "It sends from its [[next index]] for each [[follower]], the blue flag. A follower accepts only if it has the entry before that flag.",
       plot: [wait(7)],
       nodes: [1],
       speed: 0.005,
@@ -81,7 +81,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "Nodes 4, 5 and 6 have replaced the entries that the leader does not have.",
-      more: "That does no harm: no [[majority]] ever had those entries, so they were never [[committed|commit]].",
+      more: "Those entries were never [[committed|commit]]. Unlike in the paper, a follower stores its leader as its vote, so nodes 4 and 5 now have “vote 1”.",
       plot: [until(areLike1(2, 3, 4, 5, 6))],
       nodes: [4, 5, 6],
       speed: 0.01,
@@ -89,7 +89,7 @@ export const logRepair: Lesson = {
     },
     {
       says: "All running nodes have the same log, and everything is committed.",
-      more: "Their match indexes have reached the end. The leader itself has dropped nothing: a leader only adds to its log.",
+      more: "The leader has dropped nothing: it only adds to its log. Unlike in the paper, the [[next index]] of node 7 has moved on without a reply.",
       plot: [wait(90)],
     },
   ],

@@ -19,7 +19,7 @@ export const partition: Lesson = {
     },
     {
       says: "Nodes 1, 2 and 3 no longer hear the leader, and elect node 2.",
-      more: "This is a [[partition]]: all messages between the two groups are lost. The three are a [[majority]], so they can begin [[term]] 2.",
+      more: "This is a [[partition]]: all messages between the two groups are lost. Any node can begin [[term]] 2, but only a [[majority]] can elect its leader.",
       counts: [{ votesFor: 2 }],
       plot: [split([1, 2, 3], [4, 5]), until(has("leader", 2))],
       nodes: [1, 2, 3],

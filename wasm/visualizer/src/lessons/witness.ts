@@ -20,7 +20,7 @@ function standsIn({ outline, requests }: Moment): boolean {
 export const witness: Lesson = {
   name: "witness",
   title: "Two servers and a witness",
-  section: "§5.4.1",
+  section: "not in the paper; builds on §5.4.1",
   steps: [
     {
       says: "Two servers need a third voter, but it can be tiny: a [[witness]].",

@@ -18,12 +18,18 @@ import { RecordingPanel } from "./recording.js";
 import { Requests } from "./requests.js";
 import { ScenarioPanel } from "./scenario.js";
 import { SettingsPanel } from "./settings.js";
+import { Sources } from "./sources.js";
 import { SpaceTime } from "./space-time.js";
 import { recording } from "./store.js";
 import { TryIt } from "./try-it.js";
 
 const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
-  Lessons: <LessonList />,
+  Lessons: (
+    <>
+      <LessonList />
+      <Sources />
+    </>
+  ),
   Code: <CodePanel />,
   Node: <NodePanel />,
   Events: (

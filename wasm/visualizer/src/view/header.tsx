@@ -4,6 +4,7 @@ import { drawers, toggleDrawer } from "./drawer-state.js";
 import { areKeysListed } from "./keys.js";
 import { isLecture } from "./lecture.js";
 import { toggleLecture } from "./lesson-state.js";
+import { SourceLinks } from "./sources.js";
 
 const THEMES = { auto: "◐", light: "○", dark: "●" } as const;
 const NEXT = { auto: "light", light: "dark", dark: "auto" } as const;
@@ -25,6 +26,7 @@ export function Header() {
           <span class="version" title="The page runs the library itself, compiled to WebAssembly.">
             core {__CORE_VERSION__}
           </span>
+          <SourceLinks />
           <button
             type="button"
             aria-expanded={drawers.value.includes("Lessons")}
