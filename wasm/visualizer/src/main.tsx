@@ -8,6 +8,7 @@ import { startLessons } from "./view/lesson-state.js";
 import { welcome } from "./view/welcome.js";
 import { startDropping } from "./view/recording.js";
 import { openHash, startSharing } from "./view/sharing.js";
+import { supportTranslation } from "./view/translation.js";
 import "./style/base.css";
 import "./style/page.css";
 import "./style/prompter.css";
@@ -25,6 +26,7 @@ import "./style/phone.css";
 // An address that is wrong, or slow to open, still needs a run to show.
 if (location.hash !== "") welcome();
 await openHash();
+supportTranslation();
 render(<App />, document.getElementById("app")!);
 startClock();
 startKeys();

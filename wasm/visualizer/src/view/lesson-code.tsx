@@ -37,7 +37,7 @@ export function CodePanel() {
       <p class="faint">
         {file}, from line {lines[0]!.number}. This function runs in the page.
       </p>
-      <pre ref={listing} tabIndex={0}>
+      <pre translate={false} ref={listing} tabIndex={0}>
         {lines.map(({ number, text }) => (
           <Line key={number} text={text} matters={matters(text)} />
         ))}

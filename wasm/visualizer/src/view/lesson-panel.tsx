@@ -92,7 +92,7 @@ export function LessonPanel() {
         {state.isDone.value ? (
           <p class="says done">✓ Done!</p>
         ) : (
-          <p class="says">
+          <p class="says" key={`says ${step.says}`}>
             <Caption text={step.says} name="says" />
           </p>
         )}

@@ -91,7 +91,7 @@ function Plot() {
   };
   const Pen = sizeOf(shown) > CROWDED ? CanvasPlot : SvgPlot;
   return (
-    <>
+    <div translate={false}>
       <svg class="heads" width={shown.width} height={HEAD} aria-hidden="true">
         {drawHeads(shown).map(
           (head) =>
@@ -128,7 +128,7 @@ function Plot() {
           </div>
         </div>
       </div>
-    </>
+    </div>
   );
 }
 

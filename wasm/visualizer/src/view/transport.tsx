@@ -68,7 +68,7 @@ export function Transport() {
           title="Back to before the last event (←)"
           aria-label="Back by an event"
         >
-          <Icon path="M3 2v12h2V2zM14 2 6 8l8 6z" /> <span>event</span>
+          <Icon path="M3 2v12h2V2zM14 2 6 8l8 6z" /> <span class="unit">event</span>
         </button>
         <button
           type="button"
@@ -77,7 +77,7 @@ export function Transport() {
           title="Back by one action (Shift ←)"
           aria-label="Back by an action"
         >
-          <Icon path="M12 2 4 8l8 6z" /> <span>action</span>
+          <Icon path="M12 2 4 8l8 6z" /> <span class="unit">action</span>
         </button>
         <Play />
         <button
@@ -87,7 +87,7 @@ export function Transport() {
           title="One action (Shift →)"
           aria-label="On by an action"
         >
-          <span>action</span> <Icon path="M4 2v12l8-6z" />
+          <span class="unit">action</span> <Icon path="M4 2v12l8-6z" />
         </button>
         <button
           type="button"
@@ -96,7 +96,7 @@ export function Transport() {
           title="The next event and what follows at once (→)"
           aria-label="On by an event"
         >
-          <span>event</span> <Icon path="M2 2v12l8-6zM11 2h2v12h-2z" />
+          <span class="unit">event</span> <Icon path="M2 2v12l8-6zM11 2h2v12h-2z" />
         </button>
       </div>
       <div class="timeline">

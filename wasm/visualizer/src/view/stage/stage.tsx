@@ -24,7 +24,7 @@ export function Stage() {
   const { width, height, isNarrow } = layout.value;
   const isRecording = recording.value !== undefined;
   return (
-    <div class="frame" ref={frame}>
+    <div class="frame" translate={false} ref={frame}>
       <svg
         class={isNarrow ? "stage narrow" : "stage"}
         viewBox={`0 0 ${width} ${height}`}
