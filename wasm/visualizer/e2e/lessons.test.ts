@@ -92,6 +92,10 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     await button(page, "Switch node 1 off").click();
     await button(page, "Let the client send a command").click();
   },
+  async reads(page) {
+    await select(page, 2);
+    await button(page, "Read").click();
+  },
 };
 
 /** Reads all captions, does the exercise, and lets time pass until it is done. */

@@ -1,4 +1,5 @@
 import { type Cluster, formatPosition } from "raftbare/simulator";
+import type { Commands } from "./commands.js";
 import type { Moment } from "./moment.js";
 
 /** A command on its way from the client to a node. */
@@ -34,15 +35,31 @@ export function propose(cluster: Cluster<unknown>, node: number, commands: reado
   }
 }
 
+/** How the stage names a read that has no result. */
+export const READ_LABEL = "read x";
+
 /**
- * The commands that the client has sent and that arrive later in the known history. Of a batch, only the first command.
+ * The read that a line starts. `read 1` calls `read_index`, and `show 1` takes the node's state as it is. Scenarios
+ * without the texts of commands have no value to read, and use `show` only for its output.
+ */
+export function parseRead(line: string, commands: Commands): { node: number; usesReadIndex: boolean } | undefined {
+  const [, verb, node] = /^(read|show) (\d+)$/.exec(line) ?? [];
+  if (verb === undefined || (verb === "show" && commands.size === 0)) return undefined;
+  return { node: Number(node), usesReadIndex: verb === "read" };
+}
+
+/**
+ * The requests that the client has sent and that arrive later in the known history. Of a batch, only the first command.
  */
 export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] {
   const outgoing: Outgoing[] = [];
   const end = history.countUntil(state.now + tripTime(state));
-  for (let line = state.lines; line < end - 1; line += 1) {
+  for (let line = state.lines; line < end; line += 1) {
+    const read = parseRead(history.line(line), state.commands);
+    if (read !== undefined) outgoing.push({ to: read.node, command: READ_LABEL, arrivesAt: history.at(line) });
     const [, to] = /^propose (\d+)/.exec(history.line(line)) ?? [];
-    const [, encoded] = (to && /^#: command \S+ (\S+)/.exec(history.line(line + 1))) || [];
+    if (to === undefined || line + 1 === end) continue;
+    const [, encoded] = /^#: command \S+ (\S+)/.exec(history.line(line + 1)) ?? [];
     if (encoded === undefined) continue;
     outgoing.push({ to: Number(to), command: decodeURIComponent(encoded), arrivesAt: history.at(line) });
   }

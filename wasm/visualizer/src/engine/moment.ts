@@ -14,6 +14,23 @@ export interface Request {
   readonly since: number;
 }
 
+/** A client's read of the value (§8). */
+export interface Read {
+  /** Reads and requests are numbered together, in the order of their arrival. */
+  readonly number: number;
+  readonly node: number;
+  /** The result of `read_index`, in the notation; `undefined` if the node answers without it. */
+  readonly token: string | undefined;
+  /** A read is stale if it misses a command that was committed before the read arrived. */
+  readonly status: "waiting" | "done" | "stale" | "failed";
+  /** The index of the newest committed command when the read arrived. */
+  readonly requiredIndex: number;
+  /** The last command that the node had applied when it answered. */
+  readonly value: string | undefined;
+  /** When the read got this status. */
+  readonly since: number;
+}
+
 /** A committed command whose text is known. */
 export interface Decided {
   readonly index: number;
@@ -66,6 +83,7 @@ export interface Story {
   /** The index at which the newest call to each follower began, by `leader>follower`. */
   next: Map<string, number>;
   requests: readonly Request[];
+  reads: readonly Read[];
   /** The committed commands, in log order. */
   decided: readonly Decided[];
   notes: readonly Note[];
@@ -93,6 +111,7 @@ export const NO_STORY: Story = {
   ballots: new Map(),
   next: new Map(),
   requests: [],
+  reads: [],
   decided: [],
   notes: [],
   done: new Map(),

@@ -3,6 +3,7 @@ import { recordDecided } from "./client.js";
 import { type Moment, NO_STORY, type Story, momentOf } from "./moment.js";
 import { narrate } from "./narrate.js";
 import { addNote } from "./notes.js";
+import { followReads } from "./reads.js";
 import { recordActions, recordEvent, recordRequest, refreshRequests } from "./record.js";
 import type { Trace } from "./trace.js";
 import { explainViolation, violationText } from "./violations.js";
@@ -33,8 +34,9 @@ function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Sto
     // A node alone can have committed a command before its text is known.
     if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) recordDecided(moment, id);
   }
-  const { counts, ballots, next, requests, decided, notes, done, nodeEvents, records, flaw } = moment;
-  return { counts, ballots, next, requests, decided, notes, done, nodeEvents, records, flaw };
+  followReads(moment, step);
+  const { counts, ballots, next, requests, reads, decided, notes, done, nodeEvents, records, flaw } = moment;
+  return { counts, ballots, next, requests, reads, decided, notes, done, nodeEvents, records, flaw };
 }
 
 function follow(moment: Moment, step: Step): void {

@@ -81,6 +81,22 @@ export function send(to: number, what: `x = ${number}` | number): Cue {
   };
 }
 
+/** The client sends a read, for which the node calls `read_index`. Waits until it has arrived. */
+export function read(to: number): Cue {
+  return (run) => {
+    answer(run);
+    run.act([`read ${to}`]);
+  };
+}
+
+/** Like {@link read}, but the node answers at once, from its own state. */
+export function readLocally(to: number): Cue {
+  return (run) => {
+    answer(run);
+    run.act([`show ${to}`]);
+  };
+}
+
 function ofNodes(act: "start" | "crash" | "restart" | "fireTimer" | "compactLog"): (...ids: number[]) => Cue {
   return (...ids) =>
     ({ cluster }) =>

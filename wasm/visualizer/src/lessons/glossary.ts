@@ -14,6 +14,7 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   heartbeat: "A small message by which the leader says that it is still there.",
   "joint consensus": "While the members change, a majority of the old ones and a majority of the new ones must agree.",
   leader: "The one node that decides what comes next in the log. The others copy from it.",
+  linearizable: "Each read sees all commands that were completed before it began, as on a single computer.",
   log: "The list of all commands, in order. Each node has a copy of it.",
   majority: "More than half: two of three, three of five. Any two majorities have a node in common.",
   "next index":
@@ -22,8 +23,11 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   partition: "The network is broken in two: nodes on one side hear nothing of those on the other side.",
   position: "The name of an entry: its term and its index, such as 2/5. It says nothing about the command.",
   "pre-vote": "A question before an election: would you vote for me? It changes nothing, in no node.",
+  read_index:
+    "The function that starts a safe read. The leader notes its commit index, and answers once a majority has replied to a new heartbeat and that index is applied.",
   snapshot: "The result of all commands so far, saved in one piece. The entries before it are no longer needed.",
   "split vote": "Several candidates have got votes, and none of them a majority. Then nobody leads that term.",
+  "stale read": "A read that misses a command which was committed before the read began.",
   term: "A time with at most one leader. Terms have numbers; a higher one is later, and always wins.",
   timer: "How long a node waits to hear from a leader. Its length is chosen by chance each time.",
   vote: "A node's consent to a leader. It has one vote in each term, and stores it before it says so.",

@@ -7,6 +7,7 @@ import { jointConsensus } from "./joint-consensus.js";
 import type { Lesson } from "./lesson.js";
 import { logRepair } from "./log-repair.js";
 import { partition } from "./partition.js";
+import { reads } from "./reads.js";
 import { replication } from "./replication.js";
 import { snapshots } from "./snapshots.js";
 import { splitVote } from "./split-vote.js";
@@ -28,4 +29,5 @@ export const LESSONS: readonly Lesson[] = [
   stableLeadership,
   asynchronousStorage,
   witness,
+  reads,
 ];

@@ -1,13 +1,13 @@
 import { formatPosition } from "raftbare/simulator";
-import { type Outgoing, tripTime } from "../engine/client.js";
-import type { Request } from "../engine/moment.js";
+import { type Outgoing, READ_LABEL, tripTime } from "../engine/client.js";
+import type { Read, Request } from "../engine/moment.js";
 import type { Shown } from "../engine/timeline.js";
 
-/** A command as the client knows it. */
+/** A command or read as the client knows it. */
 export interface Call {
   readonly node: number;
   readonly command: string;
-  readonly outcome: "waiting" | "done" | "failed" | "unknown";
+  readonly outcome: "waiting" | "done" | "stale" | "failed" | "unknown";
 }
 
 /** A command or an answer between the client (share 0) and a node (share 1). */
@@ -15,9 +15,10 @@ export interface Parcel {
   readonly node: number;
   readonly share: number;
   readonly text: string;
-  readonly kind: "command" | "done" | "failed";
+  readonly kind: "command" | "done" | "stale" | "failed";
 }
 
+/** As many calls fit beside the client on a phone. */
 const SHOWN = 3;
 
 const OUTCOMES = {
@@ -28,18 +29,43 @@ const OUTCOMES = {
   unknown: "unknown",
 } as const satisfies Record<Request["status"], Call["outcome"]>;
 
+/** A call as its node knows it. The client learns the outcome one trip after `since`. */
+interface ReceivedCall extends Call {
+  readonly number: number;
+  readonly since: number;
+  /** The text of the response. */
+  readonly response: string;
+  /** The label of the call once the client has the response. */
+  readonly result: string;
+}
+
+function ofCommand({ number, node, position, status, since }: Request, { commands }: Shown): ReceivedCall {
+  const command = (position && commands.get(formatPosition(position))) ?? "command";
+  const outcome = OUTCOMES[status];
+  return { number, node, since, command, outcome, response: outcome, result: command };
+}
+
+function ofRead({ number, node, status, value, since }: Read): ReceivedCall {
+  const result = value?.replace("x = ", "read ") ?? READ_LABEL;
+  return { number, node, since, command: READ_LABEL, outcome: status, response: value ?? status, result };
+}
+
 /** The newest calls of the client, the newest first, and the parcels on their way. */
 export function clientView(moment: Shown, outgoing: readonly Outgoing[]): { calls: Call[]; travelling: Parcel[] } {
-  const { now, requests, commands, outline } = moment;
+  const { now, requests, reads, outline } = moment;
   const trip = Math.max(1, tripTime(moment));
   const calls: Call[] = [];
   const travelling: Parcel[] = [];
-  for (const { node, position, status, since } of requests.filter(({ kind }) => kind === "command").slice(-SHOWN)) {
-    const outcome = OUTCOMES[status];
-    const isOnItsWay = (outcome === "done" || outcome === "failed") && now < since + trip;
-    if (isOnItsWay) travelling.push({ node, share: 1 - (now - since) / trip, text: outcome, kind: outcome });
-    const command = (position && commands.get(formatPosition(position))) ?? "command";
-    calls.push({ node, command, outcome: isOnItsWay ? "waiting" : outcome });
+  const writes = requests.filter(({ kind }) => kind === "command").slice(-SHOWN);
+  const received = [...writes.map((request) => ofCommand(request, moment)), ...reads.map(ofRead)];
+  received.sort((one, other) => one.number - other.number);
+  for (const { node, command, outcome, since, response, result } of received.slice(-SHOWN)) {
+    if (outcome !== "waiting" && outcome !== "unknown" && now < since + trip) {
+      travelling.push({ node, share: 1 - (now - since) / trip, text: response, kind: outcome });
+      calls.push({ node, command, outcome: "waiting" });
+    } else {
+      calls.push({ node, command: result, outcome });
+    }
   }
   for (const { to: node, command, arrivesAt } of outgoing.filter(({ to }) => outline.has(to))) {
     travelling.push({ node, share: 1 - (arrivesAt - now) / trip, text: command, kind: "command" });

@@ -176,6 +176,9 @@ function ServerPanel({ server }: { server: ServerState }) {
             Snapshot
           </button>
           <StickDisk id={id} />
+          <button type="button" onClick={() => act([`read ${id}`])} disabled={!node} title="Read x with read_index">
+            Read
+          </button>
         </div>
         {node ? (
           <Crash server={server} isAsynchronous={isAsynchronous} />

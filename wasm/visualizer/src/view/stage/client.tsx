@@ -9,7 +9,7 @@ import { layout } from "./scene.js";
 export const seen = computed(() => clientView(view.value.moment, timeline.value.outgoing));
 const calls = steady(() => seen.value.calls);
 
-const MARKS = { waiting: "…", done: "✓", failed: "✕", unknown: "?" } as const;
+const MARKS = { waiting: "…", done: "✓", stale: "!", failed: "✕", unknown: "?" } as const;
 
 /** The client, and what has become of its newest commands. A press on it sends another one. */
 export function Client() {

@@ -1,0 +1,80 @@
+import readIndex from "core:node/read.rs/read_index";
+import readStatus from "core:node/read.rs/read_status";
+import type { Moment } from "../engine/moment.js";
+import { answer, cluster, mend, read, readLocally, send, split, until, wait } from "./cues.js";
+import type { Lesson } from "./lesson.js";
+import { allAre, allHave, has } from "./when.js";
+
+function hasNoWaitingRead({ reads }: Moment): boolean {
+  return reads.every(({ status }) => status !== "waiting");
+}
+
+export const reads: Lesson = {
+  name: "reads",
+  title: "Reading the newest value",
+  section: "§8, thesis §6.4",
+  steps: [
+    {
+      says: "A read changes nothing, so can the [[leader]] simply answer with its own value?",
+      more: "That would need no [[entry]], and no message to other nodes. All three have x = 7.",
+      plot: [cluster(3, { seed: 1 }), until(has("leader", 1)), wait(60), send(1, "x = 7"), until(allHave("x = 7"))],
+      nodes: [1],
+    },
+    {
+      says: "Node 1 is cut off, and the other two elect node 2.",
+      more: "Node 1 hears nothing of [[term]] 2, and still believes that it leads. The [[client]] can reach both sides of the [[partition]].",
+      counts: [{ votesFor: 2 }],
+      plot: [split([1], [2, 3]), until(has("leader", 2))],
+      nodes: [2],
+      speed: 0.05,
+    },
+    {
+      says: "Node 2 [[commits|commit]] x = 8, and tells the client so.",
+      more: "From now on, no read may return 7. That promise makes reads [[linearizable]].",
+      counts: [{ entry: "x = 8", knownTo: 2 }],
+      plot: [send(2, "x = 8"), until(allAre("committed")), answer],
+      nodes: [2],
+    },
+    {
+      says: "The client reads at node 1, and gets the old x = 7: a [[stale read]].",
+      more: "No log is wrong. The mistake is that node 1 has answered without checking that it still leads.",
+      plot: [readLocally(1), answer],
+      nodes: [1],
+      speed: 0.01,
+    },
+    {
+      says: "With [[read_index]], node 1 first asks the others whether it leads, so the read waits.",
+      more: "A [[majority]] must reply to a [[heartbeat]] that was sent after the read arrived. The heartbeats of node 1 reach nobody.",
+      plot: [read(1), wait(60)],
+      nodes: [1],
+      code: { excerpt: readIndex, lines: ["let index =", "self.send_heartbeat()"] },
+    },
+    {
+      says: "The network heals, node 1 steps down, and the read fails instead of returning 7.",
+      more: "A failed read does no harm: the client tries again at another node.",
+      plot: [mend, until(hasNoWaitingRead), answer],
+      nodes: [1],
+      speed: 0.01,
+      code: { excerpt: readStatus, lines: ["return ReadStatus::Lost"] },
+    },
+    {
+      says: "Node 2 gets a reply to its new heartbeat, and only then answers with x = 8.",
+      more: "With that reply, a majority confirms its term. A new leader must also commit an entry of its own term first, to learn what is committed.",
+      plot: [read(2), until(hasNoWaitingRead), answer],
+      nodes: [2],
+      speed: 0.01,
+      code: { excerpt: readStatus, lines: [">= token.index", "is_answered_by_majority"] },
+    },
+  ],
+  exercise: {
+    says: "Your turn, with two leaders again: get a read that returns the newest value.",
+    more: "Click on the leader that reaches a majority, and press “Read”. Then press Play.",
+    from: 4,
+    counts: [],
+    nodes: [1],
+    drawer: "Node",
+    code: { excerpt: readStatus, lines: ["is_answered_by_majority"] },
+    isDone: (moment) => moment.reads.some(({ status }) => status === "done"),
+    done: "A majority has confirmed this leader. A leader that is cut off never gets that far.",
+  },
+};
