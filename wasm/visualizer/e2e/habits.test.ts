@@ -256,3 +256,14 @@ test("the page links the paper, and the manual only if its site names one", () =
     },
     { drawers: [] },
   ));
+
+test("in a lecture, Page Down goes on while a list in a drawer has the focus", () =>
+  visit(
+    STILL,
+    async (page) => {
+      await page.locator(".members select").first().focus();
+      await page.keyboard.press("PageDown");
+      expect(await hash(page)).toBe("#lesson=snapshots&lecture");
+    },
+    { hash: "#lesson=joint-consensus&step=8&lecture", drawers: [] },
+  ));

@@ -76,7 +76,7 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
   "stable-leadership": cutLeaderOff,
   async "asynchronous-storage"(page) {
     await select(page, 3);
-    await button(page, "Freeze the disk").click();
+    await button(page, "Thaw the disk").click();
   },
   async witness(page) {
     await open(page, ["Logs"]);

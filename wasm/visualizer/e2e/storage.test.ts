@@ -27,7 +27,7 @@ async function listText(page: Page, name: string): Promise<string> {
   return (await page.getByRole("list", { name }).innerText()).trimEnd();
 }
 
-const stick = (page: Page) => page.getByRole("button", { name: "Freeze the disk" });
+const stick = (page: Page) => page.getByRole("button", { name: /^(Freeze|Thaw) the disk$/ });
 const onTheWay = (page: Page) => listText(page, "Writes in progress");
 const unsaid = (page: Page) => listText(page, "Held back until stored");
 const eventsOf = (page: Page) => listText(page, "Events of this node");
@@ -45,7 +45,7 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
     expect(await page.locator(".drum").count()).toBe(5);
     await select(page, other);
     await stick(page).click();
-    expect(await stick(page).getAttribute("aria-pressed")).toBe("true");
+    expect(await stick(page).innerText()).toBe("Thaw the disk");
     await proposeAtLeader(page);
     await stepUntil(page, async () => (await drum(page, other).locator("text").first().innerHTML()) === "1");
     expect(await onTheWay(page)).toBe("entry 3 (x = 7)");
@@ -133,7 +133,7 @@ test("nodes report why they no longer lead, and the same happens again by the ad
         expect(await roles(again)).toEqual(roleNow);
         expect(await events(again)).toBe(said);
         await select(again, first);
-        expect(await stick(again).getAttribute("aria-pressed")).toBe("true");
+        expect(await stick(again).innerText()).toBe("Thaw the disk");
         expect(await eventsOf(again)).toContain("the storage does not report");
       },
       { hash: `#text=${encodeURIComponent(text)}` },

@@ -320,10 +320,21 @@ describe("the drawing", () => {
     expect(shapes.some((shape) => shape.type === "line" && shape.stroke === "accent" && shape.width >= 3)).toBe(true);
   });
 
-  test("leaves out kinds and labels where it is crowded", () => {
-    const many = { ...scene, flights: Array.from({ length: CROWDED + 1 }, () => scene.flights[0]!) };
-    const texts = draw(many, () => false).filter((shape) => shape.type === "text");
-    expect(texts.some((shape) => shape.type === "text" && shape.text === "lost")).toBe(false);
+  /** The number of labels "lost" on `count` lost messages that are `distance` pixels apart. */
+  function lostLabels(count: number, distance: number): number {
+    const lost = scene.flights.find(({ end, isCopy }) => end === "lost" && !isCopy)!;
+    const flights = Array.from({ length: count }, (_, at) => ({ ...lost, x1: at * distance, x2: at * distance + 20 }));
+    const shapes = draw({ ...scene, bars: [], marks: [], flights }, () => false);
+    return shapes.filter((shape) => shape.type === "text" && shape.text === "lost").length;
+  }
+
+  test("leaves out labels where it is crowded", () => {
+    expect(lostLabels(CROWDED, 50)).toBe(CROWDED);
+    expect(lostLabels(CROWDED + 1, 50)).toBe(0);
+  });
+
+  test("prints no label over an equal one", () => {
+    expect(lostLabels(3, 10)).toBe(1);
   });
 
   test("is a file of its own", () => {

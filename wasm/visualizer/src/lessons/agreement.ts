@@ -26,7 +26,7 @@ export const agreement: Lesson = {
     },
     {
       says: "The leader copies x = 7 to the others, but the link to node 3 is slow.",
-      more: "Node 2 writes the command to its [[disk]]. The leader learns that from the reply, the dot on its way. A dashed cell is not final yet.",
+      more: "Node 2 writes the command to its [[disk]]. The leader learns that from the reply, the dot on its way. A cell is dashed until its node knows that it is final.",
       counts: [{ entry: "x = 7", knownTo: 1 }],
       plot: [until(reach(3, 2)), wait(6)],
       nodes: [2, 3],
@@ -51,7 +51,7 @@ export const agreement: Lesson = {
     },
     {
       says: "The leader crashes, and the other two elect node 2.",
-      more: "They notice the silence when a [[timer]] runs out: the ring around each follower. The next lesson shows the election in slow motion.",
+      more: "They notice the silence when a [[timer]], the ring around a follower, runs out. Node 1 keeps x = 7 on its disk, and only forgets that it is final.",
       counts: [{ votesFor: 2 }],
       plot: [crash(1), until(has("leader", 2)), wait(30)],
       nodes: [2],

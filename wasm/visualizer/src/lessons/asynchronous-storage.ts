@@ -106,7 +106,7 @@ export const asynchronousStorage: Lesson = {
   ],
   exercise: {
     says: "Your turn: two disks are frozen, and x = 10 waits, so get it committed.",
-    more: "Click on node 2 or 3, and press “Freeze the disk” to let it go on. Then press Play.",
+    more: "Click on node 2 or 3, and press “Thaw the disk”. Then press Play.",
     counts: [{ entry: "x = 10", knownTo: 1 }],
     plot: [freezeDisk(2), freezeDisk(3), send(1, "x = 10"), wait(80)],
     nodes: [3],

@@ -15,8 +15,8 @@ export const election: Lesson = {
   steps: [
     {
       says: "Five [[nodes|node]] have just started, and need a [[leader]].",
-      more: "All of them begin as [[followers|follower]]. The ring around each is its [[timer]], whose length is random.",
-      plot: [cluster(5, { seed: 11 }), wait(1)],
+      more: "All of them begin as [[followers|follower]]. The ring around each is its [[timer]], whose length is random: some have less time left.",
+      plot: [cluster(5, { seed: 11 }), wait(120)],
     },
     {
       says: "The timer of node 5 runs out first, so it becomes a [[candidate]].",

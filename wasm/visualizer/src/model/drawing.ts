@@ -33,11 +33,28 @@ export function draw(scene: Scene, isFocused: (row: number) => boolean): Shape[]
     ...pens.flatMap(([path, pen]) => drawPath(path, pen)),
     ...bars.flatMap(drawBar),
     ...pens.flatMap(([path, pen]) => drawEnd(path, pen.stroke)),
-    ...(isCrowded ? [] : pens.flatMap(([path, pen]) => drawMessage(path, gap, pen.stroke))),
+    ...(isCrowded ? [] : withoutOverprints(pens.flatMap(([path, pen]) => drawMessage(path, gap, pen.stroke)))),
     ...bars.flatMap((bar) => drawLabel(bar, gap)),
     ...marks.flatMap((mark) => drawMark(mark, isFocused(mark.row))),
     ...drawNow(scene),
   ];
+}
+
+/** An upper estimate for the width of a bold letter, as a share of the font size. */
+const LETTER_WIDTH = 0.7;
+
+/** Drops each label that would overlap an equal one, as those of a broadcast into a partition do. */
+function withoutOverprints(shapes: readonly Shape[]): Shape[] {
+  const labels: Extract<Shape, { type: "text" }>[] = [];
+  for (const shape of shapes) {
+    if (shape.type !== "text") continue;
+    const width = shape.text.length * shape.size * LETTER_WIDTH;
+    const overlaps = labels.some(
+      ({ text, x, y }) => text === shape.text && Math.abs(x - shape.x) < width && Math.abs(y - shape.y) < shape.size,
+    );
+    if (!overlaps) labels.push(shape);
+  }
+  return [...shapes.filter(({ type }) => type !== "text"), ...labels];
 }
 
 /** A scene with the names of the nodes as a file. */

@@ -78,9 +78,11 @@ function lectureKeys(): Actions {
 function isTaken(event: KeyboardEvent): boolean {
   const target = event.target as HTMLElement;
   if (event.ctrlKey || event.metaKey || event.altKey || areKeysListed.value) return true;
+  // A presenter's remote sends these keys, wherever the focus is.
+  if (isLecture.value && event.key.startsWith("Page")) return false;
   if (target.closest("input, select, textarea") !== null) return true;
   if (event.key === "Escape") return document.querySelector(":popover-open") !== null;
-  if (event.key.startsWith("Page")) return !isLecture.value && target.closest(".drawers") !== null;
+  if (event.key.startsWith("Page")) return target.closest(".drawers") !== null;
   return event.key === " " && target.closest('button, summary, [tabindex="0"]') !== null;
 }
 

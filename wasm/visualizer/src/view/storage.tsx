@@ -39,8 +39,8 @@ export function OnTheWay({ server }: { server: ServerState }) {
 export function StickDisk({ id }: { id: number }) {
   const isStuck = view.value.moment.stuck.has(id);
   return (
-    <button type="button" aria-pressed={isStuck} onClick={() => act(({ cluster }) => cluster.freezeDisk(id, !isStuck))}>
-      Freeze the disk
+    <button type="button" onClick={() => act(({ cluster }) => cluster.freezeDisk(id, !isStuck))}>
+      {isStuck ? "Thaw the disk" : "Freeze the disk"}
     </button>
   );
 }

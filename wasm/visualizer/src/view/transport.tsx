@@ -2,6 +2,8 @@ import { computed } from "@preact/signals";
 import { backAction, backEvent, stepAction, stepEvent } from "../engine/steps.js";
 import { seconds } from "../model/words.js";
 import type { Timeline } from "../engine/timeline.js";
+import { isInLesson } from "./controls.js";
+import { isExercise } from "./lesson-state.js";
 import { isFollowing } from "./live.js";
 import { isPlaying, move, SPEEDS, speed, view } from "./store.js";
 
@@ -36,8 +38,10 @@ function Icon({ path }: { path: string }) {
 }
 
 function Play() {
+  // In the steps of a lesson, "Next" is the main button.
+  const isMain = !isInLesson.value || isExercise.value;
   return (
-    <button type="button" class="main" onClick={togglePlay} disabled={isRunOver.value} title="Space">
+    <button type="button" class={isMain ? "play main" : "play"} onClick={togglePlay} disabled={isRunOver.value} title="Space">
       <Icon path={isPlaying.value ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l9-6z"} /> {isPlaying.value ? "Pause" : "Play"}
     </button>
   );

@@ -115,6 +115,18 @@ function Arrows({ trips }: { trips: readonly Trip[] }) {
   );
 }
 
+/** The client's arrow stays while it waits. Without it, the leader's arrows would seem to come from the client. */
+function PendingCall() {
+  const { calls, travelling } = seen.value;
+  const [call] = calls;
+  if (call?.outcome !== "waiting" || travelling.length > 0) return null;
+  return (
+    <g class="parcel">
+      <path class="line" d={pathOf({ caller: undefined, callee: rowOf(call.node), isResponse: false })} />
+    </g>
+  );
+}
+
 /** The messages in flight, and the client's commands and their answers. */
 export function Traffic() {
   const flights = [...view.value.moment.flights.values()]
@@ -127,6 +139,7 @@ export function Traffic() {
   const symbolsFirst = [...flights.keys()].sort((one, other) => hasWord(one) - hasWord(other));
   return (
     <g aria-hidden="true">
+      <PendingCall />
       <Arrows trips={trips.slice(0, flights.length)} />
       {parcels.map(({ kind }, at) => {
         const [trip, token] = [trips[flights.length + at]!, tokens[flights.length + at]!];
