@@ -10,15 +10,16 @@ const PREFIX = "core:";
  * page shows the compiled source; if a function no longer exists, the build fails.
  */
 export function coreSource(): Plugin {
-  const folder = join(process.env.RAFTBARE_ROOT ?? "../..", "core/src");
+  const directory = join(process.env.RAFTBARE_ROOT ?? "../..", "core/src");
   return {
     name: "core-source",
     resolveId: (id) => (id.startsWith(PREFIX) ? `\0${id}` : undefined),
     load(id) {
       if (!id.startsWith(`\0${PREFIX}`)) return undefined;
       const path = id.slice(PREFIX.length + 1);
-      const [file, name] = [path.slice(0, path.lastIndexOf("/")), path.slice(path.lastIndexOf("/") + 1)];
-      const source = join(folder, file);
+      const file = path.slice(0, path.lastIndexOf("/"));
+      const name = path.slice(path.lastIndexOf("/") + 1);
+      const source = join(directory, file);
       this.addWatchFile(source);
       const excerpt = excerptOf(readFileSync(source, "utf8"), name, `core/src/${file}`);
       return `export default ${JSON.stringify(excerpt)}`;
@@ -30,13 +31,13 @@ export function coreSource(): Plugin {
 export function excerptOf(source: string, name: string, file: string): Excerpt {
   const lines = source.split(/\r?\n/);
   const head = new RegExp(`^ *(pub(\\([a-z]+\\))? )?(const )?fn ${name}[(<]`);
-  const places = lines.flatMap((line, at) => (head.test(line) ? [at] : []));
-  const [place] = places;
-  if (place === undefined || places.length > 1) throw new Error(`${file} has ${places.length} functions ${name}`);
-  const indent = /^ */.exec(lines[place]!)![0];
-  let start = place;
+  const matches = lines.flatMap((line, at) => (head.test(line) ? [at] : []));
+  const [signature] = matches;
+  if (signature === undefined || matches.length > 1) throw new Error(`${file} has ${matches.length} functions ${name}`);
+  const indent = /^ */.exec(lines[signature]!)![0];
+  let start = signature;
   while (start > 0 && lines[start - 1]!.startsWith(indent) && /^ *(\/\/\/|#\[)/.test(lines[start - 1]!)) start -= 1;
-  const end = lines.indexOf(`${indent}}`, place);
+  const end = lines.indexOf(`${indent}}`, signature);
   if (end < 0) throw new Error(`${file}: ${name} has no end`);
   const all = lines
     .slice(start, end + 1)

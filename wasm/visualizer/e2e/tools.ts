@@ -158,12 +158,12 @@ export async function stepOn(page: Page, events: number): Promise<void> {
 }
 
 /** Steps by event until something is so. */
-export async function stepUntil(page: Page, isSo: () => Promise<boolean>, most = 400): Promise<void> {
-  for (let steps = 0; steps < most; steps += 1) {
-    if (await isSo()) return;
+export async function stepUntil(page: Page, condition: () => Promise<boolean>, max = 400): Promise<void> {
+  for (let steps = 0; steps < max; steps += 1) {
+    if (await condition()) return;
     await stepOn(page, 1);
   }
-  throw new Error(`not so after ${most} events: ${isSo}`);
+  throw new Error(`not so after ${max} events: ${condition}`);
 }
 
 export async function select(page: Page, id: string | number): Promise<void> {

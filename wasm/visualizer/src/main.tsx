@@ -5,8 +5,8 @@ import { startFocus } from "./view/focus.js";
 import { startKeys } from "./view/keys.js";
 import { startLectures } from "./view/lecture.js";
 import { startLessons } from "./view/lesson-state.js";
-import { welcome } from "./view/welcome.js";
-import { startDropping } from "./view/recording.js";
+import { startPlayground } from "./view/start-playground.js";
+import { startDropping } from "./view/open-files.js";
 import { openHash, startSharing } from "./view/sharing.js";
 import { supportTranslation } from "./view/translation.js";
 import "./style/base.css";
@@ -24,7 +24,7 @@ import "./style/lesson.css";
 import "./style/phone.css";
 
 // An address that is wrong, or slow to open, still needs a run to show.
-if (location.hash !== "") welcome();
+if (location.hash !== "") startPlayground();
 await openHash();
 supportTranslation();
 render(<App />, document.getElementById("app")!);

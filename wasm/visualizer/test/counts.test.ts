@@ -22,7 +22,7 @@ function scenes(lesson: Lesson) {
       step,
       says: plain(step.says),
       text: plain(`${step.says} ${step.more}`),
-      questions: counted(step.counts ?? [], run.servers, run.moment),
+      tallies: counted(step.counts ?? [], run.servers, run.moment),
       rows: stageTable(run.servers, run.moment, false).rows,
       calls: clientView(run.moment, run.outgoing).calls.map(({ command, outcome }) => `${command} ${outcome}`),
     };
@@ -35,11 +35,11 @@ describe.each(LESSONS)("in each step of $name", (lesson) => {
   const all = scenes(lesson);
 
   test("the text names what the stage counts", () => {
-    for (const { step, text, questions } of all) {
-      expect(questions, text).toHaveLength(step.counts?.length ?? 0);
-      for (const question of questions) {
-        const [, candidate] = /^(?:Votes|Would vote) for (\d)/.exec(question.text) ?? [];
-        const [entry] = /x = \d+|entry of term \d+|joint entry|new list/.exec(question.text) ?? [];
+    for (const { step, text, tallies } of all) {
+      expect(tallies, text).toHaveLength(step.counts?.length ?? 0);
+      for (const tally of tallies) {
+        const [, candidate] = /^(?:Votes|Would vote) for (\d)/.exec(tally.text) ?? [];
+        const [entry] = /x = \d+|entry of term \d+|joint entry|new list/.exec(tally.text) ?? [];
         if (candidate === undefined) {
           expect(text).toContain(entry);
         } else {
@@ -51,8 +51,8 @@ describe.each(LESSONS)("in each step of $name", (lesson) => {
   });
 
   test("the stage shows each count of the text", () => {
-    for (const { step, says, text, questions } of all) {
-      const majorities = questions.flatMap((question) => question.majorities);
+    for (const { step, says, text, tallies } of all) {
+      const majorities = tallies.flatMap((tally) => tally.majorities);
       const shown = majorities.map(({ have, voters }) => `${NUMBERS[have.length]} of ${NUMBERS[voters.length]}`);
       for (const [count] of text.matchAll(new RegExp(`${NUMBER} of ${NUMBER}`, "g"))) {
         expect(shown, text).toContain(count);
@@ -64,7 +64,7 @@ describe.each(LESSONS)("in each step of $name", (lesson) => {
   });
 });
 
-const counts = ({ questions }: Scene): string[] => questions.map(({ majorities }) => majorities[0]!.have.join(""));
+const counts = ({ tallies }: Scene): string[] => tallies.map(({ majorities }) => majorities[0]!.have.join(""));
 
 function holders({ rows }: Scene, command: string): number[] {
   return rows.filter(({ cells }) => cells.some((cell) => cell.command === command)).map(({ id }) => id);
@@ -82,7 +82,7 @@ test("voters with a committed write refuse a node that lacks it, and without tha
 test("in figure 8, a client's command has a majority, is not committed, and is overwritten", () => {
   const [, , , asked, , overwritten] = scenes(figure8);
   expect(counts(asked!)).toEqual(["123"]);
-  expect(asked!.questions[0]!.isNotEnough).toBe(true);
+  expect(asked!.tallies[0]!.isOldTermMajority).toBe(true);
   expect(asked!.calls).toContain("x = 7 waiting");
   expect(holders(overwritten!, "x = 7")).toEqual([]);
   expect(overwritten!.calls).toEqual(["x = 8 done", "x = 7 failed"]);

@@ -12,9 +12,9 @@ afterAll(() => vi.unstubAllGlobals());
 
 const { again, leaveLesson, lesson, openLesson, startLessons } = await import("../src/view/lesson-state.js");
 const { openHash } = await import("../src/view/sharing.js");
-const { beginCalm, branch, branches, speed, stopAt } = await import("../src/view/store.js");
+const { startCluster, branch, branches, speed, stopAt } = await import("../src/view/store.js");
 
-beginCalm(3);
+startCluster(3);
 startLessons();
 
 function navigate(hash: string): Promise<void> {
@@ -29,7 +29,7 @@ const EXITS = Object.entries({
   "a damaged link": () => navigate("#text=%E4"),
   "a cluster that is not running": () => navigate("#watch=token"),
   "the browser's Back button": () => navigate(""),
-  "a new cluster": () => beginCalm(3),
+  "a new cluster": () => startCluster(3),
 });
 
 /** How long a user waits for an election, in real time. */

@@ -7,7 +7,7 @@ import { GLOSSARY } from "../src/lessons/glossary.js";
 import { LESSONS } from "../src/lessons/index.js";
 import { stepsOf } from "../src/lessons/lesson.js";
 import { playLesson } from "../src/lessons/play.js";
-import { questions } from "../src/model/majorities.js";
+import { tallies } from "../src/model/majorities.js";
 import { stageTable } from "../src/model/stage.js";
 import { picture } from "./tools.js";
 
@@ -104,7 +104,7 @@ test.each([
   run.seek(marks[step - 1]!.lines, marks[step - 1]!.time);
   const { rows } = stageTable(run.servers, run.moment, false);
   expect(rows.filter(({ cells }) => cells.at(-1)!.command === "x = 7").map(({ id }) => id)).toEqual(logs);
-  expect(questions(run.servers, run.moment.ballots)).toMatchObject([
+  expect(tallies(run.servers, run.moment.receivedVotes)).toMatchObject([
     { text: `As far as leader ${run.cluster.leader} knows, entry 3 is stored by`, majorities: [{ have: known }] },
   ]);
 });

@@ -3,8 +3,10 @@ import { describe, expect, test } from "vitest";
 import { progress } from "../src/engine/flight.js";
 import { guarantees } from "../src/model/guarantees.js";
 import { logTable } from "../src/model/log.js";
-import { membership, presentConfig, questions } from "../src/model/majorities.js";
-import { crashChoices, flightKind, payloadText } from "../src/model/words.js";
+import { tallies } from "../src/model/majorities.js";
+import { membership, currentConfig } from "../src/model/membership.js";
+import { crashPointsOfActions } from "../src/model/crash-points.js";
+import { flightKind, payloadText } from "../src/model/words.js";
 
 function played(script: string): ScriptWorld {
   const world = new ScriptWorld();
@@ -82,21 +84,21 @@ describe("the log table", () => {
 describe("majorities", () => {
   test("of a candidate are its votes", () => {
     const { servers } = played("restart 1,2,3 t0 vote - snapshot {} log 0/0[config({1,2,3})]\ntimeout 2");
-    const [question] = questions(servers, new Map([[2, { term: 1n, from: [2] }]]));
-    expect(question).toMatchObject({ who: 2, text: "Votes for 2 in term 1" });
-    expect(question!.majorities).toEqual([{ name: "voters", voters: [1, 2, 3], have: [2], needed: 2 }]);
+    const [tally] = tallies(servers, new Map([[2, { term: 1n, from: [2] }]]));
+    expect(tally).toMatchObject({ who: 2, text: "Votes for 2 in term 1" });
+    expect(tally!.majorities).toEqual([{ name: "voters", voters: [1, 2, 3], have: [2], needed: 2 }]);
   });
 
   test("are two in joint consensus, and members have their parts", () => {
     const world = played("start 1,2,3,4\nfound 1 {1,2,3}\nsettle\nhold\nconfig 1 {1,2,3}->{2,3,4}");
-    const { majorities } = questions(world.servers, new Map()).at(-1)!;
+    const { majorities } = tallies(world.servers, new Map()).at(-1)!;
     expect(majorities.map(({ name, voters, have, needed }) => [name, voters, have, needed])).toEqual([
       ["old voters", [1, 2, 3], [1], 2],
       ["new voters", [2, 3, 4], [], 2],
     ]);
-    const config = presentConfig(world.servers);
-    expect([1n, 2n, 4n, 5n].map((id) => membership(config, id))).toEqual(["leaving", "voter", "joining", "stranger"]);
-    expect(membership(undefined, 1n)).toBe("stranger");
+    const config = currentConfig(world.servers);
+    expect([1n, 2n, 4n, 5n].map((id) => membership(config, id))).toEqual(["leaving", "voter", "joining", "non-member"]);
+    expect(membership(undefined, 1n)).toBe("non-member");
   });
 });
 
@@ -121,7 +123,7 @@ describe("words", () => {
       "AppendLogEntries 1/2[cmd*4]",
       "SendMessage 1 2 t1 #1 RequestVoteReply granted",
     ];
-    const choices = crashChoices(actions.map(parseAction));
+    const choices = crashPointsOfActions(actions.map(parseAction));
     expect(choices.map(({ label, point }) => [label, point.actions ?? 0, point.entries])).toEqual([
       ["nothing more", 0, undefined],
       ["up to the term", 2, undefined],
@@ -132,7 +134,7 @@ describe("words", () => {
       ["all 4 entries", 4, undefined],
       ["all, and the answers are sent", 5, undefined],
     ]);
-    expect(crashChoices([])).toHaveLength(1);
+    expect(crashPointsOfActions([])).toHaveLength(1);
   });
 
   test("sort what is broken into figure 3 and the rest", () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { commonOptions } from "../src/engine/options.js";
 import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
-import { questions } from "../src/model/majorities.js";
+import { tallies } from "../src/model/majorities.js";
 import { payloadText, roleName } from "../src/model/words.js";
 import { leaders, started } from "./tools.js";
 
@@ -19,12 +19,12 @@ function notesOf(run: Run): string {
   return run.moment.notes.map(({ text }) => text).join("\n");
 }
 
-function until(run: Run, isSo: () => boolean): void {
+function until(run: Run, condition: () => boolean): void {
   for (let steps = 0; steps < 5_000; steps += 1) {
-    if (isSo()) return;
+    if (condition()) return;
     run.step();
   }
-  throw new Error(`in vain: ${isSo}`);
+  throw new Error(`in vain: ${condition}`);
 }
 
 describe("options", () => {
@@ -61,7 +61,7 @@ describe("stable leadership", () => {
     until(run, () => run.moment.outline.get(other)!.isPreCandidate);
     expect(roleName(run.moment.outline.get(other))).toBe("pre-candidate");
     expect(notesOf(run)).toContain(`${other} asks who would vote for it in term 2: it has heard no leader in time`);
-    const asked = questions(run.moment.world.servers, run.moment.ballots)[0]!;
+    const asked = tallies(run.moment.world.servers, run.moment.receivedVotes)[0]!;
     expect(asked).toMatchObject({ who: other, text: `Would vote for ${other} in term 2` });
     expect(asked.majorities[0]!.have).toEqual([other]);
     run.act(["mend", `timeout ${other}`]);

@@ -6,12 +6,12 @@ import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { backEvent, stepEvent } from "../src/engine/steps.js";
 import { logTable } from "../src/model/log.js";
-import { questions } from "../src/model/majorities.js";
+import { tallies } from "../src/model/majorities.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable } from "../src/model/stage.js";
 import { spaceTime } from "../src/model/space-time.js";
 import { notesBefore, describeRow } from "../src/model/describe.js";
-import { look } from "../src/view/look.js";
+import { viewStateOf } from "../src/view/view-state.js";
 import { fileText, framed, leaders, started } from "./tools.js";
 
 function record(run: Run): string {
@@ -88,7 +88,7 @@ describe("a recording", () => {
     ["{", /^line 1: this is not a JSON object; write one/],
     ['{"at":1,"node":1,"did":"start"}\n[1]', /^line 2: this is not a JSON object/],
     ['{"node":1,"did":"start"}', /^line 1: "at" must be a whole number from 0: microseconds/],
-    ['{"at":1,"node":"a","did":"start"}', /"node" must be .* the number of a node/],
+    ['{"at":1,"node":"a","did":"start"}', /"node" must be .* a node ID/],
     ['{"at":1,"node":1}', /"did" must be a text/],
     ['{"at":1,"node":1,"did":"send","message":"1 t1 #1 RequestVoteReply granted"}', /"send" needs "to"/],
     ['{"at":1,"node":1,"did":"receive"}', /"message" is missing/],
@@ -131,11 +131,11 @@ describe("a recording that is watched", () => {
     expect(playback.moment.lines).toBe(0);
     for (let step = 0; step < steps; step += 1) {
       expect(stepEvent(playback)).toBe(true);
-      const { servers, moment } = look(playback);
+      const { servers, moment } = viewStateOf(playback);
       expect(logTable(servers, moment.next, 24).rows).toHaveLength(4);
       expect(stageTable(servers, moment, true).rows).toHaveLength(4);
       expect(situation(servers, moment, []).says).not.toMatch(/undefined|NaN/);
-      questions(servers, moment.ballots);
+      tallies(servers, moment.receivedVotes);
     }
     playback.seek(playback.length);
     expect(stepEvent(playback)).toBe(false);
@@ -159,9 +159,9 @@ describe("a recording that is watched", () => {
     expect(told).toContain(`${leader.id} leads term 1.`);
     const [elected] = playback.moment.notes.filter(({ text }) => / leads term 1/.test(text));
     playback.seek(elected!.line);
-    expect(playback.moment.ballots.get(Number(leader.id))?.from.length).toBe(1);
+    expect(playback.moment.receivedVotes.get(Number(leader.id))?.from.length).toBe(1);
     while (playback.servers.find(({ id }) => id === leader.id)?.node?.role !== "candidate") backEvent(playback);
-    expect(playback.moment.ballots.get(Number(leader.id))).toMatchObject({ term: 1n, from: [Number(leader.id)] });
+    expect(playback.moment.receivedVotes.get(Number(leader.id))).toMatchObject({ term: 1n, from: [Number(leader.id)] });
   });
 
   test("of nodes that never say how they are shows what their messages tell", () => {

@@ -2,9 +2,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { playScenario } from "../src/engine/scenario.js";
-import { look } from "../src/view/look.js";
+import { viewStateOf } from "../src/view/view-state.js";
 import { logTable } from "../src/model/log.js";
-import { questions } from "../src/model/majorities.js";
+import { tallies } from "../src/model/majorities.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable } from "../src/model/stage.js";
 import { fileText, TESTS } from "./tools.js";
@@ -20,11 +20,11 @@ describe("the scenarios of the Rust crate", () => {
     const { lines } = run.moment;
     for (let line = 0; line <= lines; line += Math.ceil(lines / 10)) {
       run.seek(line);
-      const { servers, moment } = look(run);
+      const { servers, moment } = viewStateOf(run);
       expect(logTable(servers, moment.next, 24).rows).toHaveLength(servers.length);
       expect(stageTable(servers, moment, false).rows).toHaveLength(servers.length);
       expect(situation(servers, moment, run.outgoing).says).not.toMatch(/undefined|NaN/);
-      questions(servers, moment.ballots);
+      tallies(servers, moment.receivedVotes);
     }
     run.seek(lines);
     run.runTo(run.moment.now + 1_000_000);

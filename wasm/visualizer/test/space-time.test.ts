@@ -4,7 +4,7 @@ import { splitVote } from "../src/engine/demos.js";
 import { messageParts, Trace } from "../src/engine/trace.js";
 import { CROWDED, draw, spaceTimeSvg } from "../src/model/drawing.js";
 import { type Frame, GUTTER, isSame, nearest, rowsOf, sizeOf, spaceTime } from "../src/model/space-time.js";
-import { fateOf, markOf, notesBefore, describeRow } from "../src/model/describe.js";
+import { deliveryOf, markOf, notesBefore, describeRow } from "../src/model/describe.js";
 import { framed, leaders, started } from "./tools.js";
 
 const CALL = "1 t1 #2 AppendEntriesCall commit 2 prev 1/2[]";
@@ -14,14 +14,14 @@ function traced(...events: [at: number, node: number, did: string, to?: number |
   const trace = new Trace();
   events.forEach(([at, node, did, to, text = CALL], line) => {
     const state = typeof to === "string" ? { role: to as "leader", term: Number(text), commit: 0 } : undefined;
-    const isOfMessage = ["send", "receive", "drop"].includes(did);
+    const isMessageEvent = ["send", "receive", "drop"].includes(did);
     trace.add(
       {
         at,
         node,
         did: did as "send",
         to: typeof to === "number" ? to : undefined,
-        text: isOfMessage ? text : "",
+        text: isMessageEvent ? text : "",
         state,
       },
       line,
@@ -38,7 +38,7 @@ const FRAME: Frame = {
   now: 40_000,
   nodes: [1, 2, 3],
   hidden: new Set(),
-  left: new Set(),
+  hiddenKinds: new Set(),
 };
 
 describe("columns", () => {
@@ -90,12 +90,12 @@ describe("a trace", () => {
       [6, 1, "send", 2],
       [7, 3, "receive"],
     );
-    expect(fateOf(trace, 0)).toMatchObject({ send: 0, end: 1, isLost: true });
-    expect(fateOf(trace, 2)).toMatchObject({ end: 3, isLost: true });
-    expect(fateOf(trace, 4)).toMatchObject({ end: undefined, isLost: false });
+    expect(deliveryOf(trace, 0)).toMatchObject({ send: 0, end: 1, isLost: true });
+    expect(deliveryOf(trace, 2)).toMatchObject({ end: 3, isLost: true });
+    expect(deliveryOf(trace, 4)).toMatchObject({ end: undefined, isLost: false });
     expect(describeRow(trace, 4)).toMatch(/lost or under way/);
-    expect(fateOf(trace, 5)).toMatchObject({ send: 2, isCopy: true });
-    expect(fateOf(traced([7, 3, "receive"]), 0)).toMatchObject({ send: undefined });
+    expect(deliveryOf(trace, 5)).toMatchObject({ send: 2, isCopy: true });
+    expect(deliveryOf(traced([7, 3, "receive"]), 0)).toMatchObject({ send: undefined });
     expect(describeRow(traced([7, 3, "receive"]), 0)).toMatch(/somebody to 3.*its sending is not known/);
   });
 
@@ -107,12 +107,12 @@ describe("a trace", () => {
       trace.add({ at, node: 1, did: "send", to: 2, text, state: undefined }, line++);
       trace.add({ at: at + us, node: 2, did: "receive", to: undefined, text, state: undefined }, line++);
     };
-    expect(trace.usual).toBe(20_000);
+    expect(trace.medianLatency).toBe(20_000);
     for (let number = 0; number < 20; number += 1) flies(number, number * 100_000, 10_000 + 100 * number);
     flies(99, 3_000_000, 60_000);
-    expect(trace.usual).toBeGreaterThan(8_000);
-    expect(trace.usual).toBeLessThan(14_000);
-    expect([0, 40].map((row) => fateOf(trace, row).isLate)).toEqual([false, true]);
+    expect(trace.medianLatency).toBeGreaterThan(8_000);
+    expect(trace.medianLatency).toBeLessThan(14_000);
+    expect([0, 40].map((row) => deliveryOf(trace, row).isLate)).toEqual([false, true]);
   });
 
   test("is the same however often one goes back and forth, and what a fork does is its own", () => {
@@ -141,7 +141,7 @@ describe("a trace", () => {
         trace.text(row),
       ]);
     expect(rows(fork.trace)).toEqual(rows(run.trace));
-    expect(fork.trace.usual).toBe(run.trace.usual);
+    expect(fork.trace.medianLatency).toBe(run.trace.medianLatency);
   });
 
   test("finds the row of a message in flight", () => {
@@ -255,7 +255,10 @@ describe("the space-time diagram", () => {
     run.act([`propose ${leaders(run)[0]}`]);
     run.runTo(450_000);
     const all = spaceTime(run.trace, framed(run));
-    const without = spaceTime(run.trace, framed(run, { hidden: new Set([2]), left: new Set(["votes", "commits"]) }));
+    const without = spaceTime(
+      run.trace,
+      framed(run, { hidden: new Set([2]), hiddenKinds: new Set(["votes", "commits"]) }),
+    );
     const lane = all.lanes.find(({ node }) => node === 2)!;
     expect(all.flights.some(({ x1, x2 }) => x1 === lane.x || x2 === lane.x)).toBe(true);
     expect(without.lanes.map(({ node }) => node)).toEqual([1, 3, 4, 5]);

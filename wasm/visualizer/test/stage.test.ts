@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { tripTime } from "../src/engine/client.js";
+import { clientLatency } from "../src/engine/client.js";
 import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { stepEvent } from "../src/engine/steps.js";
 import { clientView } from "../src/model/client.js";
-import { type Place, arc, polygon, termColour } from "../src/model/geometry.js";
+import { type Coordinates, arc, polygon, termColour } from "../src/model/geometry.js";
 import { cellColumns, indexLabels, layOut, rowY } from "../src/model/layout.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable, stageText } from "../src/model/stage.js";
@@ -114,7 +114,7 @@ describe("the layout", () => {
     "moves a word along an arrow from its sender to its receiver in %i by %i pixels",
     (width, height) => {
       const layout = layOut(width, height, 7);
-      const rowAt = ({ y }: Place): number => Math.floor((y - layout.top) / layout.rowHeight);
+      const rowAt = ({ y }: Coordinates): number => Math.floor((y - layout.top) / layout.rowHeight);
       for (const isResponse of [false, true]) {
         const trips = broadcast(2, 7, 0.2, isResponse);
         const [early, late] = [placeTokens(layout, trips), placeTokens(layout, broadcast(2, 7, 0.8, isResponse))];
@@ -169,10 +169,8 @@ describe("the client", () => {
     run.send(run.cluster.leader!, run.nextCommands()[0]!);
     const seen: string[] = [];
     for (let ms = 0; ms < 100; ms += 1) {
-      const { calls, travelling } = clientView(run.moment, run.outgoing);
-      seen.push(
-        `${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${travelling.map(({ text }) => text)}`,
-      );
+      const { calls, inFlight } = clientView(run.moment, run.outgoing);
+      seen.push(`${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${inFlight.map(({ text }) => text)}`);
       pass(run, 1);
     }
     expect([...new Set(seen)]).toEqual([
@@ -189,7 +187,7 @@ describe("the client", () => {
     run.send(run.cluster.leader!, "x = 7");
     const { outgoing } = run;
     while (run.moment.requests.length === 0) stepEvent(run);
-    expect(run.moment.requests[0]!.at).toBe(500_000 + tripTime(run.moment));
+    expect(run.moment.requests[0]!.at).toBe(500_000 + clientLatency(run.moment));
     for (const timeline of [playScenario(scenarioText(run)), run]) {
       timeline.seekTime(505_000);
       expect(timeline.outgoing).toEqual(outgoing);

@@ -2,8 +2,9 @@ import { describe, expect, test } from "vitest";
 import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { backEvent, stepEvent } from "../src/engine/steps.js";
-import { questions } from "../src/model/majorities.js";
-import { crashPlaces, refusedBy, withheld, writeText } from "../src/model/storage.js";
+import { tallies } from "../src/model/majorities.js";
+import { refusedBy, withheld, writeText } from "../src/model/storage.js";
+import { crashPointsOfWrites } from "../src/model/crash-points.js";
 import { leaders, picture, started } from "./tools.js";
 
 const SLOW = "#: disk 40000";
@@ -20,12 +21,12 @@ function asynchronous(...lines: string[]): { run: Run; leader: number; one: numb
 const server = (run: Run, id: number) => run.moment.world.server(BigInt(id))!;
 const notesOf = (run: Run): string => run.moment.notes.map(({ text }) => text).join("\n");
 
-function until(run: Run, isSo: () => boolean): void {
+function until(run: Run, condition: () => boolean): void {
   for (let steps = 0; steps < 5_000; steps += 1) {
-    if (isSo()) return;
+    if (condition()) return;
     run.step();
   }
-  throw new Error(`in vain: ${isSo}`);
+  throw new Error(`in vain: ${condition}`);
 }
 
 describe("asynchronous storage", () => {
@@ -40,7 +41,7 @@ describe("asynchronous storage", () => {
     expect(withheld(server(run, leader))).toEqual([`its own part of a majority for entries ${last - 1n} to ${last}`]);
     const answers = (): string[] => [...run.moment.flights.values()].map(({ text }) => text);
     expect(answers().filter((text) => text.includes(`Reply last 1/${last}`))).toEqual([]);
-    const asked = questions(run.moment.world.servers, run.moment.ballots)[0]!;
+    const asked = tallies(run.moment.world.servers, run.moment.receivedVotes)[0]!;
     expect(asked.majorities[0]!.have).toEqual([]);
     const writtenAt = run.moment.disks.get(one)!.doneAt!;
     expect(writtenAt - run.moment.now).toBe(40_000);
@@ -88,7 +89,7 @@ describe("asynchronous storage", () => {
     run.act([`#: stick ${one}`, `propose ${leader} 4`]);
     until(run, () => server(run, one).writes.length === 1);
     const before = server(run, one).disk.log.lastPosition.index;
-    const places = crashPlaces(server(run, one));
+    const places = crashPointsOfWrites(server(run, one));
     expect(places).toEqual([
       { label: "none of the pending writes", point: {} },
       { label: "2 of 4 entries", point: { writes: 0, entries: 2 } },
@@ -124,7 +125,7 @@ describe("asynchronous storage", () => {
     const { run, leader } = asynchronous();
     run.act([`#: stick ${leader}`, `propose ${leader}`]);
     until(run, () => server(run, leader).writes.length > 0);
-    const have = () => questions(run.moment.world.servers, run.moment.ballots)[0]!.majorities[0]!.have;
+    const have = () => tallies(run.moment.world.servers, run.moment.receivedVotes)[0]!.majorities[0]!.have;
     run.act([`write ${leader}`]);
     expect(server(run, leader).writes).toEqual([]);
     expect(have()).toEqual([]);

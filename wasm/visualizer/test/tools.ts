@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { newCluster } from "../src/engine/acts.js";
+import { newCluster } from "../src/engine/new-cluster.js";
 import type { ClusterOptions } from "raftbare/simulator";
 import { Run } from "../src/engine/run.js";
 import { decode, linesOf } from "../src/engine/text.js";
@@ -25,7 +25,7 @@ export function started(size: number, time = 0, options: Partial<ClusterOptions>
 
 /** Everything that is visible of a moment. */
 export function picture({ moment }: Run): unknown {
-  const { world, outline, flights, timers, work, requests, notes, done, now, lines } = moment;
+  const { world, outline, flights, timers, work, requests, notes, executed, now, lines } = moment;
   return structuredClone({
     servers: world.servers.map((server) => ({
       ...server,
@@ -38,7 +38,7 @@ export function picture({ moment }: Run): unknown {
     work,
     requests,
     notes,
-    done,
+    executed,
     now,
     lines,
   });
@@ -61,7 +61,7 @@ export function framed(run: Timeline, part: Partial<Frame> = {}): Frame {
     now,
     nodes,
     hidden: new Set(),
-    left: new Set(),
+    hiddenKinds: new Set(),
     ...part,
   };
 }

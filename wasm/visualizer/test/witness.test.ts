@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { WITH_WITNESS } from "../src/engine/acts.js";
+import { WITH_WITNESS } from "../src/engine/new-cluster.js";
 import { recordingOf } from "../src/engine/export.js";
 import { Playback } from "../src/engine/playback.js";
 import { parseRecording } from "../src/engine/recording.js";
@@ -9,7 +9,7 @@ import { playLesson } from "../src/lessons/play.js";
 import { witness } from "../src/lessons/witness.js";
 import { describeRow, notesBefore } from "../src/model/describe.js";
 import { logTable } from "../src/model/log.js";
-import { questions } from "../src/model/majorities.js";
+import { tallies } from "../src/model/majorities.js";
 import { witnessStatuses } from "../src/model/witness.js";
 import { flightText, witnessLabel } from "../src/model/words.js";
 import { fileText, leaders, started } from "./tools.js";
@@ -53,7 +53,7 @@ describe("the lesson on the witness", () => {
       counted: [15, 16, 17],
     });
     expect(timeline.servers[1]!.node!.matchIndexes.get(3n)).toBe(17n);
-    expect(questions(timeline.servers, new Map())).toMatchObject([
+    expect(tallies(timeline.servers, new Map())).toMatchObject([
       { text: "Voters that count for entry 17 of leader 2", majorities: [{ have: [2, 3] }] },
     ]);
   });

@@ -9,11 +9,11 @@ export interface Outgoing {
   readonly arrivesAt: number;
 }
 
-/** Values begin above the numbers of most nodes and terms, so that nobody confuses them. */
+/** Values begin above most node IDs and terms, so that nobody confuses them. */
 const FIRST_VALUE = 7;
 
 /** The time that a command takes from the client to a node, and an answer back. */
-export function tripTime({ settings }: Pick<Moment, "settings">): number {
+export function clientLatency({ settings }: Pick<Moment, "settings">): number {
   return settings.latency[1];
 }
 
@@ -53,7 +53,7 @@ export function parseRead(line: string, commands: Commands): { node: number; use
  */
 export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] {
   const outgoing: Outgoing[] = [];
-  const end = history.countUntil(state.now + tripTime(state));
+  const end = history.countUntil(state.now + clientLatency(state));
   for (let line = state.lines; line < end; line += 1) {
     const read = parseRead(history.line(line), state.commands);
     if (read !== undefined) outgoing.push({ to: read.node, command: READ_LABEL, arrivesAt: history.at(line) });
@@ -67,8 +67,8 @@ export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] 
 }
 
 /** Records the commands that a node has committed, because a snapshot no longer shows them. */
-export function recordDecided(moment: Moment, id: number): void {
-  const known = moment.decided.at(-1)?.index ?? 0;
+export function recordCommitted(moment: Moment, id: number): void {
+  const known = moment.committed.at(-1)?.index ?? 0;
   const commit = Number(moment.outline.get(id)?.commitIndex ?? 0n);
   const open = [...moment.commands].flatMap(([position, command]) => {
     const [term = 0, index = 0] = position.split("/").map(Number);
@@ -76,11 +76,11 @@ export function recordDecided(moment: Moment, id: number): void {
   });
   if (open.length === 0) return;
   const { entries } = moment.world.server(BigInt(id))!.node!.log;
-  const decided = open.filter(({ term, index }) => Number(entries.getTerm(BigInt(index))) === term);
-  moment.decided = [...moment.decided, ...decided.sort((one, other) => one.index - other.index)];
+  const committed = open.filter(({ term, index }) => Number(entries.getTerm(BigInt(index))) === term);
+  moment.committed = [...moment.committed, ...committed.sort((one, other) => one.index - other.index)];
 }
 
 /** The last command up to an index: the value of a node that has applied its log that far. */
-export function valueAt({ decided }: Pick<Moment, "decided">, applied: bigint): string | undefined {
-  return decided.findLast(({ index }) => index <= applied)?.command;
+export function valueAt({ committed }: Pick<Moment, "committed">, applied: bigint): string | undefined {
+  return committed.findLast(({ index }) => index <= applied)?.command;
 }

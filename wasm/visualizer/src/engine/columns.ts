@@ -36,7 +36,8 @@ export class GrowableColumn<C extends Column> {
 
   /** Returns how many values are at most `wanted`. The values must be sorted. */
   countUntil(wanted: number): number {
-    let [low, high] = [0, this.#length];
+    let low = 0;
+    let high = this.#length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#values[middle]! <= wanted) low = middle + 1;
@@ -55,7 +56,8 @@ export class GrowableColumn<C extends Column> {
 /** How many recent texts are remembered for deduplication. */
 const MAX_RECENT = 256;
 
-const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
 
 /** Texts, stored back to back as bytes. */
 export class Texts {
@@ -68,23 +70,23 @@ export class Texts {
     const known = this.#recent.get(text);
     if (known !== undefined) return known;
     const bytes = ENCODER.encode(text);
-    const place = this.#length;
-    while (place + 4 + bytes.length > this.#bytes.length) {
+    const offset = this.#length;
+    while (offset + 4 + bytes.length > this.#bytes.length) {
       const grown = new Uint8Array(2 * this.#bytes.length);
       grown.set(this.#bytes);
       this.#bytes = grown;
     }
-    new DataView(this.#bytes.buffer).setUint32(place, bytes.length);
-    this.#bytes.set(bytes, place + 4);
+    new DataView(this.#bytes.buffer).setUint32(offset, bytes.length);
+    this.#bytes.set(bytes, offset + 4);
     this.#length += 4 + bytes.length;
-    this.#recent.set(text, place);
+    this.#recent.set(text, offset);
     if (this.#recent.size > MAX_RECENT) this.#recent.delete(this.#recent.keys().next().value!);
-    return place;
+    return offset;
   }
 
-  at(place: number): string {
-    const length = new DataView(this.#bytes.buffer).getUint32(place);
-    return DECODER.decode(this.#bytes.subarray(place + 4, place + 4 + length));
+  at(offset: number): string {
+    const length = new DataView(this.#bytes.buffer).getUint32(offset);
+    return DECODER.decode(this.#bytes.subarray(offset + 4, offset + 4 + length));
   }
 
   fork(): Texts {

@@ -31,7 +31,8 @@ export function spanOfAction(action: Action): Span | undefined {
 /** Names entries by their commands, as the stage does, if the first or the last entry has a known command. */
 export function commandsText(span: Span | undefined, commands: Commands): string | undefined {
   if (span === undefined) return undefined;
-  const [first, last] = [commands.get(span.first), commands.get(span.last)];
+  const first = commands.get(span.first);
+  const last = commands.get(span.last);
   if (span.count === 1) return last;
   if (last === undefined) return first && `${span.count} entries from ${first}`;
   return first === undefined ? `${span.count} entries up to ${last}` : `${first} to ${last}`;

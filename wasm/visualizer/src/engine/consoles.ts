@@ -68,27 +68,33 @@ export class BoardConsole {
 
   /** Handles a line. Returns the text of its event, or `undefined` if the line says nothing new. */
   #handleLine(line: string): string | undefined {
-    const status =
-      /^ok node \d+ (\w+) term (\d+) commit (\d+) applied \d+ last (\S+) snapshot (\S+) settings/.exec(line) ??
-      undefined;
-    if (status !== undefined) {
+    const status = /^ok node \d+ (\w+) term (\d+) commit (\d+) applied \d+ last (\S+) snapshot (\S+) settings/.exec(
+      line,
+    );
+    if (status !== null) {
       const [, role = "", term, commit, last = "", snapshot = ""] = status;
-      [this.#role, this.#term, this.#commit] = [role === "stopped" ? "follower" : role, Number(term), Number(commit)];
-      [this.#last, this.#snapshot] = [position(last), position(snapshot)];
+      this.#role = role === "stopped" ? "follower" : role;
+      this.#term = Number(term);
+      this.#commit = Number(commit);
+      this.#last = position(last);
+      this.#snapshot = position(snapshot);
       return "";
     }
-    const start = /^\* node \d+ starts in term (\d+) at (\S+)$/.exec(line) ?? undefined;
-    if (start !== undefined) {
-      [this.#role, this.#term, this.#last] = ["follower", Number(start[1]), position(start[2]!)];
+    const start = /^\* node \d+ starts in term (\d+) at (\S+)$/.exec(line);
+    if (start !== null) {
+      this.#role = "follower";
+      this.#term = Number(start[1]);
+      this.#last = position(start[2]!);
       return "";
     }
-    const role = /^\* (leader|candidate|follower) .*term (\d+)$/.exec(line) ?? undefined;
-    if (role !== undefined) {
-      [this.#role, this.#term] = [role[1]!, Number(role[2])];
+    const role = /^\* (leader|candidate|follower) .*term (\d+)$/.exec(line);
+    if (role !== null) {
+      this.#role = role[1]!;
+      this.#term = Number(role[2]);
       return "";
     }
-    const applied = /^\* (\d+\/\d+) (.*)$/.exec(line) ?? undefined;
-    if (applied === undefined)
+    const applied = /^\* (\d+\/\d+) (.*)$/.exec(line);
+    if (applied === null)
       return /^ok node .*: there is no store/.test(line) ? "has no store: type `format`" : undefined;
     const { term, index } = position(applied[1]!);
     const isConfig = applied[2]!.startsWith("{");

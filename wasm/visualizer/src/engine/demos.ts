@@ -1,5 +1,8 @@
 import type { Run } from "./run.js";
 
+/** More than the default latencies differ, so that a delayed request arrives second. */
+const DELAY_US = 12_000;
+
 /**
  * Splits the vote: the leader stops, two followers time out at the same moment, and each reaches a different voter
  * first. No candidate gets a majority, and the timers decide who retries first.
@@ -12,18 +15,18 @@ export function splitVote(run: Run): void {
   const up = [...run.moment.outline].filter(([, node]) => node !== undefined).map(([id]) => id);
   const [first, second, ...others] = up;
   if (first === undefined || second === undefined) return;
-  for (const id of up) finishWork(run, id);
+  for (const id of up) drainActions(run, id);
   run.act([`timeout ${first}`, `timeout ${second}`]);
-  for (const id of [first, second]) finishWork(run, id);
+  for (const id of [first, second]) drainActions(run, id);
   const favourite = new Map(others.map((id, at) => [id, at % 2 === 0 ? first : second]));
   for (const flight of [...run.moment.flights.values()]) {
     const isFirst = favourite.get(flight.to) === flight.from;
-    if (favourite.has(flight.to) && !isFirst) run.cluster.delay(flight.number, 12_000);
+    if (favourite.has(flight.to) && !isFirst) run.cluster.delay(flight.number, DELAY_US);
   }
 }
 
 /** Executes all pending actions of a node. */
-export function finishWork(run: Run, id: number): void {
+export function drainActions(run: Run, id: number): void {
   while (!run.isOver && run.moment.outline.get(id)?.next !== undefined) run.act([`take ${id} 1`]);
 }
 
@@ -38,17 +41,17 @@ export function forgetVote(run: Run): void {
   if (leader === undefined || one === undefined || voter === undefined) return;
   const timeout = (id: number): void => {
     run.act([`timeout ${id}`]);
-    finishWork(run, id);
+    drainActions(run, id);
   };
   run.act(["flaw * VoteNotStored", `cut ${one}<->${leader}`, `crash ${leader}`, `restart ${leader}`, "lose"]);
-  finishWork(run, leader);
+  drainActions(run, leader);
   timeout(one);
   timeout(leader);
   // The old leader's vote of the old term is what the voter finds on its disk, so its call comes last.
   for (const id of [one, leader]) {
     run.act([`deliver ${id}->${voter} next`]);
-    finishWork(run, voter);
+    drainActions(run, voter);
     run.act([`crash ${voter}`, `restart ${voter}`, `deliver ${voter}->${id} next`]);
-    finishWork(run, voter);
+    drainActions(run, voter);
   }
 }

@@ -4,7 +4,7 @@ import type { Run } from "./run.js";
 import type { Trace } from "./trace.js";
 
 /** How many lines are replayed for one chunk of the text. */
-const PIECE = 1_000;
+export const CHUNK_LINES = 1_000;
 
 /**
  * Yields the first lines of a run as a recording, in chunks. The lines are replayed to get each node's state after each
@@ -13,21 +13,21 @@ const PIECE = 1_000;
 export function* recordingOf({ history }: Run, lines = history.length): Generator<string> {
   const cluster = new Cluster({ nodes: 0 });
   const shown = new Map<number, string>();
-  let piece = "";
+  let chunk = "";
   try {
     for (let index = 0; index < lines; index += 1) {
       const step = cluster.act(history.line(index), history.at(index));
       if (step !== undefined && !step.line.startsWith("#")) {
         for (const { state, ...event } of withStates(step.played.recorded, changes(cluster.state, shown))) {
-          piece += `${formatEvent({ ...event, at: step.at, now: undefined, ...state })}\n`;
+          chunk += `${formatEvent({ ...event, at: step.at, now: undefined, ...state })}\n`;
         }
       }
-      if ((index + 1) % PIECE === 0) {
-        yield piece;
-        piece = "";
+      if ((index + 1) % CHUNK_LINES === 0) {
+        yield chunk;
+        chunk = "";
       }
     }
-    yield piece;
+    yield chunk;
   } finally {
     cluster.free();
   }

@@ -1,7 +1,7 @@
 import type { Flight } from "raftbare/simulator";
 import { Playback } from "./playback.js";
 import { type Event, payloadOf, readEvent } from "./recording.js";
-import type { Shown } from "./timeline.js";
+import type { VisibleMoment } from "./timeline.js";
 
 /** How long messages are shown. On one machine they take less than a millisecond. */
 const SHOWN_US = 300_000;
@@ -23,7 +23,7 @@ export class Live extends Playback {
     return [from, to].some((id) => id !== undefined && this.cut.has(id));
   }
 
-  override get moment(): Shown {
+  override get moment(): VisibleMoment {
     const moment = super.moment;
     const { trace } = this;
     const before = this.#shown;
@@ -36,7 +36,9 @@ export class Live extends Playback {
 
   #flight(row: number): Flight {
     const { trace } = this;
-    const [to, text, sentAt] = [trace.to(row)!, trace.text(row), trace.at(row)];
+    const to = trace.to(row)!;
+    const text = trace.text(row);
+    const sentAt = trace.at(row);
     return {
       number: row,
       from: trace.node(row),

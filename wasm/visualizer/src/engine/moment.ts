@@ -32,7 +32,7 @@ export interface Read {
 }
 
 /** A committed command whose text is known. */
-export interface Decided {
+export interface CommittedCommand {
   readonly index: number;
   readonly command: string;
 }
@@ -50,7 +50,7 @@ export interface Note {
 }
 
 /** An action that was executed, or left out. */
-export interface Done {
+export interface ExecutedAction {
   readonly number: number;
   readonly at: number;
   readonly line: number;
@@ -68,7 +68,7 @@ export interface NodeEvent {
 }
 
 /** The nodes that have granted a vote or a pre-vote to a candidate, as far as the candidate knows. */
-export interface Ballot {
+export interface ReceivedVotes {
   readonly term: bigint;
   /** Whether the grants are pre-votes. */
   readonly isPreVote?: boolean;
@@ -76,18 +76,18 @@ export interface Ballot {
 }
 
 /** The explanations and records of a run. They follow the steps of the cluster. */
-export interface Story {
+export interface Annotations {
   /** How many notes, actions and requests there were. */
-  counts: { notes: number; done: number; requests: number };
-  ballots: Map<number, Ballot>;
+  counts: { notes: number; executed: number; requests: number };
+  receivedVotes: Map<number, ReceivedVotes>;
   /** The index at which the newest call to each follower began, by `leader>follower`. */
   next: Map<string, number>;
   requests: readonly Request[];
   reads: readonly Read[];
   /** The committed commands, in log order. */
-  decided: readonly Decided[];
+  committed: readonly CommittedCommand[];
   notes: readonly Note[];
-  done: Map<number, readonly Done[]>;
+  executed: Map<number, readonly ExecutedAction[]>;
   /** Events that nodes with the option `events` have reported, the newest last. */
   nodeEvents: Map<number, readonly NodeEvent[]>;
   /** The record of each witness that has stored one. */
@@ -95,26 +95,26 @@ export interface Story {
   flaw: string | undefined;
 }
 
-/** A cluster at one moment, with its story. */
-export interface Moment extends Readonly<Omit<ClusterState, "lines">>, Story {
+/** A cluster at one moment, with its annotations. */
+export interface Moment extends Readonly<Omit<ClusterState, "lines">>, Annotations {
   /** Number of lines that were played. */
   lines: number;
 }
 
-/** Joins a state and its story. Runs after every line, and `Object.assign` is six times faster than spreading both. */
-export function momentOf(state: Readonly<ClusterState>, story: Story): Moment {
-  return Object.assign({}, state, story);
+/** Joins a state and its annotations. Runs after every line, and `Object.assign` is six times faster than spreading both. */
+export function momentOf(state: Readonly<ClusterState>, annotations: Annotations): Moment {
+  return Object.assign({}, state, annotations);
 }
 
-export const NO_STORY: Story = {
-  counts: { notes: 0, done: 0, requests: 0 },
-  ballots: new Map(),
+export const NO_ANNOTATIONS: Annotations = {
+  counts: { notes: 0, executed: 0, requests: 0 },
+  receivedVotes: new Map(),
   next: new Map(),
   requests: [],
   reads: [],
-  decided: [],
+  committed: [],
   notes: [],
-  done: new Map(),
+  executed: new Map(),
   nodeEvents: new Map(),
   records: new Map(),
   flaw: undefined,
@@ -122,5 +122,5 @@ export const NO_STORY: Story = {
 
 /** The moment before anything has happened, without a node. */
 export function startMoment(): Moment {
-  return momentOf(new Cluster({ nodes: 0 }).state, NO_STORY);
+  return momentOf(new Cluster({ nodes: 0 }).state, NO_ANNOTATIONS);
 }

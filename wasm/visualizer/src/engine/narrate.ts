@@ -74,7 +74,7 @@ function isTimeoutOf(line: string, id: number): boolean {
 function narratePreVote(moment: Moment, id: number, before: NodeSummary, node: NodeSummary): void {
   const term = node.currentTerm + 1n;
   const again = before.isPreCandidate ? "no majority would have voted for it" : "it has heard no leader in time";
-  moment.ballots.set(id, { term, from: [id], isPreVote: true });
+  moment.receivedVotes.set(id, { term, from: [id], isPreVote: true });
   addNote(moment, "vote", [id], `${id} asks who would vote for it in term ${term}: ${again}. Its own term stays.`);
 }
 
@@ -97,11 +97,11 @@ function narrateRoleChange(
   const term = node.currentTerm;
   if (node.role === "candidate" && before.currentTerm < term) {
     const why = reasonToCampaign(moment, context, id, before);
-    moment.ballots.set(id, { term, from: [id] });
+    moment.receivedVotes.set(id, { term, from: [id] });
     addNote(moment, "vote", [id], `${id} stands for election in term ${term}: ${why}. It votes for itself.`);
-    narrateRivals(moment, id, term);
+    narrateCompetingCandidates(moment, id, term);
   } else if (node.role === "leader") {
-    const votes = moment.ballots.get(id)?.from ?? [];
+    const votes = moment.receivedVotes.get(id)?.from ?? [];
     const by = votes.length > 1 ? ` with the votes of ${list(votes)}` : "";
     addNote(moment, "leader", [id], `${id} leads term ${term}${by}.`);
   } else if (before.role !== "follower" && node.role === "follower") {
@@ -116,8 +116,8 @@ function narrateRoleChange(
 /** Returns why a node has started an election. */
 function reasonToCampaign(moment: Moment, context: StepContext, id: number, before: NodeSummary): string {
   if (isCampaignNow(context)) return `${before.leaderId} transfers leadership to it`;
-  if (before.isPreCandidate) return `${list(moment.ballots.get(id)?.from ?? [])} would vote for it`;
-  return before.role === "candidate" ? splitOf(moment, before.currentTerm) : "it has heard no leader in time";
+  if (before.isPreCandidate) return `${list(moment.receivedVotes.get(id)?.from ?? [])} would vote for it`;
+  return before.role === "candidate" ? reasonForRetry(moment, before.currentTerm) : "it has heard no leader in time";
 }
 
 /** Why a leader or candidate has become a follower. */
@@ -141,16 +141,16 @@ function reasonToStepDown({ line, played }: StepContext, id: number, before: Nod
 }
 
 /** Why a candidate has not won. */
-function splitOf(moment: Moment, term: bigint): string {
-  const stood = [...moment.ballots].filter(([, ballot]) => ballot.term === term && !ballot.isPreVote);
-  const hasWinner = stood.some(([, { from }]) => 2 * from.length > moment.outline.size);
-  if (stood.length < 2 || hasWinner) return `no majority answered in time in term ${term}`;
-  const votes = stood.map(([id, { from }]) => `${from.length} for ${id}`);
+function reasonForRetry(moment: Moment, term: bigint): string {
+  const candidates = [...moment.receivedVotes].filter(([, received]) => received.term === term && !received.isPreVote);
+  const hasWinner = candidates.some(([, { from }]) => 2 * from.length > moment.outline.size);
+  if (candidates.length < 2 || hasWinner) return `no majority answered in time in term ${term}`;
+  const votes = candidates.map(([id, { from }]) => `${from.length} for ${id}`);
   return `the votes of term ${term} were split, ${list(votes)}, so nobody had a majority`;
 }
 
 /** Explains that a term has several candidates, so that the vote may split. */
-function narrateRivals(moment: Moment, id: number, term: bigint): void {
+function narrateCompetingCandidates(moment: Moment, id: number, term: bigint): void {
   const others = [...moment.outline].filter(
     ([other, node]) => other !== id && node?.role === "candidate" && node.currentTerm === term,
   );
@@ -190,23 +190,23 @@ function narrateVoteRequest(
 ): void {
   const node = moment.outline.get(to);
   if (node === undefined || messageKind(call) === "campaignNowCall") return;
-  const isAsked = messageKind(call) === "preVoteCall";
+  const isPreVote = messageKind(call) === "preVoteCall";
   const refuse = (why: string): void => {
-    const what = isAsked ? `would not vote for ${from}` : `rejects ${from}`;
+    const what = isPreVote ? `would not vote for ${from}` : `rejects ${from}`;
     addNote(moment, "vote", [to, from], `${to} ${what}: ${why}.`);
   };
   const alone = moment.records.get(to)?.alone;
   const last = positionFor({ lastPosition: was.lastPosition, alone }, call.from);
   const isNewer = LogPosition.compare(last, call.lastPosition) > 0;
   if (call.term < was.currentTerm) return refuse(`term ${call.term} is over, and it is in term ${was.currentTerm}`);
-  const isSettled = was.role === "leader" || was.leaderId !== undefined;
-  if (isSettled && (isAsked || node.currentTerm < call.term)) {
+  const knowsLeader = was.role === "leader" || was.leaderId !== undefined;
+  if (knowsLeader && (isPreVote || node.currentTerm < call.term)) {
     return refuse(was.role === "leader" ? "it is the leader" : `it hears the leader ${was.leaderId}`);
   }
-  if (isAsked && !isNewer) {
+  if (isPreVote && !isNewer) {
     return addNote(moment, "vote", [to, from], `${to} would vote for ${from} in term ${call.term}.`);
   }
-  if (!isAsked && node.votedFor === BigInt(from)) {
+  if (!isPreVote && node.votedFor === BigInt(from)) {
     return addNote(moment, "vote", [to, from], `${to} votes for ${from} in term ${call.term}.`);
   }
   if (isNewer && alone !== undefined && last.index === END) {
@@ -230,10 +230,10 @@ function narrateVoteReply(
   to: number,
   from: number,
 ): void {
-  const ballot = moment.ballots.get(to);
-  if (!reply.voteGranted || ballot?.term !== reply.term || ballot.from.includes(from)) return;
-  if ((ballot.isPreVote ?? false) !== (messageKind(reply) === "preVoteReply")) return;
-  moment.ballots.set(to, { ...ballot, from: [...ballot.from, from].sort() });
+  const received = moment.receivedVotes.get(to);
+  if (!reply.voteGranted || received?.term !== reply.term || received.from.includes(from)) return;
+  if ((received.isPreVote ?? false) !== (messageKind(reply) === "preVoteReply")) return;
+  moment.receivedVotes.set(to, { ...received, from: [...received.from, from].sort() });
 }
 
 /** Explains what received entries have replaced, or why they were rejected. */
@@ -324,15 +324,12 @@ function fromDisk(moment: Moment, before: Moment["outline"], line: string): stri
   return disk === undefined ? "from disk" : `from a disk whose log ends at ${formatPosition(disk.log.lastPosition)}`;
 }
 
-function narrateTransfer(moment: Moment, id: number, target: string, isSo: boolean): void {
-  const text =
-    target === "-"
-      ? isSo
-        ? "aborts the transfer, and accepts commands again"
-        : "has no transfer to abort"
-      : isSo
-        ? `transfers leadership to ${target}, and rejects commands meanwhile`
-        : `cannot transfer leadership to ${target}: it is not the leader, or ${target} is not a voter`;
+function narrateTransfer(moment: Moment, id: number, target: string, isAccepted: boolean): void {
+  const abort = isAccepted ? "aborts the transfer, and accepts commands again" : "has no transfer to abort";
+  const start = isAccepted
+    ? `transfers leadership to ${target}, and rejects commands meanwhile`
+    : `cannot transfer leadership to ${target}: it is not the leader, or ${target} is not a voter`;
+  const text = target === "-" ? abort : start;
   addNote(moment, "leader", [id], `${id} ${text}.`);
 }
 

@@ -3,9 +3,9 @@ import type { Moment, Note } from "./moment.js";
 /** How many notes are kept. Older notes are reached by seeking. */
 export const MAX_NOTES = 120;
 
-/** Returns the list with one more element, without the oldest ones if there are more than `most`. */
-export function newest<T>(list: readonly T[], one: T, most: number): readonly T[] {
-  return [...list.slice(Math.max(0, list.length + 1 - most)), one];
+/** Returns the list with one more element, without the oldest ones if there are more than `max`. */
+export function newest<T>(list: readonly T[], one: T, max: number): readonly T[] {
+  return [...list.slice(Math.max(0, list.length + 1 - max)), one];
 }
 
 /** Adds a text about an event. */

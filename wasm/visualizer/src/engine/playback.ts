@@ -11,25 +11,25 @@ import {
   parseLog,
 } from "raftbare/simulator";
 import { arrivalOfLost } from "./flight.js";
-import { type Ballot, type Note, startMoment } from "./moment.js";
+import { type ReceivedVotes, type Note, startMoment } from "./moment.js";
 import { type Event, parseNode, payloadOf, withAlone } from "./recording.js";
 import { MAX_NOTES } from "./notes.js";
-import type { Shown, Timeline } from "./timeline.js";
-import { type MessageKind, type NodeBrief, Trace } from "./trace.js";
+import type { VisibleMoment, Timeline } from "./timeline.js";
+import { type MessageKind, type NodeStatus, Trace } from "./trace.js";
 import { END } from "./witness.js";
 
-/** How many rows are searched backwards for votes and replies. */
+/** How many rows are searched backwards for votes and replies. This bounds the work for each frame. */
 const MAX_ROWS = 5_000;
 
 /** Properties of a node that recordings do not contain. */
 const UNKNOWN = { next: undefined, isAsynchronous: false, waitingWrites: 0, applied: 0n } as const;
 
 /** Describes the newest rows before a row. */
-export type Describer = (trace: Trace, rows: number, most: number) => Note[];
+export type Describer = (trace: Trace, rows: number, max: number) => Note[];
 
 interface Cached {
   readonly lines: number;
-  readonly moment: Shown;
+  readonly moment: VisibleMoment;
   readonly servers: readonly ServerState[];
 }
 
@@ -40,14 +40,14 @@ export class Playback implements Timeline {
   readonly outgoing = [];
   readonly #events: Event[] = [];
   readonly #describe: Describer;
-  readonly #idle = idle();
+  readonly #noActions = noActions();
   readonly #empty = emptyMoment();
   /** The lines at which each node started and stopped. */
-  readonly #lives = new Map<number, { readonly line: number; readonly isUp: boolean }[]>();
+  readonly #powerChanges = new Map<number, { readonly line: number; readonly isUp: boolean }[]>();
   /** The durable index of each node, at the lines that report it. */
   readonly #durable = new Map<number, { readonly line: number; readonly index: number }[]>();
   /** The nodes whose state is known. */
-  readonly #speaking = new Set<number>();
+  readonly #nodesWithState = new Set<number>();
   #ids: readonly number[] = [];
   #lines = 0;
   #now = 0;
@@ -61,14 +61,14 @@ export class Playback implements Timeline {
 
   /** Adds events that come after all others. The shown moment stays. */
   append(events: readonly Event[]): void {
-    for (const { node, now } of events) if (now !== undefined) this.#speaking.add(node);
+    for (const { node, now } of events) if (now !== undefined) this.#nodesWithState.add(node);
     for (const event of events) {
       const line = this.#events.push(event) - 1;
       const { at, node, did, to, text } = event;
       const now = event.now === undefined ? undefined : withAlone(event.now, event.alone);
       if (event.witness) this.trace.witnesses.add(node);
-      const isKnown = this.#speaking.has(node);
-      const state = now === undefined ? (isKnown ? undefined : guess(event)) : { ...parseNode(now)!, now };
+      const isKnown = this.#nodesWithState.has(node);
+      const state = now === undefined ? (isKnown ? undefined : inferStatus(event)) : { ...parseNode(now)!, now };
       this.trace.add({ at, node, did, to, text, state }, line);
       if (event.durable !== undefined) {
         const known = this.#durable.get(node) ?? [];
@@ -76,8 +76,8 @@ export class Playback implements Timeline {
         known.push({ line, index: event.durable });
       }
       if (did === "start" || did === "crash") {
-        const lives = this.#lives.get(node) ?? [];
-        this.#lives.set(node, [...lives, { line, isUp: did === "start" }]);
+        const powerChanges = this.#powerChanges.get(node) ?? [];
+        this.#powerChanges.set(node, [...powerChanges, { line, isUp: did === "start" }]);
       }
     }
     this.#ids = [...this.trace.nodes].sort((one, other) => one - other);
@@ -104,12 +104,12 @@ export class Playback implements Timeline {
     return this.#events[this.#lines]?.at;
   }
 
-  get moment(): Shown {
-    return { ...this.#look().moment, now: this.#now };
+  get moment(): VisibleMoment {
+    return { ...this.#reconstruct().moment, now: this.#now };
   }
 
   get servers(): readonly ServerState[] {
-    return this.#look().servers;
+    return this.#reconstruct().servers;
   }
 
   isCut(): boolean {
@@ -142,18 +142,18 @@ export class Playback implements Timeline {
     this.seek(rows === 0 ? 0 : this.trace.line(rows - 1) + 1, time);
   }
 
-  #look(): Cached {
+  #reconstruct(): Cached {
     if (this.#cached?.lines === this.#lines) return this.#cached;
     const rows = this.trace.countOfLines(this.#lines);
     const servers = this.#ids.map((id) => this.#server(id, rows));
-    const moment: Shown = {
+    const moment: VisibleMoment = {
       ...this.#empty,
       lines: this.#lines,
       now: this.#now,
       outline: new Map(servers.map(({ id, node }) => [Number(id), node && outlineOf(node)])),
       witnesses: this.trace.witnesses,
       flights: this.#flights(rows),
-      ballots: this.#ballots(servers, rows),
+      receivedVotes: this.#receivedVotes(servers, rows),
       notes: this.#describe(this.trace, rows, MAX_NOTES),
     };
     this.#cached = { lines: this.#lines, moment, servers };
@@ -163,25 +163,25 @@ export class Playback implements Timeline {
   #server(id: number, rows: number): ServerState {
     const row = this.trace.stateBefore(id, rows);
     const text = row === undefined ? undefined : parseNode(this.trace.text(row));
-    const small: NodeBrief = row === undefined ? { role: "follower", term: 0, commit: 0 } : this.trace.state(row);
+    const status: NodeStatus = row === undefined ? { role: "follower", term: 0, commit: 0 } : this.trace.state(row);
     const log =
       text === undefined ? new Log(new ClusterConfig(), new LogEntries(LogPosition.ZERO)) : parseLog(text.log);
-    const currentTerm = BigInt(small.term);
+    const currentTerm = BigInt(status.term);
     const votedFor = text === undefined || text.vote === "-" ? undefined : BigInt(text.vote);
     const stored = this.#storedPart(id, log);
     const disk = { currentTerm, votedFor, log: stored };
     const node: ServerState["node"] = {
-      role: small.role,
+      role: status.role,
       isPreCandidate: row !== undefined && this.trace.isPreCandidate(row),
       currentTerm,
       votedFor,
-      leaderId: this.#leaderOf(id, small, rows),
-      commitIndex: BigInt(small.commit),
+      leaderId: this.#leaderOf(id, status, rows),
+      commitIndex: BigInt(status.commit),
       durableIndex: stored.lastPosition.index,
       transferTarget: undefined,
       log,
-      actions: this.#idle,
-      matchIndexes: small.role === "leader" ? this.#matches(id, small.term, rows, BigInt(small.commit)) : new Map(),
+      actions: this.#noActions,
+      matchIndexes: status.role === "leader" ? this.#matches(id, status.term, rows, BigInt(status.commit)) : new Map(),
       lostTails: [],
     };
     const server = {
@@ -207,9 +207,9 @@ export class Playback implements Timeline {
 
   /** Returns whether a node is running. A node whose first event is a crash was running before. */
   #isUp(id: number): boolean {
-    const lives = this.#lives.get(id) ?? [];
-    const last = lives.findLast(({ line }) => line < this.#lines);
-    return last === undefined ? lives[0]?.isUp !== true : last.isUp;
+    const powerChanges = this.#powerChanges.get(id) ?? [];
+    const last = powerChanges.findLast(({ line }) => line < this.#lines);
+    return last === undefined ? powerChanges[0]?.isUp !== true : last.isUp;
   }
 
   #flights(rows: number): Map<number, Flight> {
@@ -221,7 +221,8 @@ export class Playback implements Timeline {
       const pair = trace.pair(row);
       if (trace.kind(row) !== "send" || row >= rows || (pair !== undefined && pair < rows)) continue;
       const text = trace.text(row);
-      const [from, to] = [trace.node(row), trace.to(row)!];
+      const from = trace.node(row);
+      const to = trace.to(row)!;
       const isLost = pair === undefined || trace.kind(pair) === "drop";
       const isOnTheWay = isLost && pair !== undefined && trace.to(pair) !== undefined;
       const sentAt = trace.at(row);
@@ -241,8 +242,8 @@ export class Playback implements Timeline {
   }
 
   /** The votes that candidates have got. */
-  #ballots(servers: readonly ServerState[], rows: number): Map<number, Ballot> {
-    const ballots = new Map<number, Ballot>();
+  #receivedVotes(servers: readonly ServerState[], rows: number): Map<number, ReceivedVotes> {
+    const receivedVotes = new Map<number, ReceivedVotes>();
     for (const { id, node } of servers) {
       if (node?.role !== "candidate") continue;
       const isPreVote = node.isPreCandidate;
@@ -255,27 +256,28 @@ export class Playback implements Timeline {
         const [, voter] = granted.exec(this.trace.text(row)) ?? [];
         if (voter !== undefined) from.add(Number(voter));
       }
-      ballots.set(Number(id), { term, from: [...from].sort(), isPreVote });
+      receivedVotes.set(Number(id), { term, from: [...from].sort(), isPreVote });
     }
-    return ballots;
+    return receivedVotes;
   }
 
   /** Returns a leader's match indexes, from the latest reply of each follower. */
   #matches(id: number, term: number, rows: number, commit: bigint): Map<bigint, bigint> {
     const matches = new Map<bigint, bigint>();
     for (const row of this.#received(id, term, ["reply"], rows)) {
-      const [, from, of, index] = /^(\d+) .* AppendEntriesReply last (\d+)\/(\d+)$/.exec(this.trace.text(row)) ?? [];
+      const [, from, lastTerm, index] =
+        /^(\d+) .* AppendEntriesReply last (\d+)\/(\d+)$/.exec(this.trace.text(row)) ?? [];
       if (from === undefined || index === undefined || matches.has(BigInt(from))) continue;
       // A grant names no index. The leader has no other server then, so its commit index shows how far the reply counts.
       const isGrant = BigInt(index) === END && this.trace.witnesses.has(Number(from));
-      matches.set(BigInt(from), isGrant ? (Number(of) === term ? commit : 0n) : BigInt(index));
+      matches.set(BigInt(from), isGrant ? (Number(lastTerm) === term ? commit : 0n) : BigInt(index));
       if (matches.size === this.#ids.length - 1) break;
     }
     return matches;
   }
 
   /** Returns the leader that a node follows. */
-  #leaderOf(id: number, { role, term }: NodeBrief, rows: number): bigint | undefined {
+  #leaderOf(id: number, { role, term }: NodeStatus, rows: number): bigint | undefined {
     if (role === "leader") return BigInt(id);
     for (const row of this.#received(id, term, ["heartbeat", "append"], rows)) {
       return BigInt(/^\d+/.exec(this.trace.text(row))![0]);
@@ -283,7 +285,7 @@ export class Playback implements Timeline {
     return undefined;
   }
 
-  /** The rows of messages of a term that have arrived at a node in this life, the newest first. */
+  /** The rows of messages of a term that have arrived at a node since its last crash, the newest first. */
   *#received(id: number, term: number, kinds: readonly MessageKind[], rows: number): Generator<number> {
     const { trace } = this;
     for (let row = rows - 1; row >= Math.max(0, rows - MAX_ROWS); row -= 1) {
@@ -300,14 +302,14 @@ function outlineOf(node: NodeState): NodeSummary {
 }
 
 /** A moment with everything that recordings do not contain. */
-function emptyMoment(): Shown {
+function emptyMoment(): VisibleMoment {
   const { world, ...empty } = startMoment();
   world.free();
   return empty;
 }
 
-/** The actions of a node that has nothing to do: what waits is not in a recording. */
-function idle(): NodeState["actions"] {
+/** The actions of a node that has nothing to do: a recording has no pending actions. */
+function noActions(): NodeState["actions"] {
   const world = new ScriptWorld();
   world.step("start 1");
   const { actions } = world.servers[0]!.node!;
@@ -319,10 +321,10 @@ function idle(): NodeState["actions"] {
  * Guesses the role of a node without known state from its messages: only leaders send entries, and only candidates ask
  * for votes.
  */
-function guess({ did, text }: Event): NodeBrief | undefined {
+function inferStatus({ did, text }: Event): NodeStatus | undefined {
   if (did !== "send") return undefined;
   const [, term, name, commit = 0] = /^\d+ t(\d+) #\d+ (\w+)(?: commit (\d+))?/.exec(text) ?? [];
-  const roles: Partial<Record<string, NodeBrief["role"]>> = {
+  const roles: Partial<Record<string, NodeStatus["role"]>> = {
     AppendEntriesCall: "leader",
     RequestVoteCall: "candidate",
     TransferVoteCall: "candidate",

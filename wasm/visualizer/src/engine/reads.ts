@@ -16,7 +16,7 @@ export function followReads(moment: Moment, { line, played }: Step): void {
       node: started.node,
       token: started.usesReadIndex ? played.details.find((event) => event.type === "answered")?.text : undefined,
       status: "waiting",
-      requiredIndex: moment.decided.at(-1)?.index ?? 0,
+      requiredIndex: moment.committed.at(-1)?.index ?? 0,
       value: undefined,
       since: moment.now,
     };

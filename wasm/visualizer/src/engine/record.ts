@@ -1,22 +1,23 @@
 import { type Action, LogPosition, formatAction, formatPosition } from "raftbare/simulator";
 import { commandsText, spanOfAction } from "./commands.js";
-import type { Done, Moment, NodeEvent, Request } from "./moment.js";
+import type { ExecutedAction, Moment, NodeEvent, Request } from "./moment.js";
 import { newest, addNote } from "./notes.js";
 import { isAlone, isWitnessed } from "./witness.js";
 
 /** How many records of each kind are kept. Older records are reached by seeking. */
-const MAX_DONE = 24;
+const MAX_ACTIONS = 24;
 const MAX_REQUESTS = 40;
 const MAX_EVENTS = 12;
 
 /** Records actions that were executed or skipped. */
 export function recordActions(moment: Moment, id: number, actions: readonly Action[], isSkipped: boolean): void {
   for (const action of actions) {
-    moment.counts.done += 1;
+    moment.counts.executed += 1;
     const { now: at, lines: line } = moment;
-    const [text, span] = [formatAction(action), spanOfAction(action)];
-    const done: Done = { number: moment.counts.done, at, line, text, span, isSkipped };
-    moment.done.set(id, newest(moment.done.get(id) ?? [], done, MAX_DONE));
+    const text = formatAction(action);
+    const span = spanOfAction(action);
+    const executed: ExecutedAction = { number: moment.counts.executed, at, line, text, span, isSkipped };
+    moment.executed.set(id, newest(moment.executed.get(id) ?? [], executed, MAX_ACTIONS));
   }
 }
 
@@ -50,12 +51,9 @@ export function recordRequest(moment: Moment, line: string, node: number, ends: 
 function refused(moment: Moment, node: number, verb: string): void {
   const state = moment.outline.get(node);
   const leader = state?.leaderId;
-  const why =
-    state?.role === "leader"
-      ? `${verb === "config" ? "another change" : "a leadership transfer"} is in progress`
-      : leader === undefined
-        ? "it is not the leader, and knows of none"
-        : `the leader is ${leader}`;
+  const busy = `${verb === "config" ? "another change" : "a leadership transfer"} is in progress`;
+  const redirect = leader === undefined ? "it is not the leader, and knows of none" : `the leader is ${leader}`;
+  const why = state?.role === "leader" ? busy : redirect;
   addNote(moment, "client", [node], `${node} rejects the ${verb === "config" ? "change" : "command"}: ${why}.`);
 }
 
@@ -69,7 +67,8 @@ function positions([first, last = first]: readonly LogPosition[]): (Request["pos
 /** Updates the status of the requests whose node has changed. */
 export function refreshRequests(moment: Moment, before: Moment["outline"]): void {
   const hasMoved = (id: number): boolean => {
-    const [then, now] = [before.get(id), moment.outline.get(id)];
+    const then = before.get(id);
+    const now = moment.outline.get(id);
     return then?.commitIndex !== now?.commitIndex || then?.currentTerm !== now?.currentTerm;
   };
   if (!moment.requests.some(({ node, position }) => position !== undefined && hasMoved(node))) return;
@@ -102,13 +101,17 @@ function recordStatus(
   kind: Request["kind"],
   requests: readonly Request[],
 ): void {
-  const [first, last] = [requests[0], requests.at(-1)];
+  const first = requests[0];
+  const last = requests.at(-1);
   if (first === undefined || last === undefined) return;
-  const place = ({ position }: Request): string => formatPosition(position!);
+  const positionOf = ({ position }: Request): string => formatPosition(position!);
   const isOne = first === last;
   const what = kind === "config" ? "The change" : isOne ? "The command" : `${requests.length} commands,`;
-  const where = isOne ? `at ${place(first)} is` : `${place(first)} to ${place(last)}, are`;
-  const named = commandsText({ first: place(first), last: place(last), count: requests.length }, moment.commands);
+  const where = isOne ? `at ${positionOf(first)} is` : `${positionOf(first)} to ${positionOf(last)}, are`;
+  const named = commandsText(
+    { first: positionOf(first), last: positionOf(last), count: requests.length },
+    moment.commands,
+  );
   const subject = named === undefined ? `${what} ${where}` : `${named} ${isOne ? "is" : "are"}`;
   const [it, its] = isOne ? ["it", "its"] : ["them", "their"];
   const { term, index } = last.position!;

@@ -1,14 +1,14 @@
 import { type Recorded, parseLog, parsePayload } from "raftbare/simulator";
 import { linesOf, withSpaces } from "./text.js";
 
-export type Did = Recorded["did"];
+export type EventKind = Recorded["did"];
 
 /** An event of a node: a line of a recording. */
 export interface Event {
   /** Microseconds since the start of the recording. */
   readonly at: number;
   readonly node: number;
-  readonly did: Did;
+  readonly did: EventKind;
   /** The receiver of a message, if that is not `node`. */
   readonly to: number | undefined;
   /** The message in the notation, or the text of another event. */
@@ -40,9 +40,9 @@ export const MAX_EVENTS = 300_000;
 export const MAX_NODES = 64;
 
 /** No recording is longer than this, eleven days. A higher time is in microseconds since 1970. */
-const CALENDAR = 1e12;
+const MIN_UNIX_TIME_US = 1e12;
 
-const DEEDS: readonly string[] = [
+const EVENT_KINDS: readonly string[] = [
   "start",
   "crash",
   "timeout",
@@ -51,19 +51,19 @@ const DEEDS: readonly string[] = [
   "receive",
   "drop",
   "note",
-] satisfies Did[];
+] satisfies EventKind[];
 
 /** The start of the next object on the same line, where two files were joined without a line end. Never in a string. */
-const JOINT = /(?<=\})\s*(?=\{\s*"\w)/;
+const OBJECT_BOUNDARY = /(?<=\})\s*(?=\{\s*"\w)/;
 
 /** Whether an event is of a message. */
-export function isOfMessage(did: Did): boolean {
+export function isMessageEvent(did: EventKind): boolean {
   return did === "send" || did === "receive" || did === "drop";
 }
 
 export function formatEvent({ at, node, did, to, text, now, witness, alone }: Event): string {
-  const said = text === "" ? undefined : text;
-  const parts = isOfMessage(did) ? { message: said } : { text: said };
+  const content = text === "" ? undefined : text;
+  const parts = isMessageEvent(did) ? { message: content } : { text: content };
   return JSON.stringify({ at, node, did, to, ...parts, now, witness, alone });
 }
 
@@ -111,19 +111,19 @@ export function parseRecording(text: string): Event[] {
     throw new SyntaxError(`events of more than ${MAX_NODES} nodes: leave some out`);
   }
   // The events of several nodes can be concatenated. The sort is stable, so simultaneous events keep their order.
-  return sinceBegin(events.sort((one, other) => one.at - other.at));
+  return relativeToStart(events.sort((one, other) => one.at - other.at));
 }
 
 /** The objects of a line. A spreadsheet saves a line as a cell: in quotes, with those in it doubled. */
 function objectsOf(line: string): string[] {
   const text = /^"\{.*\}"$/.test(line) ? line.slice(1, -1).replaceAll('""', '"') : line;
-  return text.split(JOINT);
+  return text.split(OBJECT_BOUNDARY);
 }
 
 /** Converts Unix times to times since the start of the recording. */
-function sinceBegin(events: readonly Event[]): Event[] {
+function relativeToStart(events: readonly Event[]): Event[] {
   const first = events[0]?.at ?? 0;
-  const begin = first >= CALENDAR ? first : 0;
+  const begin = first >= MIN_UNIX_TIME_US ? first : 0;
   return events.map((event) => ({ ...event, at: event.at - begin }));
 }
 
@@ -146,24 +146,32 @@ export function readEvent(line: string, known: Set<string>): Event {
   const alone = fields.alone !== undefined && { alone: integer(fields, "alone") };
   const more = { durable, ...(fields.witness === true && { witness: true as const, ...alone }) };
   if (typeof fields.did !== "string") throw new SyntaxError('"did" must be a text, such as "send"');
-  if (!DEEDS.includes(fields.did)) {
-    const text = [fields.did, said(fields)].filter((part) => part !== "").join(": ");
+  if (!EVENT_KINDS.includes(fields.did)) {
+    const text = [fields.did, textField(fields)].filter((part) => part !== "").join(": ");
     return { at, node, did: "note", to: undefined, text, now: now(fields, node), ...more };
   }
-  const did = fields.did as Did;
+  const did = fields.did as EventKind;
   if (did === "send" && to === undefined) throw new SyntaxError('"send" needs "to": the node that it is for');
-  const text = isOfMessage(did) ? message(fields, known) : said(fields);
-  return { at, node, did, to: isOfMessage(did) && to !== node ? to : undefined, text, now: now(fields, node), ...more };
+  const text = isMessageEvent(did) ? message(fields, known) : textField(fields);
+  return {
+    at,
+    node,
+    did,
+    to: isMessageEvent(did) && to !== node ? to : undefined,
+    text,
+    now: now(fields, node),
+    ...more,
+  };
 }
 
 function integer(fields: Record<string, unknown>, name: string): number {
   const value = fields[name];
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  const unit = { at: "microseconds", durable: "the index of an entry" }[name] ?? "the number of a node";
+  const unit = { at: "microseconds", durable: "the index of an entry" }[name] ?? "a node ID";
   throw new SyntaxError(`"${name}" must be a whole number from 0: ${unit}`);
 }
 
-function said({ text }: Record<string, unknown>): string {
+function textField({ text }: Record<string, unknown>): string {
   return typeof text === "string" ? text : "";
 }
 
@@ -206,7 +214,7 @@ export function withStates<S>(
   changed: ReadonlyMap<number, S>,
 ): {
   readonly node: number;
-  readonly did: Did;
+  readonly did: EventKind;
   readonly to: number | undefined;
   readonly text: string;
   readonly state: S | undefined;

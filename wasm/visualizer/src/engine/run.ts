@@ -1,14 +1,14 @@
 import { Cluster, type ServerState } from "raftbare/simulator";
-import { type Outgoing, knownOutgoing, nextCommands, propose, tripTime } from "./client.js";
-import { type Moment, type Story, momentOf } from "./moment.js";
+import { type Outgoing, knownOutgoing, nextCommands, propose, clientLatency } from "./client.js";
+import { type Moment, type Annotations, momentOf } from "./moment.js";
 import { isEvent } from "./steps.js";
-import { observe } from "./story.js";
+import { observe } from "./observer.js";
 import type { Timeline } from "./timeline.js";
 import { Trace } from "./trace.js";
 
-/** A simulated cluster, its story, and the trace of its nodes. */
+/** A simulated cluster, its annotations, and the trace of its nodes. */
 export class Run implements Timeline {
-  readonly cluster: Cluster<Story>;
+  readonly cluster: Cluster<Annotations>;
   readonly trace: Trace;
   /** Commands that the client has sent, and that have not yet become lines. */
   #sent: readonly Outgoing[] = [];
@@ -45,7 +45,7 @@ export class Run implements Timeline {
   }
 
   get outgoing(): readonly Outgoing[] {
-    const sentUntil = this.cluster.time + tripTime(this.cluster.state);
+    const sentUntil = this.cluster.time + clientLatency(this.cluster.state);
     return [...knownOutgoing(this.cluster), ...this.#sent.filter(({ arrivesAt }) => arrivesAt <= sentUntil)];
   }
 
@@ -87,7 +87,7 @@ export class Run implements Timeline {
 
   /** Lets the client send a command, which takes its time to arrive. */
   send(to: number, command: string): void {
-    this.#sent = [...this.#sent, { to, command, arrivesAt: this.cluster.time + tripTime(this.cluster.state) }];
+    this.#sent = [...this.#sent, { to, command, arrivesAt: this.cluster.time + clientLatency(this.cluster.state) }];
   }
 
   /** Runs up to the arrival of the client's next command, if that is due until a time. Returns whether it is. */

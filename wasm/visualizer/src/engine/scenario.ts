@@ -1,6 +1,6 @@
 import { Cluster } from "raftbare/simulator";
 import { Run } from "./run.js";
-import { observe } from "./story.js";
+import { observe } from "./observer.js";
 import { linesOf, withSpaces } from "./text.js";
 import { Trace } from "./trace.js";
 

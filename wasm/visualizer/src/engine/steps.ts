@@ -7,13 +7,13 @@ export function isEvent(line: string): boolean {
 
 /** Plays up to the next event, and the actions that are due at once. Returns whether anything happened. */
 export function stepEvent(run: Timeline): boolean {
-  let has = false;
+  let hasStepped = false;
   while (run.step()) {
-    has = true;
+    hasStepped = true;
     if (run.isEvent(run.moment.lines - 1)) break;
   }
-  while (has && run.nextAt === run.moment.now && isActionNext(run)) run.step();
-  return has;
+  while (hasStepped && run.nextAt === run.moment.now && isActionNext(run)) run.step();
+  return hasStepped;
 }
 
 function isActionNext(run: Timeline): boolean {

@@ -4,12 +4,12 @@ import type { Moment } from "./moment.js";
 import type { Trace } from "./trace.js";
 
 /** The part of a moment that the page shows. */
-export type Shown = Omit<Moment, "world">;
+export type VisibleMoment = Omit<Moment, "world">;
 
 /** A simulated run or a recording, which the page shows moment by moment. */
 export interface Timeline {
   /** The shown moment. */
-  readonly moment: Shown;
+  readonly moment: VisibleMoment;
   readonly servers: readonly ServerState[];
   /** The commands that are on their way from the client. */
   readonly outgoing: readonly Outgoing[];

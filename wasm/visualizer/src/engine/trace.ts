@@ -1,8 +1,8 @@
 import { GrowableColumn, Texts } from "./columns.js";
-import { type Did, type NodeText, isOfMessage } from "./recording.js";
+import { type EventKind, type NodeText, isMessageEvent } from "./recording.js";
 
 /** The kind of a row: an event, or the state of a node from there on. */
-export type RowKind = Did | "state";
+export type RowKind = EventKind | "state";
 const ROW_KINDS = ["start", "crash", "timeout", "propose", "send", "receive", "drop", "note", "state"] as const;
 
 export type MessageKind = "vote-call" | "vote-reply" | "heartbeat" | "append" | "reply" | "snapshot";
@@ -11,19 +11,19 @@ const MESSAGE_KINDS = ["vote-call", "vote-reply", "heartbeat", "append", "reply"
 const ROLES = ["follower", "candidate", "leader"] as const;
 
 /** The role, the term and the commit index of a node. */
-export type NodeBrief = Pick<NodeText, "role" | "term" | "commit">;
+export type NodeStatus = Pick<NodeText, "role" | "term" | "commit">;
 
 /** An event to add to a trace. `now` is the complete state of the node, if it is known. */
 export interface TraceEvent {
   readonly at: number;
   readonly node: number;
-  readonly did: Did;
+  readonly did: EventKind;
   readonly to: number | undefined;
   readonly text: string;
-  readonly state: (NodeBrief & { readonly now?: string }) | undefined;
+  readonly state: (NodeStatus & { readonly now?: string }) | undefined;
 }
 
-const NOBODY = 0xffff;
+const NO_NODE = 0xffff;
 /** How many recent messages are remembered to detect duplicates. */
 const MAX_RECENT = 4_096;
 /** The number of rows in a block; see `#ends`. */
@@ -60,11 +60,11 @@ export class Trace {
   /** For each block of rows, when its last message arrived or was lost. */
   #ends = new GrowableColumn(new Float64Array(16));
   /** Sends whose end is not known, by receiver and text. */
-  #open = new Map<string, number[]>();
+  #inFlight = new Map<string, number[]>();
   #recent = new Map<string, number>();
   /** A histogram of message latencies, with a bucket for each power of the square root of 2. */
   #durations = new Uint32Array(128);
-  #usual: number | undefined;
+  #medianLatency: number | undefined;
 
   /** How many rows there are. */
   get length(): number {
@@ -77,7 +77,7 @@ export class Trace {
 
   add(event: TraceEvent, line: number): void {
     const row = this.#push(event.at, line, event.did, event.node, event.to, event.text);
-    if (isOfMessage(event.did)) this.#pairUp(row, event);
+    if (isMessageEvent(event.did)) this.#pairUp(row, event);
     if (event.did === "crash") this.#crashes[this.#slot(event.node)]!.push(row);
     // A node that has crashed is in no state.
     if (event.state !== undefined && event.did !== "crash") this.#addState(event, event.state, line);
@@ -102,7 +102,7 @@ export class Trace {
   /** Returns the receiver of a row's message. */
   to(row: number): number | undefined {
     const to = this.#to.get(row);
-    return to === NOBODY ? undefined : this.#ids[to];
+    return to === NO_NODE ? undefined : this.#ids[to];
   }
 
   text(row: number): string {
@@ -128,7 +128,7 @@ export class Trace {
     return this.#isCopy.get(row) === 1;
   }
 
-  state(row: number): NodeBrief {
+  state(row: number): NodeStatus {
     return { role: ROLES[this.#detail.get(row)]!, term: this.#term.get(row), commit: this.#commit.get(row) };
   }
 
@@ -174,10 +174,10 @@ export class Trace {
   ): { readonly early: readonly number[]; readonly first: number; readonly end: number } {
     const first = this.countUntil(from - 1);
     const early: number[] = [];
-    const usual = this.usual;
+    const medianLatency = this.medianLatency;
     for (let block = 0; block * BLOCK < first; block += 1) {
       const last = Math.min(first, (block + 1) * BLOCK);
-      if (this.#ends.get(block) < from && this.#at.get(last - 1) + usual < from) continue;
+      if (this.#ends.get(block) < from && this.#at.get(last - 1) + medianLatency < from) continue;
       for (let row = block * BLOCK; row < last; row += 1) {
         if (this.kind(row) === "send" && this.endOf(row) >= from) early.push(row);
       }
@@ -188,20 +188,20 @@ export class Trace {
   /** Returns when a message arrived or was lost or, if that is unknown, an estimate from the median latency. */
   endOf(send: number): number {
     const pair = this.pair(send);
-    return pair === undefined ? this.at(send) + this.usual : this.at(pair);
+    return pair === undefined ? this.at(send) + this.medianLatency : this.at(pair);
   }
 
   /** The approximate median latency, or 20 ms while no message has arrived. */
-  get usual(): number {
-    this.#usual ??= this.#median();
-    return this.#usual;
+  get medianLatency(): number {
+    this.#medianLatency ??= this.#median();
+    return this.#medianLatency;
   }
 
   #median(): number {
     const all = this.#durations.reduce((sum, count) => sum + count, 0);
     let count = 0;
-    for (const [power, of] of this.#durations.entries()) {
-      count += of;
+    for (const [power, inBucket] of this.#durations.entries()) {
+      count += inBucket;
       if (count * 2 > all) return Math.round(2 ** (power / 2));
     }
     return 20_000;
@@ -240,18 +240,18 @@ export class Trace {
     fork.#states = this.#states.map((states) => states.fork(states.countUntil(rows - 1)));
     fork.#crashes = this.#crashes.map((crashes) => crashes.fork(crashes.countUntil(rows - 1)));
     fork.#ends = this.#ends.fork(this.#ends.length);
-    for (let row = 0; row < rows; row += 1) fork.#remember(row, rows);
+    for (let row = 0; row < rows; row += 1) fork.#reindex(row, rows);
     return fork;
   }
 
   /** Updates the values that follow from the columns. */
-  #remember(row: number, rows: number): void {
+  #reindex(row: number, rows: number): void {
     const kind = this.kind(row);
     const pair = this.#pair.get(row);
     if (kind === "send") {
       if (pair >= rows) this.#pair.set(row, -1);
       const key = keyOf(this.to(row)!, this.text(row));
-      if (pair < 0 || pair >= rows) this.#openUp(key, row);
+      if (pair < 0 || pair >= rows) this.#addInFlight(key, row);
       this.#recordRecent(key, row);
     } else if (kind === "receive" && pair >= 0 && !this.isCopy(row)) {
       this.#recordDuration(pair, row);
@@ -264,7 +264,7 @@ export class Trace {
     this.#line.push(line);
     this.#kind.push(ROW_KINDS.indexOf(kind));
     this.#node.push(this.#slot(node));
-    this.#to.push(to === undefined ? NOBODY : this.#slot(to));
+    this.#to.push(to === undefined ? NO_NODE : this.#slot(to));
     this.#detail.push(0);
     this.#term.push(0);
     this.#commit.push(0);
@@ -285,7 +285,7 @@ export class Trace {
 
   #addState(
     { at, node }: TraceEvent,
-    { role, term, commit, now = "" }: NodeBrief & { readonly now?: string },
+    { role, term, commit, now = "" }: NodeStatus & { readonly now?: string },
     line: number,
   ): void {
     const row = this.#push(at, line, "state", node, undefined, now);
@@ -303,11 +303,11 @@ export class Trace {
     const before = this.#recent.get(key);
     if (did === "send") {
       if (before !== undefined) this.#isCopy.set(row, 1);
-      this.#openUp(key, row);
+      this.#addInFlight(key, row);
       this.#recordRecent(key, row);
       return;
     }
-    const send = this.#close(key);
+    const send = this.#takeInFlight(key);
     if (send !== undefined) {
       this.#pair.set(send, row);
       this.#pair.set(row, send);
@@ -321,16 +321,16 @@ export class Trace {
     }
   }
 
-  #openUp(key: string, row: number): void {
-    const rows = this.#open.get(key);
-    if (rows === undefined) this.#open.set(key, [row]);
+  #addInFlight(key: string, row: number): void {
+    const rows = this.#inFlight.get(key);
+    if (rows === undefined) this.#inFlight.set(key, [row]);
     else rows.push(row);
   }
 
-  #close(key: string): number | undefined {
-    const rows = this.#open.get(key);
+  #takeInFlight(key: string): number | undefined {
+    const rows = this.#inFlight.get(key);
     const row = rows?.shift();
-    if (rows?.length === 0) this.#open.delete(key);
+    if (rows?.length === 0) this.#inFlight.delete(key);
     return row;
   }
 
@@ -344,7 +344,7 @@ export class Trace {
     const duration = this.at(end) - this.at(send);
     const power = duration < 1 ? 0 : Math.round(2 * Math.log2(duration));
     this.#durations[power] = this.#durations[power]! + 1;
-    this.#usual = undefined;
+    this.#medianLatency = undefined;
   }
 }
 

@@ -2,7 +2,7 @@ import commit from "core:node/leader.rs/commit_index_of";
 import propose from "core:node/leader.rs/propose";
 import { answer, cluster, crash, delay, send, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, allHave, has, isReplicated, isSending, reach } from "./when.js";
+import { allAre, allHave, has, isReplicated, isSending, reach } from "./conditions.js";
 
 export const agreement: Lesson = {
   name: "agreement",

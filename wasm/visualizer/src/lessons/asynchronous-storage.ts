@@ -6,7 +6,7 @@ import take from "core:unstored_writes.rs/take_acknowledgement";
 import type { Moment } from "../engine/moment.js";
 import { answer, cluster, crash, freezeDisk, options, restart, send, settings, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, has, node } from "./when.js";
+import { allAre, has, node } from "./conditions.js";
 
 /** The disk of a node has reported the log up to this index. */
 function hasStored(id: number, index: number): (moment: Moment) => boolean {

@@ -1,12 +1,12 @@
-// The acts that lessons are made of. Times are in simulated milliseconds.
+// The scripted actions that lessons are made of. Times are in simulated milliseconds.
 
 import { ClusterConfig, type ClusterOptions, type Flight, type NodeOptions, type Settings } from "raftbare/simulator";
-import { newCluster } from "../engine/acts.js";
-import { tripTime } from "../engine/client.js";
+import { newCluster } from "../engine/new-cluster.js";
+import { clientLatency } from "../engine/client.js";
 import type { Moment } from "../engine/moment.js";
 import type { Run } from "../engine/run.js";
 
-/** One act of a lesson. */
+/** One scripted action of a lesson. */
 export type Cue = (run: Run) => void;
 
 /** The disk of a node. Its log is the term of each entry, as the figures of the paper show it. */
@@ -61,9 +61,9 @@ export function wait(ms: number): Cue {
 export function until(...conditions: readonly ((moment: Moment) => boolean)[]): Cue {
   return (run) => {
     const end = run.moment.now + MAX_US;
-    for (const isSo of conditions) {
-      while (!isSo(run.moment)) {
-        if (run.moment.now > end || !run.step()) throw new Error(`a lesson waits in vain: ${isSo}`);
+    for (const condition of conditions) {
+      while (!condition(run.moment)) {
+        if (run.moment.now > end || !run.step()) throw new Error(`a lesson waits in vain: ${condition}`);
       }
       run.runTo(run.moment.now); // the actions that follow at once
     }
@@ -71,7 +71,7 @@ export function until(...conditions: readonly ((moment: Moment) => boolean)[]): 
 }
 
 /** Waits for as long as an answer takes to the client. */
-export const answer: Cue = (run) => run.runTo(run.moment.now + tripTime(run.moment));
+export const answer: Cue = (run) => run.runTo(run.moment.now + clientLatency(run.moment));
 
 /** The client sends a command, or this number of its next ones. Waits until they have arrived. */
 export function send(to: number, what: `x = ${number}` | number): Cue {

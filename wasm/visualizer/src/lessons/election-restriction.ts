@@ -4,7 +4,7 @@ import commit from "core:node/leader.rs/commit_index_of";
 import type { Moment } from "../engine/moment.js";
 import { answer, crash, flaw, fromDisks, named, restart, send, settings, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, has, lastTerms, node } from "./when.js";
+import { allAre, has, lastTerms, node } from "./conditions.js";
 
 const COUNTS = [{ entry: "x = 8" }, { votesFor: 5 }];
 

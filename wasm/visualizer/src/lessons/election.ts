@@ -6,7 +6,7 @@ import vote from "core:node/follower.rs/handle_request_vote_call";
 import heedTerm from "core:node/term.rs/heeds_term";
 import { cluster, crash, restart, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { follows, has } from "./when.js";
+import { follows, has } from "./conditions.js";
 
 export const election: Lesson = {
   name: "election",

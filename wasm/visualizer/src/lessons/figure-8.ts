@@ -23,7 +23,7 @@ import {
   wait,
 } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allHave, commits, has, lastTerms, node } from "./when.js";
+import { allHave, commits, has, lastTerms, node } from "./conditions.js";
 
 /** The calls with entries that are on their way from node 1 to another. */
 function calls(moment: Moment, id: number) {

@@ -6,7 +6,8 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   client: "A program that uses the cluster: it gives commands to the leader, and waits for the answer.",
   cluster: "The nodes that work together. To others they look like one computer that never fails.",
   command: "Something that a client wants done, such as “set x to 5”. Raft does not look inside.",
-  commit: "A leader commits an entry of its own term once a majority has stored it, and with it all earlier entries: they are never lost. For an entry of an older term, a majority alone is not enough.",
+  commit:
+    "A leader commits an entry of its own term once a majority has stored it, and with it all earlier entries: they are never lost. For an entry of an older term, a majority alone is not enough.",
   configuration: "The list of nodes that belong to the cluster. It is an entry of the log, too.",
   disk: "It keeps the data that a node must not forget: its term, its vote and its log. This data survives a crash.",
   entry: "One place in the log: a command, the start of a term, or a new configuration.",
@@ -31,5 +32,6 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   term: "A time with at most one leader. Terms have numbers; a higher one is later, and always wins.",
   timer: "How long a node waits to hear from a leader. Its length is chosen by chance each time.",
   vote: "A node's consent to a leader. It has one vote in each term, and stores it before it says so.",
-  witness: "A node that votes, but has no log and never leads; the Raft paper has none. It stores its term, its vote and one position.",
+  witness:
+    "A node that votes, but has no log and never leads; the Raft paper has none. It stores its term, its vote and one position.",
 };

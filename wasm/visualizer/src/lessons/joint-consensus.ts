@@ -5,11 +5,11 @@ import propose from "core:node/leader.rs/propose";
 import type { Moment } from "../engine/moment.js";
 import { changeVoters, cluster, crash, send, start, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allHave, has, node, reach, who } from "./when.js";
+import { allHave, has, node, reach, nodesWithRole } from "./conditions.js";
 
 /** The voters as the leader sees them; empty without a leader, and while the change is under way. */
 function voters(moment: Moment): string {
-  const leader = who(moment, "leader").map((id) => node(moment, id)!)[0];
+  const leader = nodesWithRole(moment, "leader").map((id) => node(moment, id)!)[0];
   const config = leader?.log.latestConfig;
   if (leader === undefined || config === undefined || config.isJointConsensus) return "";
   return leader.commitIndex < leader.log.lastPosition.index ? "" : [...config.voters].join();

@@ -6,7 +6,7 @@ import repair from "core:node/leader.rs/repair_follower";
 import type { Moment } from "../engine/moment.js";
 import { crash, fromDisks, settings, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { has, isNoted, node } from "./when.js";
+import { has, isNoted, node } from "./conditions.js";
 
 const FIGURE_7 = [
   [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
@@ -19,7 +19,7 @@ const FIGURE_7 = [
 ];
 
 /** These nodes have the log of node 1, which leads. */
-function areLike1(...ids: number[]): (moment: Moment) => boolean {
+function matchLeader(...ids: number[]): (moment: Moment) => boolean {
   return (moment) => {
     const last = node(moment, 1)?.log.lastPosition;
     return ids.every((id) => {
@@ -74,7 +74,7 @@ export const logRepair: Lesson = {
     {
       says: "The next index goes back to where the logs agree, and the leader sends the rest.",
       more: "The green bar ends at the match index, up to which the leader knows that a log agrees. Logs that agree at one index agree at all earlier ones.",
-      plot: [until(areLike1(2, 3))],
+      plot: [until(matchLeader(2, 3))],
       nodes: [2, 3],
       speed: 0.01,
       code: { excerpt: repair, lines: ["Repair::Entries", "Repair::Probe"] },
@@ -82,7 +82,7 @@ export const logRepair: Lesson = {
     {
       says: "Nodes 4, 5 and 6 have replaced the entries that the leader does not have.",
       more: "Those entries were never [[committed|commit]]. Unlike in the paper, a follower stores its leader as its vote, so nodes 4 and 5 now have “vote 1”.",
-      plot: [until(areLike1(2, 3, 4, 5, 6))],
+      plot: [until(matchLeader(2, 3, 4, 5, 6))],
       nodes: [4, 5, 6],
       speed: 0.01,
       code: { excerpt: takeOver, lines: ["log.overwrite"] },
@@ -99,7 +99,7 @@ export const logRepair: Lesson = {
     nodes: [7],
     code: { excerpt: tryPosition, lines: ["last_position_within", "at_least_committed"] },
     speed: 0.01,
-    isDone: areLike1(7),
+    isDone: matchLeader(7),
     done: "Node 7 has the leader's log, and nobody had to compare whole logs.",
   },
 };

@@ -4,7 +4,7 @@ import countVotes from "core:node/candidate.rs/count_votes";
 import heedTerm from "core:node/term.rs/heeds_term";
 import { answer, cluster, mend, send, split, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allHave, follows, has, isNoted, who } from "./when.js";
+import { allHave, follows, has, isNoted, nodesWithRole } from "./conditions.js";
 
 export const partition: Lesson = {
   name: "partition",
@@ -66,7 +66,7 @@ export const partition: Lesson = {
     speed: 0.05,
     plot: [wait(60)],
     code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
-    isDone: (moment) => who(moment, "leader").length > 1,
+    isDone: (moment) => nodesWithRole(moment, "leader").length > 1,
     done: "Only one of them has a majority. “Mend all” makes the other step down.",
   },
 };

@@ -3,7 +3,7 @@ import readStatus from "core:node/read.rs/read_status";
 import type { Moment } from "../engine/moment.js";
 import { answer, cluster, mend, read, readLocally, send, split, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, allHave, has } from "./when.js";
+import { allAre, allHave, has } from "./conditions.js";
 
 function hasNoWaitingRead({ reads }: Moment): boolean {
   return reads.every(({ status }) => status !== "waiting");

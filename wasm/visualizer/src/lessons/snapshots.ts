@@ -4,7 +4,7 @@ import repair from "core:node/leader.rs/repair_follower";
 import type { Moment } from "../engine/moment.js";
 import { cluster, crash, restart, send, takeSnapshot, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allHave, has, node } from "./when.js";
+import { allHave, has, node } from "./conditions.js";
 
 function snapshotOf(moment: Moment, id: number): bigint {
   return node(moment, id)?.log.snapshotPosition.index ?? 0n;

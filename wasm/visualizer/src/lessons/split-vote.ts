@@ -3,7 +3,7 @@ import timeout from "core:node/inputs.rs/handle_election_timeout";
 import vote from "core:node/follower.rs/handle_request_vote_call";
 import { cluster, crash, delay, loseAll, restart, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { has, isNoted, who } from "./when.js";
+import { has, isNoted, nodesWithRole } from "./conditions.js";
 
 export const splitVote: Lesson = {
   name: "split-vote",
@@ -65,7 +65,7 @@ export const splitVote: Lesson = {
     plot: [restart(5), wait(60)],
     code: { excerpt: timeout, lines: ["self.start_election("] },
     isDone: (moment) => {
-      const terms = who(moment, "candidate").map((id) => moment.outline.get(id)!.currentTerm);
+      const terms = nodesWithRole(moment, "candidate").map((id) => moment.outline.get(id)!.currentTerm);
       return new Set(terms).size < terms.length;
     },
     done: "Two candidates share a term. Press Play to see whether one wins.",

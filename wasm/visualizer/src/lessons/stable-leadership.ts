@@ -5,7 +5,7 @@ import disruptive from "core:node/term.rs/is_disruptive";
 import heedTerm from "core:node/term.rs/heeds_term";
 import { cluster, mend, options, split, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { has, isNoted } from "./when.js";
+import { has, isNoted } from "./conditions.js";
 
 export const stableLeadership: Lesson = {
   name: "stable-leadership",

@@ -2,11 +2,11 @@ import preVote from "core:node/pre_vote.rs/answer_pre_vote";
 import position from "core:witness/leading.rs/position";
 import follow from "core:witness/voter.rs/follow";
 import { LogPosition } from "raftbare/simulator";
-import { WITH_WITNESS } from "../engine/acts.js";
+import { WITH_WITNESS } from "../engine/new-cluster.js";
 import type { Moment } from "../engine/moment.js";
 import { answer, cluster, crash, loseAll, restart, send, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, commits, has, isNoted } from "./when.js";
+import { allAre, commits, has, isNoted } from "./conditions.js";
 
 /** The witness has the position of a committed command of its current term. */
 function standsIn({ outline, requests }: Moment): boolean {

@@ -1,7 +1,7 @@
 import { formatPosition } from "raftbare/simulator";
-import { type Outgoing, READ_LABEL, tripTime } from "../engine/client.js";
+import { type Outgoing, READ_LABEL, clientLatency } from "../engine/client.js";
 import type { Read, Request } from "../engine/moment.js";
-import type { Shown } from "../engine/timeline.js";
+import type { VisibleMoment } from "../engine/timeline.js";
 
 /** A command or read as the client knows it. */
 export interface Call {
@@ -10,8 +10,8 @@ export interface Call {
   readonly outcome: "waiting" | "done" | "stale" | "failed" | "unknown";
 }
 
-/** A command or an answer between the client (share 0) and a node (share 1). */
-export interface Parcel {
+/** A request or response between the client (share 0) and a node (share 1). */
+export interface ClientMessage {
   readonly node: number;
   readonly share: number;
   readonly text: string;
@@ -39,7 +39,7 @@ interface ReceivedCall extends Call {
   readonly result: string;
 }
 
-function ofCommand({ number, node, position, status, since }: Request, { commands }: Shown): ReceivedCall {
+function ofCommand({ number, node, position, status, since }: Request, { commands }: VisibleMoment): ReceivedCall {
   const command = (position && commands.get(formatPosition(position))) ?? "command";
   const outcome = OUTCOMES[status];
   return { number, node, since, command, outcome, response: outcome, result: command };
@@ -50,26 +50,29 @@ function ofRead({ number, node, status, value, since }: Read): ReceivedCall {
   return { number, node, since, command: READ_LABEL, outcome: status, response: value ?? status, result };
 }
 
-/** The newest calls of the client, the newest first, and the parcels on their way. */
-export function clientView(moment: Shown, outgoing: readonly Outgoing[]): { calls: Call[]; travelling: Parcel[] } {
+/** The newest calls of the client, the newest first, and its requests and responses in flight. */
+export function clientView(
+  moment: VisibleMoment,
+  outgoing: readonly Outgoing[],
+): { calls: Call[]; inFlight: ClientMessage[] } {
   const { now, requests, reads, outline } = moment;
-  const trip = Math.max(1, tripTime(moment));
+  const trip = Math.max(1, clientLatency(moment));
   const calls: Call[] = [];
-  const travelling: Parcel[] = [];
+  const inFlight: ClientMessage[] = [];
   const writes = requests.filter(({ kind }) => kind === "command").slice(-SHOWN);
   const received = [...writes.map((request) => ofCommand(request, moment)), ...reads.map(ofRead)];
   received.sort((one, other) => one.number - other.number);
   for (const { node, command, outcome, since, response, result } of received.slice(-SHOWN)) {
     if (outcome !== "waiting" && outcome !== "unknown" && now < since + trip) {
-      travelling.push({ node, share: 1 - (now - since) / trip, text: response, kind: outcome });
+      inFlight.push({ node, share: 1 - (now - since) / trip, text: response, kind: outcome });
       calls.push({ node, command, outcome: "waiting" });
     } else {
       calls.push({ node, command: result, outcome });
     }
   }
   for (const { to: node, command, arrivesAt } of outgoing.filter(({ to }) => outline.has(to))) {
-    travelling.push({ node, share: 1 - (arrivesAt - now) / trip, text: command, kind: "command" });
+    inFlight.push({ node, share: 1 - (arrivesAt - now) / trip, text: command, kind: "command" });
     calls.push({ node, command, outcome: "waiting" });
   }
-  return { calls: calls.slice(-SHOWN).reverse(), travelling };
+  return { calls: calls.slice(-SHOWN).reverse(), inFlight };
 }

@@ -1,7 +1,8 @@
 import type { ServerState } from "raftbare/simulator";
-import type { Shown } from "../engine/timeline.js";
-import { presentLeader } from "./log.js";
-import { type Question, type Subject, acknowledgements, majorities, presentConfig, votes } from "./majorities.js";
+import type { VisibleMoment } from "../engine/timeline.js";
+import { currentLeader } from "./log.js";
+import { type Tally, type Subject, acknowledgements, majorities, votes } from "./majorities.js";
+import { currentConfig } from "./membership.js";
 
 /** The votes for a node, while it stands for election or leads. */
 interface VoteCount {
@@ -18,47 +19,49 @@ interface EntryCount {
 /** What a step of a lesson counts under the stage. */
 export type Count = VoteCount | EntryCount;
 
-/** The questions for these counts, without those whose subject does not exist at this moment. */
+/** The tallies for these counts, without those whose subject does not exist at this moment. */
 export function counted(
   counts: readonly Count[],
   servers: readonly ServerState[],
-  moment: Shown,
+  moment: VisibleMoment,
   isSimplified = false,
-): Question[] {
+): Tally[] {
   return counts.flatMap((count) => {
-    if ("entry" in count) return entryQuestion(count, servers, moment, counts.length > 1) ?? [];
+    if ("entry" in count) return entryTally(count, servers, moment, counts.length > 1) ?? [];
     const candidate = servers.find(({ id }) => Number(id) === count.votesFor);
-    return candidate?.node && candidate.node.role !== "follower" ? votes(candidate, moment.ballots, isSimplified) : [];
+    return candidate?.node && candidate.node.role !== "follower"
+      ? votes(candidate, moment.receivedVotes, isSimplified)
+      : [];
   });
 }
 
 /** A brief text leaves room for a second count on a phone. */
-function entryQuestion(
+function entryTally(
   count: EntryCount,
   servers: readonly ServerState[],
-  moment: Shown,
+  moment: VisibleMoment,
   isBrief: boolean,
-): Question | undefined {
+): Tally | undefined {
   const { entry, knownTo } = count;
   const subject = typeof entry === "string" ? command(entry, servers, moment) : ownEntry(BigInt(entry), servers);
   if (subject === undefined) return undefined;
   if (knownTo === undefined) return copies(subject, servers);
   const leader = servers.find(({ id }) => Number(id) === knownTo);
   if (leader?.node?.role !== "leader" || !leader.node.log.entries.contains(subject.position)) return undefined;
-  const question = acknowledgements(leader, servers, subject);
-  return isBrief ? { ...question, text: `Leader ${knownTo}: ${subject.name} on` } : question;
+  const tally = acknowledgements(leader, servers, subject);
+  return isBrief ? { ...tally, text: `Leader ${knownTo}: ${subject.name} on` } : tally;
 }
 
-function command(name: string, servers: readonly ServerState[], { commands }: Shown): Subject | undefined {
-  const [place] = [...commands].find(([, text]) => text === name) ?? [];
-  const [term, index] = place?.split("/").map(BigInt) ?? [];
-  const config = presentConfig(servers);
+function command(name: string, servers: readonly ServerState[], { commands }: VisibleMoment): Subject | undefined {
+  const [position] = [...commands].find(([, text]) => text === name) ?? [];
+  const [term, index] = position?.split("/").map(BigInt) ?? [];
+  const config = currentConfig(servers);
   if (term === undefined || index === undefined || config === undefined) return undefined;
   return { position: { term, index }, name, config };
 }
 
 function ownEntry(index: bigint, servers: readonly ServerState[]): Subject | undefined {
-  const log = presentLeader(servers)?.node?.log;
+  const log = currentLeader(servers)?.node?.log;
   const entry = log?.entries.getEntry(index);
   if (log === undefined || entry === undefined) return undefined;
   const position = { term: log.entries.getTerm(index)!, index };
@@ -69,7 +72,7 @@ function ownEntry(index: bigint, servers: readonly ServerState[]): Subject | und
   return { position, name: entry.config.isJointConsensus ? "the joint entry" : "the new list", config: entry.config };
 }
 
-function copies({ position, name, config }: Subject, servers: readonly ServerState[]): Question {
+function copies({ position, name, config }: Subject, servers: readonly ServerState[]): Tally {
   const holders = servers.filter(({ disk, isWitness }) => !isWitness && disk.log.entries.contains(position));
   const has = (id: number): boolean => holders.some((holder) => Number(holder.id) === id);
   return { text: `Disks with ${name}`, majorities: majorities(config, has) };

@@ -22,10 +22,11 @@ export function markOf(trace: Trace, row: number): MarkKind | undefined {
   if (trace.witnesses.has(trace.node(row)) && before !== undefined) {
     return trace.text(before) === trace.text(row) ? undefined : "note";
   }
-  const [was, is] = [before === undefined ? undefined : trace.state(before), trace.state(row)];
-  const hasTurned = was?.role !== is.role || was.term !== is.term;
-  if (is.role === "leader" && hasTurned) return "leader";
-  if (is.role === "candidate" && hasTurned) return trace.isPreCandidate(row) ? "pre-vote" : "election";
+  const was = before === undefined ? undefined : trace.state(before);
+  const is = trace.state(row);
+  const hasChanged = was?.role !== is.role || was.term !== is.term;
+  if (is.role === "leader" && hasChanged) return "leader";
+  if (is.role === "candidate" && hasChanged) return trace.isPreCandidate(row) ? "pre-vote" : "election";
   return is.commit > (was?.commit ?? is.commit) ? "commit" : undefined;
 }
 
@@ -75,7 +76,7 @@ function describeState(trace: Trace, row: number): string {
 }
 
 /** What happened to a message, derived from any of its rows. */
-export interface MessageFate {
+export interface Delivery {
   /** The row of its sending, if it is known. */
   readonly send: number | undefined;
   /** The row of its end, if it is known. */
@@ -88,16 +89,16 @@ export interface MessageFate {
 /** A message is late if it takes this many times the median latency. */
 const LATE = 2.5;
 
-export function fateOf(trace: Trace, row: number): MessageFate {
+export function deliveryOf(trace: Trace, row: number): Delivery {
   const isSend = trace.kind(row) === "send";
   const [send, end] = isSend ? [row, trace.pair(row)] : [trace.pair(row), row];
   const isLost = end !== undefined && trace.kind(end) === "drop";
   const duration = send === undefined || end === undefined ? 0 : trace.at(end) - trace.at(send);
-  return { send, end, isLost, isCopy: trace.isCopy(row), isLate: !isLost && duration > LATE * trace.usual };
+  return { send, end, isLost, isCopy: trace.isCopy(row), isLate: !isLost && duration > LATE * trace.medianLatency };
 }
 
 function describeMessage(trace: Trace, row: number, commands: Commands | undefined): string {
-  const { send, end, isLost, isCopy, isLate } = fateOf(trace, row);
+  const { send, end, isLost, isCopy, isLate } = deliveryOf(trace, row);
   const from = send === undefined ? "somebody" : trace.node(send);
   const to = trace.to(send ?? row) ?? trace.node(row);
   const facts = [
@@ -106,8 +107,8 @@ function describeMessage(trace: Trace, row: number, commands: Commands | undefin
   ];
   if (isCopy) facts.push("doubled");
   if (isLate) facts.push("late");
-  const isOfWitness = [from, to].some((id) => trace.witnesses.has(Number(id)));
-  return `${from} to ${to}: ${payloadText(payloadOf(trace.text(row)), isOfWitness, commands)} (${facts.join(", ")})`;
+  const involvesWitness = [from, to].some((id) => trace.witnesses.has(Number(id)));
+  return `${from} to ${to}: ${payloadText(payloadOf(trace.text(row)), involvesWitness, commands)} (${facts.join(", ")})`;
 }
 
 const NOTE_KINDS: Record<MarkKind, Note["kind"]> = {
@@ -122,10 +123,13 @@ const NOTE_KINDS: Record<MarkKind, Note["kind"]> = {
   note: "log",
 };
 
+/** Most rows are heartbeats, which get no note. This bounds the search in a cluster where nothing else happens. */
+const ROWS_PER_NOTE = 20;
+
 /** Texts about the newest rows before a row, for recordings, which contain no explanations. */
-export function notesBefore(trace: Trace, rows: number, most: number): Note[] {
+export function notesBefore(trace: Trace, rows: number, max: number): Note[] {
   const notes: Note[] = [];
-  for (let row = rows - 1; row >= 0 && row > rows - 20 * most && notes.length < most; row -= 1) {
+  for (let row = rows - 1; row >= 0 && row > rows - ROWS_PER_NOTE * max && notes.length < max; row -= 1) {
     const mark = markOf(trace, row);
     const isLost = trace.kind(row) === "drop";
     if (mark === undefined && !isLost) continue;

@@ -16,7 +16,7 @@ import {
 import { type Bar, GUTTER, type Mark, type Path, type Scene, sizeOf } from "./space-time.js";
 import type { MarkKind } from "./describe.js";
 
-/** With this number of messages or more, only the important parts are drawn: no kinds of messages, no labels. */
+/** With more bars, messages and marks than this, only the important parts are drawn: no kinds of messages, no labels. */
 export const CROWDED = 500;
 
 /** The height of the header with the node names. */
@@ -26,14 +26,14 @@ export const HEAD = 26;
 export function draw(scene: Scene, isFocused: (row: number) => boolean): Shape[] {
   const { lanes, flights, bars, marks } = scene;
   const gap = (lanes[1]?.x ?? 0) - (lanes[0]?.x ?? 0);
-  const pens = flights.map((path) => [path, penOf(path, isFocused(path.row))] as const);
+  const pens = flights.map((path) => ({ path, pen: penOf(path, isFocused(path.row)) }));
   const isCrowded = sizeOf(scene) > CROWDED;
   return [
     ...drawGrid(scene),
-    ...pens.flatMap(([path, pen]) => drawPath(path, pen)),
+    ...pens.flatMap(({ path, pen }) => drawPath(path, pen)),
     ...bars.flatMap(drawBar),
-    ...pens.flatMap(([path, pen]) => drawEnd(path, pen.stroke)),
-    ...(isCrowded ? [] : withoutOverprints(pens.flatMap(([path, pen]) => drawMessage(path, gap, pen.stroke)))),
+    ...pens.flatMap(({ path, pen }) => drawEnd(path, pen.stroke)),
+    ...(isCrowded ? [] : withoutOverprints(pens.flatMap(({ path, pen }) => drawMessage(path, gap, pen.stroke)))),
     ...bars.flatMap((bar) => drawLabel(bar, gap)),
     ...marks.flatMap((mark) => drawMark(mark, isFocused(mark.row))),
     ...drawNow(scene),
@@ -75,13 +75,13 @@ export function drawHeads({ lanes }: Scene): Shape[] {
 }
 
 /** A time that is closer to "now" is not written. */
-const NOW_ROOM = 12;
+const NOW_CLEARANCE = 12;
 
 function drawGrid({ width, height, lanes, ticks, now }: Scene): Shape[] {
   const times = ticks.flatMap(({ y, text }) => {
     const across = line(GUTTER - 8, y, width, y, { stroke: "soft", width: 1 });
     const time = label(GUTTER - 12, y + 4, text, "faint", { anchor: "end" });
-    return Math.abs(y - now) < NOW_ROOM ? [across] : [across, time];
+    return Math.abs(y - now) < NOW_CLEARANCE ? [across] : [across, time];
   });
   return [...times, ...lanes.map(({ x }) => line(x, 0, x, height, { stroke: "faint", width: 1, dash: [1, 5] }))];
 }
@@ -97,8 +97,8 @@ function drawNow({ width, height, now }: Scene): Shape[] {
   ];
 }
 
-const HALF = { follower: 4, candidate: 6, leader: 8 } as const;
-const RULED = 6;
+const BAR_HALF_WIDTH = { follower: 4, candidate: 6, leader: 8 } as const;
+const HATCH_SPACING = 6;
 /** A bar that is shorter has no room for its label. */
 const MIN_LABEL = 15;
 /** Lines that are closer have no room for the name of a role between them. */
@@ -106,12 +106,12 @@ const MIN_GAP = 96;
 
 /** Draws a role bar. Candidates are wider than followers and ruled; leaders are widest and have a centre line. */
 function drawBar({ x, from, to, role, term }: Bar): Shape[] {
-  const half = HALF[role];
+  const half = BAR_HALF_WIDTH[role];
   const bar = area(box(x - half, from, x + half, to), colourOf(term), "ink", role === "leader" ? 1.5 : 0.75);
   if (role === "follower") return [bar];
   if (role === "leader") return [bar, line(x, from, x, to, { stroke: "on-term", width: 1.5 })];
-  const count = Math.max(0, Math.floor((to - from) / RULED));
-  const rules = Array.from({ length: count }, (_, at) => from + RULED * (at + 0.5));
+  const count = Math.max(0, Math.floor((to - from) / HATCH_SPACING));
+  const rules = Array.from({ length: count }, (_, at) => from + HATCH_SPACING * (at + 0.5));
   return [bar, ...rules.map((y) => line(x - half, y, x + half, y, { stroke: "on-term", width: 1 }))];
 }
 
@@ -120,7 +120,7 @@ function drawLabel({ x, from, to, role, term }: Bar, gap: number): Shape[] {
   const top = Math.max(0, from);
   if (to - top < MIN_LABEL) return [];
   const text = role === "follower" || gap < MIN_GAP ? `t${term}` : `t${term} ${role}`;
-  return [label(x + HALF[role] + 4, top + 12, text, "ink", { isBold: role === "leader", hasHalo: true })];
+  return [label(x + BAR_HALF_WIDTH[role] + 4, top + 12, text, "ink", { isBold: role === "leader", hasHalo: true })];
 }
 
 function colourOf(term: number): Colour {
@@ -148,12 +148,13 @@ function drawPath(path: Path, pen: Pen): Shape[] {
   const { x1, y1, x2, y2 } = path;
   const [ux, uy] = direction(path);
   return (path.isCopy ? [-2, 2] : [0]).map((aside) => {
-    const [dx, dy] = [-uy * aside, ux * aside];
+    const dx = -uy * aside;
+    const dy = ux * aside;
     return line(x1 + dx, y1 + dy, x2 + dx, y2 + dy, pen);
   });
 }
 
-/** Draws an arrow where a message arrived, a cross where it was lost, or a ring while its fate is unknown. */
+/** Draws an arrow where a message arrived, a cross where it was lost, or a ring while its outcome is unknown. */
 function drawEnd(path: Path, stroke: Colour): Shape[] {
   const { end, x2: x, y2: y, term } = path;
   if (end === "lost") return [5, -5].map((dx) => line(x - dx, y - 5, x + dx, y + 5, { stroke, width: 2.2 }));
@@ -166,7 +167,8 @@ function drawEnd(path: Path, stroke: Colour): Shape[] {
 /** The label is on the line, between the last two nodes that it passes. */
 function drawMessage({ kind, term, end, isCopy, isLate, x1, y1, x2, y2 }: Path, gap: number, stroke: Colour): Shape[] {
   const share = Math.max(0.5, 1 - gap / 2 / Math.max(1, Math.abs(x2 - x1)));
-  const [x, y] = [x1 + (x2 - x1) * share, y1 + (y2 - y1) * share];
+  const x = x1 + (x2 - x1) * share;
+  const y = y1 + (y2 - y1) * share;
   const facts = [isCopy ? "×2" : "", isLate ? "late" : "", end === "lost" ? "lost" : ""];
   const text = facts.filter((one) => one !== "").join(" ");
   const shape = drawKind(kind, x, y, colourOf(term), stroke);
@@ -192,20 +194,20 @@ function drawKind(kind: MessageKind, x: number, y: number, fill: Colour, stroke:
 }
 
 /** The letter and the colour of each kind of mark. */
-export const MARKS: Record<MarkKind, readonly [letter: string, colour: Colour, name: string]> = {
-  start: ["▲", "good", "starts"],
-  crash: ["✕", "bad", "crashes"],
-  timeout: ["T", "warn", "its timer fires"],
-  propose: ["+", "accent", "is asked by a client"],
-  "pre-vote": ["p", "warn", "asks whether it would win"],
-  election: ["?", "warn", "stands for election"],
-  leader: ["★", "good", "leads"],
-  commit: ["✓", "good", "knows of a commit"],
-  note: ["i", "faint", "says something"],
+export const MARKS: Record<MarkKind, { readonly letter: string; readonly colour: Colour; readonly name: string }> = {
+  start: { letter: "▲", colour: "good", name: "starts" },
+  crash: { letter: "✕", colour: "bad", name: "crashes" },
+  timeout: { letter: "T", colour: "warn", name: "its timer fires" },
+  propose: { letter: "+", colour: "accent", name: "is asked by a client" },
+  "pre-vote": { letter: "p", colour: "warn", name: "asks whether it would win" },
+  election: { letter: "?", colour: "warn", name: "stands for election" },
+  leader: { letter: "★", colour: "good", name: "leads" },
+  commit: { letter: "✓", colour: "good", name: "knows of a commit" },
+  note: { letter: "i", colour: "faint", name: "says something" },
 };
 
 function drawMark({ kind, x, y }: Mark, isFocused: boolean): Shape[] {
-  const [letter, colour] = MARKS[kind];
+  const { letter, colour } = MARKS[kind];
   const circle = isFocused
     ? area(corners(x, y, 10, 16), "card", "accent", 3)
     : area(corners(x, y, 8, 16), "card", colour, 1.5);

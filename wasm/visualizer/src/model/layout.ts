@@ -1,4 +1,4 @@
-import type { Place } from "./geometry.js";
+import type { Coordinates } from "./geometry.js";
 
 /** A vertical strip of the stage. */
 export interface Column {
@@ -17,7 +17,7 @@ export interface Layout {
   readonly height: number;
   /** Whether the client is above the rows, and not beside them. */
   readonly isNarrow: boolean;
-  readonly client: Place;
+  readonly client: Coordinates;
   /** The upper edge of the first row. */
   readonly top: number;
   readonly rowHeight: number;
@@ -49,7 +49,8 @@ export function layOut(pixelWidth: number, pixelHeight: number, count: number): 
   const isNarrow = pixelWidth < MIN_WIDE && scaleOf(NARROW) > scaleOf(WIDE);
   const needs = isNarrow ? NARROW : WIDE;
   const scale = Math.max(0.01, Math.min(scaleOf(needs), isNarrow ? MAX_NARROW_SCALE : Infinity));
-  const [width, height] = [pixelWidth / scale, pixelHeight / scale];
+  const width = pixelWidth / scale;
+  const height = pixelHeight / scale;
   const rowHeight = Math.floor(Math.min(needs.highestRow, (height - needs.head) / Math.max(1, count)));
   const top = Math.floor(needs.head + (height - needs.head - count * rowHeight) / 2);
   const frame = { scale, width, height, isNarrow, top, rowHeight };
@@ -112,12 +113,16 @@ export function captionWidth(characters: number): number {
   return characters * 7 + 6;
 }
 
-/** The least and the best width of the cells of an index. */
-function cellWidths({ command, caption }: TextLengths): readonly [number, number] {
-  const shown = Math.min(command, 9);
-  const [least, best] = command === 0 ? [13, 50] : [Math.max(37, 9.5 * shown - 10), Math.max(78, 15.5 * shown)];
-  const needed = captionWidth(Math.min(caption, 9));
-  return [Math.max(least, needed), Math.max(best, needed + 8)];
+/** Longer texts are shortened, so that one command cannot push the other entries off the stage. */
+const MAX_CHARACTERS = 9;
+
+/** The widths of the cells of an index: at `min`, the text has its smallest font and no spaces. */
+function cellWidths({ command, caption }: TextLengths): { readonly min: number; readonly preferred: number } {
+  const characters = Math.min(command, MAX_CHARACTERS);
+  const min = command === 0 ? 13 : Math.max(37, 9.5 * characters - 10);
+  const preferred = command === 0 ? 50 : Math.max(78, 15.5 * characters);
+  const needed = captionWidth(Math.min(caption, MAX_CHARACTERS));
+  return { min: Math.max(min, needed), preferred: Math.max(preferred, needed + 8) };
 }
 
 /** More entries than this are never side by side. */
@@ -126,12 +131,13 @@ export const MAX_CELLS = 14;
 /** The columns of the newest entries that fit, in the order of the log. */
 export function cellColumns({ log }: Layout, lengths: readonly TextLengths[]): Column[] {
   const widths = lengths.map(cellWidths);
-  const sum = (which: 0 | 1): number => widths.reduce((all, width) => all + width[which], 0);
-  while (widths.length > 1 && sum(0) > log.width) widths.shift();
-  const share = Math.min(1, (log.width - sum(0)) / (sum(1) - sum(0)));
+  const sum = (which: "min" | "preferred"): number => widths.reduce((all, width) => all + width[which], 0);
+  while (widths.length > 1 && sum("min") > log.width) widths.shift();
+  const share = Math.min(1, (log.width - sum("min")) / (sum("preferred") - sum("min")));
   let end = log.x;
-  return widths.map(([least, best]) => {
-    const [x, width] = [end, least + share * (best - least)];
+  return widths.map(({ min, preferred }) => {
+    const x = end;
+    const width = min + share * (preferred - min);
     end += width;
     return { x, width };
   });
@@ -148,7 +154,8 @@ export function indexLabels({ log, value }: Layout, columns: ReadonlyMap<number,
   const labels: [number, number][] = [];
   let end = value.x;
   for (const [index, { x, width }] of [...columns].reverse()) {
-    const [middle, half] = [x + width / 2, (String(index).length * DIGIT_WIDTH) / 2];
+    const middle = x + width / 2;
+    const half = (String(index).length * DIGIT_WIDTH) / 2;
     if (middle - half < log.x || middle + half > end) continue;
     labels.unshift([index, middle]);
     end = middle - half - LABEL_GAP;

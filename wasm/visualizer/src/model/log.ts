@@ -18,7 +18,7 @@ export interface Cell {
 }
 
 /** The marks of a witness. */
-export interface Witnessed extends LogPosition {
+export interface WitnessMarks extends LogPosition {
   readonly label: string;
   /** The later indexes in the window for which it counts, because it has let a leader go on alone. */
   readonly counted: readonly number[];
@@ -29,7 +29,7 @@ export interface Row {
   readonly isUp: boolean;
   readonly isLeader: boolean;
   /** For a witness, its one position. A witness has no cells and no snapshot. */
-  readonly witnessed: Witnessed | undefined;
+  readonly witnessed: WitnessMarks | undefined;
   /** The last index that the snapshot stands for. */
   readonly snapshot: number;
   readonly last: number;
@@ -51,7 +51,7 @@ export interface LogTable {
 }
 
 /** The leader of the latest term. Other logs are compared with its log. */
-export function presentLeader(servers: readonly ServerState[]): ServerState | undefined {
+export function currentLeader(servers: readonly ServerState[]): ServerState | undefined {
   const leaders = servers.filter(({ node }) => node?.role === "leader");
   return leaders.sort((one, other) => Number(other.node!.currentTerm - one.node!.currentTerm))[0];
 }
@@ -69,7 +69,7 @@ export function logTable(
   width: number,
   to?: number,
 ): LogTable {
-  const leader = presentLeader(servers);
+  const leader = currentLeader(servers);
   const last = Math.max(0, ...servers.map(lastOf));
   const end = Math.min(to ?? last, last);
   const from = Math.max(1, end - width + 1);
@@ -80,7 +80,7 @@ export function logTable(
   return { rows, from, to: end, last };
 }
 
-function witnessed(witness: ServerState, servers: readonly ServerState[], from: number, to: number): Witnessed {
+function witnessed(witness: ServerState, servers: readonly ServerState[], from: number, to: number): WitnessMarks {
   const { term, index } = witness.disk.log.lastPosition;
   const leader = servers.find(({ id }) => id === witness.alone);
   const entries = leader?.disk.log.entries;

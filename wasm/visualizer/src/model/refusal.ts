@@ -1,5 +1,5 @@
 import { type Flight, LogPosition, type ServerState } from "raftbare/simulator";
-import type { Shown } from "../engine/timeline.js";
+import type { VisibleMoment } from "../engine/timeline.js";
 
 /** Why a follower has not voted for a candidate of its term, if the reason is its newer log (§5.4.1). */
 export function refusal({ node }: ServerState, servers: readonly ServerState[]): string | undefined {
@@ -19,7 +19,11 @@ export function refusal({ node }: ServerState, servers: readonly ServerState[]):
  * Returns whether a response rejects the first entries of a new leader (§5.3). A response has no flag for that, only a
  * position: in a rejection, the leader lacks it, or it lies before the start of the leader's newest request.
  */
-export function isRejection({ from, to, payload }: Flight, servers: readonly ServerState[], { next }: Shown): boolean {
+export function isRejection(
+  { from, to, payload }: Flight,
+  servers: readonly ServerState[],
+  { next }: VisibleMoment,
+): boolean {
   if (payload.type !== "message" || payload.message.type !== "appendEntriesReply") return false;
   const { term, lastPosition } = payload.message;
   const leader = servers.find(({ id }) => Number(id) === to)?.node;

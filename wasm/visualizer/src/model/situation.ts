@@ -1,11 +1,11 @@
 import type { ServerState } from "raftbare/simulator";
 import { type Outgoing, valueAt } from "../engine/client.js";
-import type { Shown, Timeline } from "../engine/timeline.js";
+import type { VisibleMoment, Timeline } from "../engine/timeline.js";
 import { violationText } from "../engine/violations.js";
-import { presentLeader } from "./log.js";
-import { presentConfig } from "./majorities.js";
+import { currentLeader } from "./log.js";
+import { currentConfig } from "./membership.js";
 
-/** The state of a cluster in one sentence, and the act that a newcomer should try next. */
+/** The state of a cluster in one sentence, and the action that a newcomer should try next. */
 export interface Situation {
   readonly says: string;
   readonly suggests?: "send" | "crash" | "restart";
@@ -13,19 +13,19 @@ export interface Situation {
 
 export function situation(
   servers: readonly ServerState[],
-  moment: Shown,
+  moment: VisibleMoment,
   outgoing: readonly Outgoing[],
   isCut: Timeline["isCut"] = () => false,
 ): Situation {
   const broken = moment.broken.find(({ isFatal }) => isFatal);
   if (broken !== undefined) return { says: violationText(broken, moment.commands) };
-  const voters = [...(presentConfig(servers)?.voters ?? [])];
+  const voters = [...(currentConfig(servers)?.voters ?? [])];
   const down = servers.filter(({ id, node }) => node === undefined && voters.includes(id));
-  const left = voters.length - down.length;
-  const leader = presentLeader(servers);
+  const running = voters.length - down.length;
+  const leader = currentLeader(servers);
   const goesOnAlone = servers.some(({ alone }) => alone !== undefined && alone === leader?.id);
-  if (down.length > 0 && 2 * left <= voters.length && !goesOnAlone) {
-    const says = `With ${left} of ${voters.length} nodes there is no majority: nothing changes until more are back.`;
+  if (down.length > 0 && 2 * running <= voters.length && !goesOnAlone) {
+    const says = `With ${running} of ${voters.length} nodes there is no majority: nothing changes until more are back.`;
     return { says, suggests: "restart" };
   }
   const leaders = servers.filter(({ node }) => node?.role === "leader");
@@ -44,7 +44,7 @@ export function situation(
 /** No slider sets such a long election timeout, but a run that was saved in a lesson can have it. */
 const STALLED_TIMEOUT_US = 10_000_000;
 
-function election(servers: readonly ServerState[], { settings }: Shown): string {
+function election(servers: readonly ServerState[], { settings }: VisibleMoment): string {
   const candidates = servers.filter(({ node }) => node?.role === "candidate");
   const [shortestTimeout] = settings.election;
   if (shortestTimeout >= STALLED_TIMEOUT_US) {
@@ -55,7 +55,7 @@ function election(servers: readonly ServerState[], { settings }: Shown): string 
   return `${nodes(candidates, "Nodes")} ${asks} for votes. A majority of them makes a leader.`;
 }
 
-function leadership(leader: ServerState, servers: readonly ServerState[], moment: Shown): Situation {
+function leadership(leader: ServerState, servers: readonly ServerState[], moment: VisibleMoment): Situation {
   const { log, commitIndex } = leader.node!;
   const last = log.lastPosition;
   if (commitIndex < last.index) {

@@ -1,5 +1,5 @@
 import type { MessageKind, Trace } from "../engine/trace.js";
-import { type MarkKind, fateOf, markOf } from "./describe.js";
+import { type MarkKind, deliveryOf, markOf } from "./describe.js";
 import { seconds } from "./words.js";
 
 /** The drawing of a time range: time runs down, and each node has a column. Lengths are in pixels. */
@@ -84,7 +84,7 @@ export interface Frame {
   readonly now: number;
   readonly nodes: readonly number[];
   readonly hidden: ReadonlySet<number>;
-  readonly left: ReadonlySet<Filter>;
+  readonly hiddenKinds: ReadonlySet<Filter>;
 }
 
 /** Width of the column with the times, and distance of the outer lines from the edges. */
@@ -96,18 +96,19 @@ const MARK_ROW = 12;
 /** How far a message is drawn that was lost at once, or on its way. */
 const LOST_AT_ONCE = 0.3;
 const LOST_ON_THE_WAY = 0.6;
+/** A message without a known end stops short of its receiver, so that it does not seem to have arrived. */
 const MAX_OPEN = 0.9;
 
 export function spaceTime(trace: Trace, frame: Frame): Scene {
   const { from, usPerPixel, width, height, now } = frame;
   const lanes = lanesOf(frame);
-  const place = new Map(lanes.map(({ node, x }) => [node, x]));
+  const laneX = new Map(lanes.map(({ node, x }) => [node, x]));
   const yOf = (time: number): number => (time - from) / usPerPixel;
   const { early, first, end } = trace.window(from, from + height * usPerPixel);
   const rows = Array.from({ length: end - first }, (_, at) => first + at);
   const flights: Path[] = [];
   for (const row of [...early, ...rows]) {
-    const path = pathOf(trace, row, frame, place, yOf);
+    const path = pathOf(trace, row, frame, laneX, yOf);
     if (path !== undefined) flights.push(path);
   }
   return {
@@ -116,7 +117,7 @@ export function spaceTime(trace: Trace, frame: Frame): Scene {
     lanes,
     bars: lanes.flatMap((lane) => barsOf(trace, lane, rows, first, yOf, frame)),
     flights,
-    marks: marksOf(trace, rows, frame, place, yOf),
+    marks: marksOf(trace, rows, frame, laneX, yOf),
     ticks: ticks(frame, yOf),
     now: yOf(now),
   };
@@ -136,31 +137,31 @@ type Y = (time: number) => number;
 function pathOf(
   trace: Trace,
   row: number,
-  { left, now }: Frame,
-  place: ReadonlyMap<number, number>,
+  { hiddenKinds, now }: Frame,
+  laneX: ReadonlyMap<number, number>,
   yOf: Y,
 ): Path | undefined {
   const what = trace.kind(row);
   if (what !== "send" && what !== "receive") return undefined;
-  const { send, end, isLost, isCopy, isLate } = fateOf(trace, row);
+  const { send, end, isLost, isCopy, isLate } = deliveryOf(trace, row);
   if (what === "receive" && send !== undefined && !isCopy) return undefined;
   if (what === "receive" && isCopy && trace.pair(send!) === row) return undefined;
   const kind = trace.messageKind(row);
-  if (left.has(FILTER_OF[kind])) return undefined;
-  const to = place.get(send === undefined ? trace.node(row) : trace.to(send)!);
+  if (hiddenKinds.has(FILTER_OF[kind])) return undefined;
+  const to = laneX.get(send === undefined ? trace.node(row) : trace.to(send)!);
   if (to === undefined) return undefined;
   const known = { row, kind, term: trace.term(row), isCopy, isLate };
   if (send === undefined) {
     const y = yOf(trace.at(row));
     return { ...known, end: "unsent", x1: to - 24, y1: y, x2: to, y2: y };
   }
-  const sender = place.get(trace.node(send));
+  const sender = laneX.get(trace.node(send));
   if (sender === undefined) return undefined;
   const begin = { x1: sender, y1: yOf(trace.at(send)) };
   const along = (share: number): number => sender + (to - sender) * share;
   if (end === undefined) {
-    const share = Math.min(MAX_OPEN, Math.max(0.1, (now - trace.at(send)) / trace.usual));
-    return { ...known, end: "open", ...begin, x2: along(share), y2: yOf(trace.at(send) + share * trace.usual) };
+    const share = Math.min(MAX_OPEN, Math.max(0.1, (now - trace.at(send)) / trace.medianLatency));
+    return { ...known, end: "open", ...begin, x2: along(share), y2: yOf(trace.at(send) + share * trace.medianLatency) };
   }
   const y2 = yOf(trace.at(end));
   if (!isLost) return { ...known, end: "arrived", ...begin, x2: to, y2 };
@@ -179,7 +180,8 @@ function barsOf(trace: Trace, { node, x }: Lane, rows: readonly number[], first:
   };
   for (const row of rows) {
     if (trace.node(row) !== node) continue;
-    const [kind, y] = [trace.kind(row), yOf(trace.at(row))];
+    const kind = trace.kind(row);
+    const y = yOf(trace.at(row));
     if (kind === "crash") {
       close(y);
       open = undefined;
@@ -206,16 +208,16 @@ function openBar(trace: Trace, node: number, x: number, first: number): Bar | un
 function marksOf(
   trace: Trace,
   rows: readonly number[],
-  { left }: Frame,
-  place: ReadonlyMap<number, number>,
+  { hiddenKinds }: Frame,
+  laneX: ReadonlyMap<number, number>,
   yOf: Y,
 ): Mark[] {
   const marks: Mark[] = [];
   const last = new Map<number, { y: number; count: number }>();
   for (const row of rows) {
     const kind = markOf(trace, row);
-    const lane = place.get(trace.node(row));
-    if (kind === undefined || lane === undefined || left.has(FILTER_OF[kind])) continue;
+    const lane = laneX.get(trace.node(row));
+    if (kind === undefined || lane === undefined || hiddenKinds.has(FILTER_OF[kind])) continue;
     const y = yOf(trace.at(row));
     const before = last.get(lane);
     const count = before !== undefined && y - before.y < MARK_ROW ? before.count + 1 : 0;
@@ -229,8 +231,8 @@ const TICKS_US = [1, 2, 5].flatMap((step) => [1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8]
 const TICK_GAP = 56;
 
 function ticks({ from, usPerPixel, height }: Frame, yOf: Y): Scene["ticks"] {
-  const least = TICK_GAP * usPerPixel;
-  const step = Math.min(...TICKS_US.filter((one) => one >= least), 1e9);
+  const min = TICK_GAP * usPerPixel;
+  const step = Math.min(...TICKS_US.filter((one) => one >= min), 1e9);
   const begin = Math.max(0, Math.ceil(from / step)) * step;
   const count = Math.max(0, Math.floor((from + height * usPerPixel - begin) / step) + 1);
   return Array.from({ length: count }, (_, at) => {
@@ -245,10 +247,10 @@ export function sizeOf({ bars, flights, marks }: Scene): number {
 }
 
 /** Returns the row that is drawn nearest to a point, if any is near. For a message, returns its nearer end. */
-export function nearest(trace: Trace, scene: Scene, x: number, y: number, most = 12): number | undefined {
+export function nearest(trace: Trace, scene: Scene, x: number, y: number, max = 12): number | undefined {
   let best: { readonly row: number; readonly distance: number } | undefined;
   const offer = (row: number, distance: number): void => {
-    if (distance < (best?.distance ?? most)) best = { row, distance };
+    if (distance < (best?.distance ?? max)) best = { row, distance };
   };
   for (const mark of scene.marks) offer(mark.row, Math.hypot(mark.x - x, mark.y - y) - 4);
   for (const path of scene.flights) {
@@ -259,13 +261,14 @@ export function nearest(trace: Trace, scene: Scene, x: number, y: number, most =
   return best?.row;
 }
 
-/** How far a place is from a path, and how far along the nearest point is. */
+/** How far a point is from a path, and how far along the nearest point is. */
 function project(
   { x1, y1, x2, y2 }: Path,
   x: number,
   y: number,
 ): { readonly share: number; readonly distance: number } {
-  const [dx, dy] = [x2 - x1, y2 - y1];
+  const dx = x2 - x1;
+  const dy = y2 - y1;
   const length = dx * dx + dy * dy;
   const share = length === 0 ? 0 : Math.min(1, Math.max(0, ((x - x1) * dx + (y - y1) * dy) / length));
   return { share, distance: Math.hypot(x1 + share * dx - x, y1 + share * dy - y) };

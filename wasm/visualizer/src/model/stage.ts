@@ -1,9 +1,9 @@
 import type { ClusterConfig, Role, ServerState } from "raftbare/simulator";
 import { valueAt } from "../engine/client.js";
-import type { Shown } from "../engine/timeline.js";
+import type { VisibleMoment } from "../engine/timeline.js";
 import { MAX_CELLS, type TextLengths } from "./layout.js";
 import { type Cell, type Row, logTable } from "./log.js";
-import { type Membership, membership, presentConfig } from "./majorities.js";
+import { type Membership, membership, currentConfig } from "./membership.js";
 import { refusal } from "./refusal.js";
 import { refusedBy } from "./storage.js";
 import { roleName } from "./words.js";
@@ -16,9 +16,9 @@ export interface StageCell extends Cell {
 }
 
 /** The disk of a node, where it has something to show. */
-export interface DiskLook {
+export interface DiskStatus {
   readonly writes: number;
-  readonly isStuck: boolean;
+  readonly isFrozen: boolean;
 }
 
 /** A node on the stage, as plain data. */
@@ -32,7 +32,7 @@ export interface StageRow {
   readonly term: number;
   readonly isPreCandidate: boolean;
   readonly membership: Membership;
-  readonly disk: DiskLook | undefined;
+  readonly disk: DiskStatus | undefined;
   readonly cells: readonly StageCell[];
   /** The last index that its snapshot stands for. */
   readonly snapshot: number;
@@ -56,12 +56,12 @@ export interface StageTable {
 /** The nodes, each with the newest entries of its log. A simplified table has only the indexes of commands. */
 export function stageTable(
   servers: readonly ServerState[],
-  moment: Shown,
+  moment: VisibleMoment,
   isRecording: boolean,
   isSimplified = false,
 ): StageTable {
   const { rows, from, to } = logTable(servers, moment.next, MAX_CELLS);
-  const config = presentConfig(servers);
+  const config = currentConfig(servers);
   const stageRows = servers.map((server, at): StageRow => {
     const { node, disk, isWitness } = server;
     const row = rows[at]!;
@@ -114,7 +114,7 @@ function detailOf(server: ServerState, servers: readonly ServerState[], config: 
   const term = `term ${(node ?? disk).currentTerm}`;
   const part = membership(config, id);
   if (refusedBy(servers, id) !== undefined) return `${term}, rejected`;
-  if (part !== "voter") return `${term}, ${part === "stranger" ? "no member" : part}`;
+  if (part !== "voter") return `${term}, ${part === "non-member" ? "no member" : part}`;
   if (server.isWitness) return `${term}, ${disk.votedFor === undefined ? "no vote" : `voted for ${disk.votedFor}`}`;
   const refuses = refusal(server, servers);
   if (refuses !== undefined) return refuses;
@@ -123,10 +123,10 @@ function detailOf(server: ServerState, servers: readonly ServerState[], config: 
   return hasVoted ? `${term}, voted for ${node.votedFor}` : term;
 }
 
-function diskOf({ outline, stuck }: Shown, id: number): DiskLook | undefined {
+function diskOf({ outline, stuck }: VisibleMoment, id: number): DiskStatus | undefined {
   const node = outline.get(id);
-  const isStuck = stuck.has(id);
-  return node?.isAsynchronous || isStuck ? { writes: node?.waitingWrites ?? 0, isStuck } : undefined;
+  const isFrozen = stuck.has(id);
+  return node?.isAsynchronous || isFrozen ? { writes: node?.waitingWrites ?? 0, isFrozen } : undefined;
 }
 
 /** Describes the stage for screen readers. */
@@ -135,7 +135,7 @@ export function stageText(rows: readonly StageRow[], isRecording: boolean): stri
     if (role === "down") return `${id} is down`;
     const facts = [`${id} is ${name} in term ${term}`];
     if (disk?.writes) facts.push(`${disk.writes} pending ${disk.writes === 1 ? "write" : "writes"}`);
-    if (disk?.isStuck) facts.push("its disk frozen");
+    if (disk?.isFrozen) facts.push("its disk frozen");
     if (value !== undefined) facts.push(isRecording ? `committed up to ${value}` : `has ${value}`);
     return facts.join(", ");
   });

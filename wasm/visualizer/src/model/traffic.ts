@@ -2,7 +2,7 @@
 // arrow from its sender's lane to its receiver's lane, and its token stays in the row of the node that responds.
 // So a broadcast has one token in each row, and no token is ever in the row of a third node.
 
-import type { Place } from "./geometry.js";
+import type { Coordinates } from "./geometry.js";
 import { type Layout, rowY } from "./layout.js";
 
 /** A request or its response, between two rows. */
@@ -25,7 +25,7 @@ export interface Trip extends Exchange {
 }
 
 /** The token of a message. Its place is its centre. */
-export interface Token extends Place {
+export interface Token extends Coordinates {
   /** The room that it takes in its lane. */
   readonly width: number;
   readonly height: number;
@@ -43,7 +43,7 @@ function laneOffset({ rowHeight }: Layout): number {
 }
 
 /** Where a lane meets its node. */
-function port(layout: Layout, row: number, isSending: boolean): Place {
+function port(layout: Layout, row: number, isSending: boolean): Coordinates {
   const { x, width } = layout.network;
   return { x: x + width, y: rowY(layout, row) + (isSending ? 1 : -1) * laneOffset(layout) };
 }
@@ -54,7 +54,7 @@ function trunksWidth({ isNarrow }: Layout): number {
 }
 
 /** The corners of a message's arrow, from its sender to its receiver. Each of `count` callers has its own trunks. */
-export function route(layout: Layout, { caller, callee, isResponse }: Exchange, count: number): Place[] {
+export function route(layout: Layout, { caller, callee, isResponse }: Exchange, count: number): Coordinates[] {
   const { network, client, isNarrow } = layout;
   const end = port(layout, callee, isResponse);
   const clientPort = isNarrow ? { x: network.x + 6, y: client.y + 20 } : { x: client.x + 34, y: client.y };
@@ -72,7 +72,7 @@ function laneOf(layout: Layout): { left: number; right: number } {
 }
 
 /** A request has a badge with its sender, and a response names its receiver. A short tag has only a badge or a word. */
-function size(layout: Layout, { word, isResponse, callerId }: Trip, isWhole: boolean): Omit<Token, keyof Place> {
+function size(layout: Layout, { word, isResponse, callerId }: Trip, isWhole: boolean): Omit<Token, keyof Coordinates> {
   const height = Math.min(layout.isNarrow ? 22 : 26, 2 * laneOffset(layout) - 1);
   const badge = isResponse ? undefined : callerId;
   if (word === undefined || (badge !== undefined && !isWhole)) return { width: height, height, text: undefined, badge };

@@ -1,6 +1,6 @@
 import { LogPosition, type ServerState } from "raftbare/simulator";
 import { positionFor } from "../engine/witness.js";
-import { presentConfig } from "./majorities.js";
+import { currentConfig } from "./membership.js";
 
 /** The part that a witness plays at the moment. */
 export interface WitnessStatus {
@@ -13,7 +13,7 @@ type IsCut = (from: number, to: number) => boolean;
 
 /** The status of each witness that is a voter. */
 export function witnessStatuses(all: readonly ServerState[], isCut: IsCut): WitnessStatus[] {
-  const config = presentConfig(all);
+  const config = currentConfig(all);
   const ids = [...(config?.voters ?? []), ...(config?.newVoters ?? [])];
   const voters = all.filter(({ id }) => ids.includes(id));
   return voters.filter(({ isWitness }) => isWitness).map((witness) => statusOf(witness, voters, isCut));
@@ -22,13 +22,14 @@ export function witnessStatuses(all: readonly ServerState[], isCut: IsCut): Witn
 function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: IsCut): WitnessStatus {
   const name = `Witness ${witness.id}`;
   const servers = voters.filter(({ isWitness }) => !isWitness);
-  const isThere = ({ id, node }: ServerState): boolean =>
+  const isReachable = ({ id, node }: ServerState): boolean =>
     node !== undefined && !isCut(Number(id), Number(witness.id)) && !isCut(Number(witness.id), Number(id));
-  const [there, away] = [servers.filter(isThere), servers.filter((it) => !isThere(it))];
+  const reachable = servers.filter(isReachable);
+  const unreachable = servers.filter((server) => !isReachable(server));
   const { alone } = witness;
   const position = (witness.node ?? witness.disk).log.lastPosition;
   const isItsLeader = ({ node }: ServerState): boolean => node?.role === "leader" && node.currentTerm === position.term;
-  if (witness.node === undefined || (there.length === 0 && servers.some(({ node }) => node !== undefined))) {
+  if (witness.node === undefined || (reachable.length === 0 && servers.some(({ node }) => node !== undefined))) {
     const how = witness.node === undefined ? "down" : "cut off";
     const result =
       alone !== undefined && servers.some(isItsLeader)
@@ -41,16 +42,17 @@ function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: I
     // The events of a running witness can overtake those of its leader.
     return !isItsLeader(server) && LogPosition.compare((server.node ?? server.disk).log.lastPosition, needed) < 0;
   };
-  const [behind, ahead] = [servers.filter(lacks), servers.filter((it) => !lacks(it))];
+  const behind = servers.filter(lacks);
+  const ahead = servers.filter((server) => !lacks(server));
   const isMajority = (some: readonly ServerState[]): boolean => 2 * some.length > voters.length;
-  if (there.length > 0 && there.every(lacks) && !isMajority(there)) {
+  if (reachable.length > 0 && reachable.every(lacks) && !isMajority(reachable)) {
     // The recording of a killed server can lack its last entries.
-    const awaited = names(ahead.length > 0 ? ahead : away, "or") || "another server";
+    const awaited = names(ahead.length > 0 ? ahead : unreachable, "or") || "another server";
     const why =
-      alone === undefined || there.some(({ id }) => id === alone)
+      alone === undefined || reachable.some(({ id }) => id === alone)
         ? `witness ${witness.id} votes only for a server that has entry ${position.index} of term ${position.term}`
         : `witness ${witness.id} has let ${alone} go on alone, and does not know where the log of ${alone} ends`;
-    return { kind: "waits", text: `Server ${names(there, "and")} must wait for ${awaited}: ${why}.` };
+    return { kind: "waits", text: `Server ${names(reachable, "and")} must wait for ${awaited}: ${why}.` };
   }
   if (behind.length > 0 && ahead.length > 0 && !isMajority(ahead)) {
     const risk =
@@ -59,9 +61,9 @@ function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: I
         : `it has let ${alone} go on alone, and would not vote for ${names(behind, "or")}`;
     return { kind: "stands-in", text: `${name} stands in for ${names(behind, "and")}: ${risk}.` };
   }
-  return isMajority(there)
+  return isMajority(reachable)
     ? { kind: "rests", text: `${name} rests: it stores no new position while the servers keep up.` }
-    : { kind: "ready", text: `${name} can stand in for ${names(away, "or") || "a server"}.` };
+    : { kind: "ready", text: `${name} can stand in for ${names(unreachable, "or") || "a server"}.` };
 }
 
 function names(servers: readonly ServerState[], word: "and" | "or"): string {

@@ -1,5 +1,4 @@
 import {
-  type Action,
   type Flight,
   type LogPosition,
   type Payload,
@@ -10,7 +9,6 @@ import {
 } from "raftbare/simulator";
 import { type Commands, commandsText, spanOf } from "../engine/commands.js";
 import { END } from "../engine/witness.js";
-import type { CrashChoice } from "./storage.js";
 
 /** Simulated time: `1.234 s`. */
 export function seconds(us: number): string {
@@ -66,7 +64,7 @@ export function isResponse(payload: Payload): boolean {
 }
 
 /** A message in a list: its commands, or its word on the stage. */
-export function flightGist(payload: Payload, commands: Commands): string {
+export function flightSummary(payload: Payload, commands: Commands): string {
   const isAppend = payload.type === "message" && payload.message.type === "appendEntriesCall";
   const named = isAppend ? commandsText(spanOf(payload.message.entries), commands) : undefined;
   return named ?? flightLabel(payload, commands, false) ?? (isResponse(payload) ? "response" : "heartbeat");
@@ -95,7 +93,7 @@ export function flightLabel(payload: Payload, commands: Commands, isSimplified: 
 }
 
 /** Describes a message in the first person. A witness gets and acknowledges positions in the place of entries. */
-export function payloadText(payload: Payload, isOfWitness = false, commands: Commands = new Map()): string {
+export function payloadText(payload: Payload, involvesWitness = false, commands: Commands = new Map()): string {
   if (payload.type === "snapshot")
     return `Here is my snapshot, up to ${payload.position.term}/${payload.position.index}.`;
   const { message } = payload;
@@ -119,7 +117,7 @@ export function payloadText(payload: Payload, isOfWitness = false, commands: Com
     case "appendEntriesCall": {
       const { entries } = message;
       const { term, index } = entries.prevPosition;
-      if (isOfWitness && entries.isEmpty) {
+      if (involvesWitness && entries.isEmpty) {
         if (message.commitIndex > index) {
           return `No other server keeps up in term ${message.term}. Let me go on alone from position ${term}/${index}.`;
         }
@@ -132,12 +130,12 @@ export function payloadText(payload: Payload, isOfWitness = false, commands: Com
       return `${what} in term ${message.term}; all up to ${message.commitIndex} is committed.`;
     }
     case "appendEntriesReply":
-      if (isOfWitness && message.lastPosition.index === END) {
+      if (involvesWitness && message.lastPosition.index === END) {
         return message.lastPosition.term === message.term
           ? "You can go on alone: I count for every entry that you had stored at your call."
           : `I follow you. In term ${message.lastPosition.term}, I let the leader go on alone.`;
       }
-      if (isOfWitness) return `I follow you, and have stored ${positionText(message.lastPosition)}.`;
+      if (involvesWitness) return `I follow you, and have stored ${positionText(message.lastPosition)}.`;
       return `My log agrees with yours up to ${message.lastPosition.term}/${message.lastPosition.index}.`;
   }
 }
@@ -162,41 +160,4 @@ export function actionWords(name: string, commands: string | undefined): string 
     default:
       return "";
   }
-}
-
-/** Whether an action must be durable before the next one. */
-export function isStoring(action: Action): boolean {
-  return action.type === "saveCurrentTerm" || action.type === "saveVotedFor" || action.type === "appendLogEntries";
-}
-
-const STORED: Partial<Record<Action["type"], string>> = {
-  saveCurrentTerm: "the term",
-  saveVotedFor: "the vote",
-};
-
-/**
- * The possible contents of the disk after a crash: nothing, or everything up to one of the stored items, or a part of
- * an append.
- */
-export function crashChoices(actions: readonly Action[]): CrashChoice[] {
-  const choices: CrashChoice[] = [{ label: "nothing more", point: {} }];
-  actions.forEach((action, at) => {
-    const stored = STORED[action.type];
-    if (stored !== undefined) choices.push({ label: `up to ${stored}`, point: { actions: at + 1 } });
-    if (action.type !== "appendLogEntries") return;
-    const count = Number(action.entries.length);
-    for (const part of parts(count)) {
-      choices.push({ label: `${part} of ${count} entries`, point: { actions: at, entries: part } });
-    }
-    choices.push({ label: `all ${count} entries`, point: { actions: at + 1 } });
-  });
-  const all = actions.length;
-  if (all > 0 && choices.at(-1)!.point.actions !== all)
-    choices.push({ label: "all, and the answers are sent", point: { actions: all } });
-  return choices;
-}
-
-/** Returns the lengths at which an append can be torn: one entry, half of the entries, and all but one. */
-function parts(count: number): number[] {
-  return [...new Set([1, Math.floor(count / 2), count - 1])].filter((part) => part > 0 && part < count);
 }

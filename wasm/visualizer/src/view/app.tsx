@@ -8,7 +8,7 @@ import { LessonPanel } from "./lesson-panel.js";
 import { isExercise, lesson } from "./lesson-state.js";
 import { Majorities } from "./majorities.js";
 import { Playground } from "./playground.js";
-import { RecordingBar } from "./recording.js";
+import { RecordingBar } from "./recording-bar.js";
 import { Stage } from "./stage/stage.js";
 import { message, recording } from "./store.js";
 import { PlayOnly, Transport } from "./transport.js";

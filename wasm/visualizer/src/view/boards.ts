@@ -3,7 +3,7 @@ import { BoardConsole } from "../engine/consoles.js";
 import { Live } from "../engine/live.js";
 import type { Event } from "../engine/recording.js";
 import { notesBefore } from "../model/describe.js";
-import { follow, grow } from "./live.js";
+import { follow, appendEvents } from "./live.js";
 import { message, recording, watchRecording } from "./store.js";
 
 /** The parts of the Web Serial API that are used. TypeScript does not know it. */
@@ -22,8 +22,8 @@ const serial = (navigator as { readonly serial?: Serial }).serial;
 
 /** Any speed will do: the console is a USB device. */
 const BAUD = 115_200;
-const ASK_MS = 250;
-const PAUSE_MS = 1_000;
+const POLL_MS = 250;
+const RECONNECT_MS = 1_000;
 
 let live: Live | undefined;
 /** How many boards are connected. */
@@ -63,7 +63,7 @@ async function watch(port: SerialPort): Promise<void> {
     }
     show(board.end(now()));
     await port.close().catch(() => {});
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   } while (isShown());
 }
 
@@ -73,15 +73,16 @@ function isShown(): boolean {
 
 /** Reads what the board prints, and asks for its status again and again. */
 async function read(port: SerialPort, board: BoardConsole): Promise<void> {
-  const [reader, writer] = [port.readable!.getReader(), port.writable!.getWriter()];
-  const say = (line: string): Promise<void> => writer.write(new TextEncoder().encode(`${line}\r`));
+  const reader = port.readable!.getReader();
+  const writer = port.writable!.getWriter();
+  const writeLine = (line: string): Promise<void> => writer.write(new TextEncoder().encode(`${line}\r`));
   const decoder = new TextDecoder();
   const timer = setInterval(() => {
     if (live !== undefined && !isShown()) void reader.cancel();
-    else say("status").catch(() => {});
-  }, ASK_MS);
+    else writeLine("status").catch(() => {});
+  }, POLL_MS);
   try {
-    await say("echo off");
+    await writeLine("echo off");
     for (;;) {
       const { value, done } = await reader.read();
       if (done) return;
@@ -97,7 +98,7 @@ async function read(port: SerialPort, board: BoardConsole): Promise<void> {
 
 function show(events: readonly Event[]): void {
   if (events.length === 0) return;
-  if (live !== undefined) return grow(live, events);
+  if (live !== undefined) return appendEvents(live, events);
   live = new Live(events, notesBefore);
   watchRecording({ name: "", playback: live, live: "boards" });
   follow();

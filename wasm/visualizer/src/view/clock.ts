@@ -1,12 +1,12 @@
 import { effect } from "@preact/signals";
-import { isCalm } from "./motion.js";
+import { prefersReducedMotion } from "./motion.js";
 import { afterChange, isPlaying, speed, stopAt, timeline } from "./store.js";
 
 /** The most real time that one frame covers, so that a page that was in the background does not jump. */
 const MAX_MS = 100;
 
 /** With reduced motion, the page shows two pictures per second. */
-const CALM_MS = 500;
+const REDUCED_MOTION_FRAME_MS = 500;
 
 /** The real time that the simulation gets in a frame. On a slow machine, time passes more slowly, but evenly. */
 const BUDGET_MS = 3;
@@ -46,7 +46,7 @@ export function startClock(): void {
     frame = requestAnimationFrame(tick);
     pending += Math.min(MAX_MS, now - (before ?? now));
     before = now;
-    if (isCalm() && pending < CALM_MS) return;
+    if (prefersReducedMotion() && pending < REDUCED_MOTION_FRAME_MS) return;
     advance(pending);
     pending = 0;
   };

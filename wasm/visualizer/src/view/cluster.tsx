@@ -1,15 +1,15 @@
 import { signal } from "@preact/signals";
 import { ClusterConfig, MOST_NODES } from "raftbare/simulator";
-import { WITH_WITNESS } from "../engine/acts.js";
-import { membership, presentConfig } from "../model/majorities.js";
-import { presentLeader } from "../model/log.js";
-import { act, beginCalm, isPlaying, message, view } from "./store.js";
+import { WITH_WITNESS } from "../engine/new-cluster.js";
+import { membership, currentConfig } from "../model/membership.js";
+import { currentLeader } from "../model/log.js";
+import { act, startCluster, isPlaying, message, view } from "./store.js";
 
-type Part = "voter" | "non-voter" | "none";
+type MemberRole = "voter" | "non-voter" | "none";
 /** The roles that the operator has chosen. Other nodes keep theirs. */
-const wanted = signal<ReadonlyMap<number, Part>>(new Map());
+const wanted = signal<ReadonlyMap<number, MemberRole>>(new Map());
 
-function now(id: number, config: ClusterConfig | undefined): Part {
+function currentRole(id: number, config: ClusterConfig | undefined): MemberRole {
   const is = membership(config, BigInt(id));
   return is === "voter" || is === "leaving" ? "voter" : is === "non-voter" ? "non-voter" : "none";
 }
@@ -17,13 +17,13 @@ function now(id: number, config: ClusterConfig | undefined): Part {
 /** Proposes the chosen membership, through joint consensus if the voters change. */
 function change(config: ClusterConfig): void {
   const { ids, servers } = view.value;
-  const leader = presentLeader(servers);
+  const leader = currentLeader(servers);
   if (leader === undefined) {
     message.value = "There is no leader now, so the members cannot change.";
     return;
   }
-  const parts = new Map(ids.map((id) => [id, wanted.value.get(id) ?? now(id, config)]));
-  const of = (part: Part): bigint[] => ids.filter((id) => parts.get(id) === part).map(BigInt);
+  const roles = new Map(ids.map((id) => [id, wanted.value.get(id) ?? currentRole(id, config)]));
+  const of = (role: MemberRole): bigint[] => ids.filter((id) => roles.get(id) === role).map(BigInt);
   const voters = of("voter");
   if (voters.length === 0) {
     message.value = "A cluster needs a voter.";
@@ -41,9 +41,9 @@ function change(config: ClusterConfig): void {
 
 export function ClusterPanel() {
   const { ids, servers } = view.value;
-  const config = presentConfig(servers);
-  const choose = (id: number, part: string): void => {
-    wanted.value = new Map([...wanted.value, [id, part as Part]]);
+  const config = currentConfig(servers);
+  const choose = (id: number, role: string): void => {
+    wanted.value = new Map([...wanted.value, [id, role as MemberRole]]);
   };
   const spare = Array.from({ length: MOST_NODES }, (_, at) => at + 1).find((id) => !ids.includes(id));
   return (
@@ -61,7 +61,7 @@ export function ClusterPanel() {
           <label key={id}>
             {id}{" "}
             <select
-              value={wanted.value.get(id) ?? now(id, config)}
+              value={wanted.value.get(id) ?? currentRole(id, config)}
               onChange={(event) => choose(id, event.currentTarget.value)}
             >
               <option value="voter">voter</option>
@@ -95,8 +95,8 @@ export function ClusterPanel() {
             value=""
             onChange={(event) => {
               const { value } = event.currentTarget;
-              if (value === "witness") beginCalm(3, WITH_WITNESS);
-              else beginCalm(Number(value));
+              if (value === "witness") startCluster(3, WITH_WITNESS);
+              else startCluster(Number(value));
               isPlaying.value = true;
             }}
           >

@@ -4,7 +4,7 @@ import { computed, signal } from "@preact/signals";
 import { LESSONS } from "../lessons/index.js";
 import { stepsOf } from "../lessons/lesson.js";
 import { type DrawerName, drawers } from "./drawer-state.js";
-import { isExercise, isOwnBranch, lesson, place } from "./lesson-state.js";
+import { isExercise, isOwnBranch, lesson, stepIndex } from "./lesson-state.js";
 import { branches, recording } from "./store.js";
 
 /** Whether the user has asked for all controls. */
@@ -19,7 +19,7 @@ const usedDrawers = computed((): readonly (DrawerName | undefined)[] => {
   const open = lesson.value;
   if (open === undefined) return [];
   const earlier = LESSONS.slice(0, LESSONS.indexOf(open)).flatMap(stepsOf);
-  return [...earlier, ...stepsOf(open).slice(0, place.value + 1)].map(({ drawer }) => drawer);
+  return [...earlier, ...stepsOf(open).slice(0, stepIndex.value + 1)].map(({ drawer }) => drawer);
 });
 
 export function hasHandle(name: DrawerName): boolean {

@@ -13,7 +13,7 @@ import { Logs } from "./logs.js";
 import { Network } from "./network.js";
 import { NodePanel } from "./node-panel.js";
 import { OptionsPanel } from "./options.js";
-import { Acts } from "./read-only.js";
+import { SimulationControls } from "./read-only.js";
 import { RecordingPanel } from "./recording.js";
 import { Requests } from "./requests.js";
 import { ScenarioPanel } from "./scenario.js";
@@ -42,28 +42,28 @@ const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
   Messages: <Flights />,
   Diagram: <SpaceTime />,
   Network: (
-    <Acts>
+    <SimulationControls>
       <Network />
       <SettingsPanel />
-    </Acts>
+    </SimulationControls>
   ),
   Setup: (
-    <Acts>
+    <SimulationControls>
       <ClusterPanel />
       <OptionsPanel />
-    </Acts>
+    </SimulationControls>
   ),
   "Break it": (
-    <Acts>
+    <SimulationControls>
       <TryIt />
       <BreakIt />
-    </Acts>
+    </SimulationControls>
   ),
   Files: (
     <>
-      <Acts>
+      <SimulationControls>
         <ScenarioPanel />
-      </Acts>
+      </SimulationControls>
       <RecordingPanel />
     </>
   ),

@@ -1,13 +1,13 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { type Flight, messageKind } from "raftbare/simulator";
 import { progress } from "../engine/flight.js";
-import { flightGist, flightText, payloadText } from "../model/words.js";
+import { flightSummary, flightText, payloadText } from "../model/words.js";
 import { WIDE } from "./lesson-state.js";
 import { pointing } from "./pointing.js";
-import { Acts } from "./read-only.js";
+import { SimulationControls } from "./read-only.js";
 import { act, inspect, selectedFlight, view } from "./store.js";
 
-const LATER_US = 50_000;
+const DELAY_US = 50_000;
 
 /** The name of a message's type in the API. */
 function typeName({ payload }: Flight): string {
@@ -32,7 +32,7 @@ function Buttons({ flight }: { flight: Flight }) {
           <button type="button" class="bad" onClick={does("lose")}>
             Drop
           </button>
-          <button type="button" onClick={() => act(({ cluster }) => cluster.delay(flight.number, LATER_US))}>
+          <button type="button" onClick={() => act(({ cluster }) => cluster.delay(flight.number, DELAY_US))}>
             Delay 50 ms
           </button>
           <button type="button" onClick={does("duplicate")}>
@@ -75,9 +75,9 @@ export function Flights() {
               shown.commands,
             )}
           </p>
-          <Acts>
+          <SimulationControls>
             <Buttons flight={selected} />
-          </Acts>
+          </SimulationControls>
           <details>
             <summary>Wire format</summary>
             <code>{flightText(selected, shown.witnesses)}</code>
@@ -96,7 +96,7 @@ export function Flights() {
               <b>
                 {flight.from} → {flight.to}
               </b>{" "}
-              {flightGist(flight.payload, shown.commands)} <small>{typeName(flight)}</small>
+              {flightSummary(flight.payload, shown.commands)} <small>{typeName(flight)}</small>
             </button>
             <meter aria-label="How far it has come" min={0} max={1} value={progress(flight, now)} />
           </li>

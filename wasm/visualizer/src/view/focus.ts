@@ -23,7 +23,7 @@ function isGone(element: Element): boolean {
   return !element.isConnected || element.checkVisibility?.() === false;
 }
 
-function rescue(): void {
+function restoreFocus(): void {
   if (focused === undefined) return;
   const { control, parts, hasRing } = focused;
   if (!control.matches(":disabled") && !(document.activeElement === document.body && isGone(control))) return;
@@ -46,7 +46,7 @@ export function startFocus(): void {
   addEventListener("pointerdown", ({ target }) => {
     if (target instanceof Node && !focused?.control.contains(target)) focused = undefined;
   });
-  new MutationObserver(rescue).observe(document.body, {
+  new MutationObserver(restoreFocus).observe(document.body, {
     subtree: true,
     childList: true,
     attributeFilter: ["disabled"],

@@ -10,7 +10,7 @@ const THEMES = { auto: "◐", light: "○", dark: "●" } as const;
 const NEXT = { auto: "light", light: "dark", dark: "auto" } as const;
 const theme = signal<keyof typeof THEMES>("auto");
 
-function turn(): void {
+function nextTheme(): void {
   theme.value = NEXT[theme.value];
   document.documentElement.dataset.theme = theme.value;
 }
@@ -42,7 +42,7 @@ export function Header() {
               ?
             </button>
           )}
-          <button type="button" class="quiet" onClick={turn} aria-label={`Colours: ${theme.value}. Change`}>
+          <button type="button" class="quiet" onClick={nextTheme} aria-label={`Colours: ${theme.value}. Change`}>
             {THEMES[theme.value]}
           </button>
         </>

@@ -1,5 +1,5 @@
 import { signal } from "@preact/signals";
-import { crashOrRestart, fireTimer, propose, proposeToLeader, switchPower, takeSnapshot } from "./acts.js";
+import { crashOrRestart, fireTimer, propose, proposeToLeader, switchPower, takeSnapshot } from "./user-actions.js";
 import { hasMovedTime } from "./controls.js";
 import { drawers } from "./drawer-state.js";
 import { isLecture, leaveLecture } from "./lecture.js";

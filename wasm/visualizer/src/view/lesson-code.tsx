@@ -23,7 +23,8 @@ export function CodePanel() {
     const marks = [...(pre?.querySelectorAll("mark") ?? [])];
     if (!pre || marks.length === 0) return;
     // Centres the marked lines, or begins with the first if they are too far apart.
-    const [top, bottom] = [marks[0]!.offsetTop, marks.at(-1)!.offsetTop + marks.at(-1)!.offsetHeight];
+    const top = marks[0]!.offsetTop;
+    const bottom = marks.at(-1)!.offsetTop + marks.at(-1)!.offsetHeight;
     pre.scrollTop = Math.min(top, (top + bottom - pre.clientHeight) / 2);
   }, [code]);
   if (code === undefined) return null;

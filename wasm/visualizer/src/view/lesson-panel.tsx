@@ -28,12 +28,12 @@ function More({ step }: { step: Step }) {
 
 function Buttons({ step }: { step: Step }) {
   const isExercise = state.isExercise.value;
-  const isStill = !isExercise && (step.plot === undefined || state.place.value === 0);
+  const isStill = !isExercise && (step.plot === undefined || state.stepIndex.value === 0);
   const following = state.nextLesson();
   const isEnd = isExercise && following === undefined;
   return (
-    <div class={state.place.value === 0 ? "row first" : "row"}>
-      <button type="button" onClick={state.back} disabled={state.place.value === 0} title="b">
+    <div class={state.stepIndex.value === 0 ? "row first" : "row"}>
+      <button type="button" onClick={state.back} disabled={state.stepIndex.value === 0} title="b">
         Back
       </button>
       <button type="button" onClick={state.again} disabled={isStill}>
@@ -52,7 +52,8 @@ function Buttons({ step }: { step: Step }) {
 }
 
 function Head({ lesson, step }: { lesson: Lesson; step: Step }) {
-  const [at, count] = [state.place.value + 1, lesson.steps.length + 1];
+  const at = state.stepIndex.value + 1;
+  const count = lesson.steps.length + 1;
   const opener = (name: "Code" | NonNullable<Step["drawer"]>, text: string) => (
     <button type="button" class="plain" aria-expanded={drawers.value.includes(name)} onClick={() => toggleDrawer(name)}>
       {text}
@@ -83,7 +84,8 @@ function Head({ lesson, step }: { lesson: Lesson; step: Step }) {
 
 /** The step of the lesson that is open. */
 export function LessonPanel() {
-  const [lesson, step] = [state.lesson.value, state.step.value];
+  const lesson = state.lesson.value;
+  const step = state.step.value;
   if (lesson === undefined || step === undefined) return null;
   return (
     <section class={state.isExercise.value ? "prompter lesson exercise" : "prompter lesson"} aria-label="Lesson">

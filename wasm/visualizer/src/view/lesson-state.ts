@@ -5,7 +5,7 @@ import { type Mark, type PlayedLesson, playLesson } from "../lessons/play.js";
 import type { Count } from "../model/counts.js";
 import { closeDrawer, drawers, openDrawer } from "./drawer-state.js";
 import { enterLecture, isLecture, leaveLecture } from "./lecture.js";
-import { isCalm } from "./motion.js";
+import { prefersReducedMotion } from "./motion.js";
 import {
   act,
   begin,
@@ -22,7 +22,7 @@ import {
   view,
   watchRecording,
 } from "./store.js";
-import { PLAYGROUND_SPEED, welcome } from "./welcome.js";
+import { PLAYGROUND_SPEED, startPlayground } from "./start-playground.js";
 
 const SPEED = 0.025;
 /** In such a window, drawers are beside the stage, and take none of its height. */
@@ -30,14 +30,14 @@ export const WIDE = matchMedia("(min-width: 861px) and (min-height: 501px)");
 
 export const lesson = signal<Lesson | undefined>(undefined);
 /** The index of the lesson's current step. */
-export const place = signal(0);
+export const stepIndex = signal(0);
 /** Whether the exercise of this lesson is done, since it was begun. */
 export const isDone = signal(false);
 /** The names of lessons whose exercise was done. */
-export const finished = signal<ReadonlySet<string>>(remembered());
+export const finished = signal<ReadonlySet<string>>(loadFinished());
 
-export const step = computed((): Step | undefined => lesson.value && stepsOf(lesson.value)[place.value]);
-export const isExercise = computed(() => lesson.value !== undefined && place.value === lesson.value.steps.length);
+export const step = computed((): Step | undefined => lesson.value && stepsOf(lesson.value)[stepIndex.value]);
+export const isExercise = computed(() => lesson.value !== undefined && stepIndex.value === lesson.value.steps.length);
 export const isSimplified = computed(() => lesson.value?.isSimplified === true && recording.value === undefined);
 
 /** Whether the exercise cannot be solved from the shown moment. */
@@ -90,7 +90,7 @@ export function leaveLesson(): void {
   if (lesson.value === undefined) return;
   batch(() => {
     closeLesson();
-    welcome();
+    startPlayground();
   });
 }
 
@@ -129,7 +129,7 @@ export function openLessonOf(hash: string): boolean {
 
 /** The hash of the address while a lesson is open. */
 export function lessonHash(): string | undefined {
-  const step = place.value === 0 ? "" : `&step=${place.value + 1}`;
+  const step = stepIndex.value === 0 ? "" : `&step=${stepIndex.value + 1}`;
   return lesson.value && `lesson=${lesson.value.name}${step}${isLecture.value ? "&lecture" : ""}`;
 }
 
@@ -137,7 +137,7 @@ export function lessonHash(): string | undefined {
 export function next(): void {
   if (lesson.value === undefined) return;
   const following = nextLesson();
-  if (!isExercise.value) batch(() => play(place.value + 1));
+  if (!isExercise.value) batch(() => play(stepIndex.value + 1));
   else if (following !== undefined) openLesson(following);
 }
 
@@ -145,13 +145,13 @@ export function next(): void {
 export function back(): void {
   if (lesson.value === undefined) return;
   const before = LESSONS[LESSONS.indexOf(lesson.value) - 1];
-  if (place.value > 0) batch(() => show(place.value - 1));
+  if (stepIndex.value > 0) batch(() => show(stepIndex.value - 1));
   else if (isLecture.value && before !== undefined) openLesson(before, before.steps.length - 1);
 }
 
 /** Plays the step once more. */
 export function again(): void {
-  if (lesson.value !== undefined) batch(() => play(place.value));
+  if (lesson.value !== undefined) batch(() => play(stepIndex.value));
 }
 
 function restart(): void {
@@ -170,7 +170,7 @@ function enter(at: number): PlayedLesson {
   const known = branches.value.find(({ run }) => run === played?.run);
   if (known === undefined) restart();
   else showBranch(known.id);
-  place.value = at;
+  stepIndex.value = at;
   speed.value = step.value!.speed ?? SPEED;
   selectedNode.value = step.value!.nodes?.[0] ?? selectedNode.value;
   return played!;
@@ -188,7 +188,7 @@ function play(at: number): void {
   if (isExercise.value) return beginExercise(marks);
   const before = marks[at - 1];
   const after = marks[at]!;
-  if (before === undefined || before.time === after.time || isCalm()) return seek(after);
+  if (before === undefined || before.time === after.time || prefersReducedMotion()) return seek(after);
   seek(before);
   stopAt.value = after.time;
   isPlaying.value = true;
@@ -221,15 +221,15 @@ export function startLessons(): void {
     if (isExercise.peek()) {
       if (!isDone.peek() && (isInRun || run !== played.run) && open.exercise.isDone(run.moment)) finish(open);
     } else if (run === played.run) {
-      place.value = placeOf(isInRun ? played.marks : played.marks.slice(0, -1), lines, place.peek());
+      stepIndex.value = stepOfLine(isInRun ? played.marks : played.marks.slice(0, -1), lines, stepIndex.peek());
     }
   });
 }
 
 /** The step that line number `lines` belongs to; at a mark it may be the step before or after it. */
-function placeOf(marks: readonly Mark[], lines: number, present: number): number {
-  const isInside = lines <= marks[present]!.lines && lines >= (marks[present - 1]?.lines ?? 0);
-  if (isInside) return present;
+function stepOfLine(marks: readonly Mark[], lines: number, current: number): number {
+  const isInside = lines <= marks[current]!.lines && lines >= (marks[current - 1]?.lines ?? 0);
+  if (isInside) return current;
   const inside = marks.findIndex((mark) => lines <= mark.lines);
   return inside < 0 ? marks.length - 1 : inside;
 }
@@ -244,7 +244,7 @@ function finish({ name }: Lesson): void {
   }
 }
 
-function remembered(): ReadonlySet<string> {
+function loadFinished(): ReadonlySet<string> {
   try {
     return new Set(localStorage.getItem("raftbare.lessons")?.split(" "));
   } catch {

@@ -1,10 +1,10 @@
 import { boards, connectBoard } from "./boards.js";
-import { type Act, follow, isFollowing, leaderChange, press } from "./live.js";
+import { type NodeAction, follow, isFollowing, leaderChange, sendNodeAction } from "./live.js";
 import { Situation } from "./situation.js";
-import { steady } from "./steady.js";
+import { computedByValue } from "./computed-by-value.js";
 import { recording, timeline, view, watchRecording } from "./store.js";
 
-const NAMES: Readonly<Record<Act, string>> = {
+const NAMES: Readonly<Record<NodeAction, string>> = {
   kill: "Kill",
   stop: "Stop",
   start: "Start",
@@ -12,7 +12,7 @@ const NAMES: Readonly<Record<Act, string>> = {
   mend: "Connect",
 };
 
-const TITLES: Readonly<Record<Act, string>> = {
+const TITLES: Readonly<Record<NodeAction, string>> = {
   kill: "End the process: no goodbye, no last write",
   stop: "Let the process stop in good order",
   start: "Start the process again, with its store",
@@ -22,7 +22,7 @@ const TITLES: Readonly<Record<Act, string>> = {
 
 /** The buttons of a node. */
 function Buttons({ id, isUp, isCut }: { id: number; isUp: boolean; isCut: boolean }) {
-  const acts: Act[] = [...(isUp ? (["kill", "stop"] as const) : (["start"] as const)), isCut ? "mend" : "cut"];
+  const acts: NodeAction[] = [...(isUp ? (["kill", "stop"] as const) : (["start"] as const)), isCut ? "mend" : "cut"];
   return (
     <div role="group" aria-label={`Node ${id}`}>
       <b>{id}</b>
@@ -32,7 +32,7 @@ function Buttons({ id, isUp, isCut }: { id: number; isUp: boolean; isCut: boolea
           type="button"
           class={act === "start" || act === "mend" ? "main" : "bad"}
           title={TITLES[act]}
-          onClick={() => void press(act, id)}
+          onClick={() => void sendNodeAction(act, id)}
         >
           {NAMES[act]}
         </button>
@@ -42,7 +42,7 @@ function Buttons({ id, isUp, isCut }: { id: number; isUp: boolean; isCut: boolea
 }
 
 /** The nodes and their status. Which nodes are cut off is always current, even while the page shows the past. */
-const processes = steady(() =>
+const processes = computedByValue(() =>
   view.value.servers.map(({ id, node }) => {
     const own = Number(id);
     return { id: own, isUp: node !== undefined, isCut: timeline.value.isCut(own, own) };
@@ -59,8 +59,8 @@ function Servers() {
   );
 }
 
-function More({ isOfBoards }: { isOfBoards: boolean }) {
-  if (isOfBoards) {
+function More({ showsBoards }: { showsBoards: boolean }) {
+  if (showsBoards) {
     const count = `${boards.value} ${boards.value === 1 ? "board" : "boards"}`;
     return (
       <>Live: {count} at this computer, without their messages. Pull the cable of the leader, and another takes over.</>
@@ -77,17 +77,17 @@ function More({ isOfBoards }: { isOfBoards: boolean }) {
 
 /** A running cluster: what it is, and what can be done to it. */
 export function LiveBar() {
-  const isOfBoards = recording.value?.live === "boards";
+  const showsBoards = recording.value?.live === "boards";
   return (
     <section class="prompter live" aria-label="Running cluster">
       <div class="words">
         <Situation />
         <p class="more" aria-live="polite">
-          <More isOfBoards={isOfBoards} />
+          <More showsBoards={showsBoards} />
         </p>
       </div>
       <div class="row">
-        {isOfBoards && (
+        {showsBoards && (
           <button type="button" onClick={() => void connectBoard()}>
             Connect another board
           </button>
@@ -99,7 +99,7 @@ export function LiveBar() {
           Leave for the simulation
         </button>
       </div>
-      {!isOfBoards && <Servers />}
+      {!showsBoards && <Servers />}
     </section>
   );
 }

@@ -5,7 +5,7 @@ import { notesBefore } from "../model/describe.js";
 import { changed, isPlaying, message, recording, speed, watchRecording } from "./store.js";
 
 /** The effect of a button on a node. */
-export type Act = "kill" | "stop" | "start" | "cut" | "mend";
+export type NodeAction = "kill" | "stop" | "start" | "cut" | "mend";
 
 /** The picture lags the cluster by this much, so that it moves smoothly. */
 const BEHIND_US = 300_000;
@@ -13,10 +13,10 @@ const BEHIND_US = 300_000;
 const MAX_BEHIND_US = 1_500_000;
 /** With more events than this, the page reconnects. The server still has the latest events. */
 const MAX_EVENTS = 100_000;
-const PAUSE_MS = 1_000;
-const TURN_MS = 50;
+const RECONNECT_MS = 1_000;
+const FLUSH_MS = 50;
 
-const SILENT = "The cluster does not answer. Is its program still running?";
+const NO_RESPONSE = "The cluster does not answer. Is its program still running?";
 
 /** Whether the picture follows the cluster, as opposed to showing the past. */
 export const isFollowing = signal(false);
@@ -49,17 +49,17 @@ effect(() => {
 async function watch(): Promise<void> {
   for (let isFirst = true; isFirst || recording.value?.live === "servers"; isFirst = false) {
     try {
-      const response = await ask("events");
+      const response = await request("events");
       if (!response.ok) {
         message.value = await response.text();
         return;
       }
       await new Connection(isFirst).read(response.body!);
     } catch {
-      message.value = SILENT;
+      message.value = NO_RESPONSE;
       if (isFirst) return;
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }
 
@@ -77,7 +77,7 @@ class Connection {
     const reader = body.pipeThrough(new TextDecoderStream()).getReader();
     const timer = setInterval(() => {
       if (!this.#show()) void reader.cancel();
-    }, TURN_MS);
+    }, FLUSH_MS);
     try {
       for (;;) {
         const { value, done } = await reader.read();
@@ -101,7 +101,7 @@ class Connection {
   #show(): boolean {
     const events = this.#incoming.take(performance.now());
     leaderChange.value = lastLeaderChange(leaderChange.value, events);
-    if (this.#live !== undefined) grow(this.#live, events);
+    if (this.#live !== undefined) appendEvents(this.#live, events);
     else if (events.length > 0) this.#begin(events);
     const live = this.#live;
     if (live === undefined) return true;
@@ -111,7 +111,7 @@ class Connection {
 }
 
 /** Adds events to a running cluster. */
-export function grow(live: Live, events: readonly Event[]): void {
+export function appendEvents(live: Live, events: readonly Event[]): void {
   live.append(events);
   const isBehind = live.end - live.moment.now > MAX_BEHIND_US;
   if (isFollowing.value && isBehind) live.seekTime(live.end - BEHIND_US);
@@ -131,15 +131,15 @@ export function follow(): void {
 }
 
 /** Does something to a node of the running cluster. */
-export async function press(act: Act, node: number): Promise<void> {
+export async function sendNodeAction(act: NodeAction, node: number): Promise<void> {
   try {
-    const response = await ask("acts", { method: "POST", body: JSON.stringify({ act, node }) });
+    const response = await request("acts", { method: "POST", body: JSON.stringify({ act, node }) });
     message.value = response.ok ? "" : await response.text();
   } catch {
-    message.value = SILENT;
+    message.value = NO_RESPONSE;
   }
 }
 
-function ask(path: string, options: RequestInit = {}): Promise<Response> {
+function request(path: string, options: RequestInit = {}): Promise<Response> {
   return fetch(path, { ...options, headers: { authorization: `Bearer ${token}` } });
 }

@@ -1,10 +1,10 @@
 import { signal } from "@preact/signals";
-import { type Cell, cellText, logTable, type Row, type Witnessed } from "../model/log.js";
+import { type Cell, cellText, logTable, type Row, type WitnessMarks } from "../model/log.js";
 import { termColour } from "../model/geometry.js";
 import { captionOf } from "../model/stage.js";
 import { positionText } from "../model/words.js";
-import { proposeToLeader } from "./acts.js";
-import { Acts } from "./read-only.js";
+import { proposeToLeader } from "./user-actions.js";
+import { SimulationControls } from "./read-only.js";
 import { view } from "./store.js";
 
 /** How many entries are listed, and the last of them; undefined follows the end. */
@@ -53,7 +53,7 @@ function ServerCell({ log, index }: { log: Row; index: number }) {
 }
 
 /** A witness has a mark at its one position, dashed marks while a leader goes on alone, and no entries. */
-function WitnessCell({ id, position, index }: { id: number; position: Witnessed; index: number }) {
+function WitnessCell({ id, position, index }: { id: number; position: WitnessMarks; index: number }) {
   const isStored = index === Number(position.index);
   if (!isStored && !position.counted.includes(index)) return <td />;
   return (
@@ -99,7 +99,7 @@ export function Logs() {
             {table.last} {table.last === 1 ? "entry" : "entries"}
           </small>
         </h2>
-        <Acts>
+        <SimulationControls>
           <button
             type="button"
             class="main"
@@ -111,7 +111,7 @@ export function Logs() {
           <button type="button" onClick={() => proposeToLeader(10)}>
             ×10
           </button>
-        </Acts>
+        </SimulationControls>
         {table.last > LENGTH && (
           <label class="scroll">
             Entries {table.from}–{table.to}

@@ -1,19 +1,19 @@
 import { counted } from "../model/counts.js";
-import { type Majority, type Question, questions } from "../model/majorities.js";
+import { type Majority, type Tally, tallies } from "../model/majorities.js";
 import { counts, isSimplified } from "./lesson-state.js";
-import { steady } from "./steady.js";
+import { computedByValue } from "./computed-by-value.js";
 import { servers, view } from "./store.js";
 
-const asked = steady(() => {
+const shownTallies = computedByValue(() => {
   const { moment } = view.peek();
   if (counts.value !== undefined) return counted(counts.value, servers.value, moment, isSimplified.value);
-  return questions(servers.value, moment.ballots, isSimplified.value ? moment.commands : undefined);
+  return tallies(servers.value, moment.receivedVotes, isSimplified.value ? moment.commands : undefined);
 });
 
-function MajorityRow({ majority, question }: { majority: Majority; question: Question }) {
+function MajorityRow({ majority, tally }: { majority: Majority; tally: Tally }) {
   const { name, voters, have, needed } = majority;
   const isReached = have.length >= needed;
-  const look = question.isNotEnough ? "count not-enough" : isReached ? "count reached" : "count";
+  const classes = tally.isOldTermMajority ? "count not-enough" : isReached ? "count reached" : "count";
   const { witnesses } = view.peek().moment;
   return (
     <div class="majority">
@@ -25,26 +25,24 @@ function MajorityRow({ majority, question }: { majority: Majority; question: Que
           </span>
         ))}
       </span>
-      <span class={look}>
+      <span class={classes}>
         {have.length} of {voters.length}
-        <span class="verdict">
-          {isReached ? ", a majority" : question.who === undefined ? "" : `, ${needed} needed`}
-        </span>
-        {question.isNotEnough && ", not committed"}
+        <span class="verdict">{isReached ? ", a majority" : tally.who === undefined ? "" : `, ${needed} needed`}</span>
+        {tally.isOldTermMajority && ", not committed"}
       </span>
     </div>
   );
 }
 
-/** The current questions, and the nodes that have agreed. In joint consensus both majorities count. */
+/** The current tallies, and the nodes that have agreed. In joint consensus both majorities count. */
 export function Majorities() {
   return (
     <div class="majorities">
-      {asked.value.map((question) => (
-        <div key={question.text} class="question">
-          <span>{question.text}</span>
-          {question.majorities.map((majority) => (
-            <MajorityRow key={majority.name} majority={majority} question={question} />
+      {shownTallies.value.map((tally) => (
+        <div key={tally.text} class="question">
+          <span>{tally.text}</span>
+          {tally.majorities.map((majority) => (
+            <MajorityRow key={majority.name} majority={majority} tally={tally} />
           ))}
         </div>
       ))}

@@ -2,12 +2,14 @@ import type { Action, LogPosition, ServerState } from "raftbare/simulator";
 import { formatAction, formatPosition } from "raftbare/simulator";
 import { signal } from "@preact/signals";
 import { commandsText, type Span, spanOfAction, withCommand } from "../engine/commands.js";
-import type { Done } from "../engine/moment.js";
-import { type CrashChoice, crashPlaces, refusedBy } from "../model/storage.js";
-import { actionWords, crashChoices, isStoring, roleName, seconds } from "../model/words.js";
-import { crashOrRestart, fireTimer, propose, takeSnapshot } from "./acts.js";
-import { Acts } from "./read-only.js";
-import { OnTheWay, StickDisk, NodeEvents } from "./storage.js";
+import type { ExecutedAction } from "../engine/moment.js";
+import { refusedBy, isStoring } from "../model/storage.js";
+import { type CrashChoice, crashPointsOfWrites, crashPointsOfActions } from "../model/crash-points.js";
+import { NodeEvents } from "./node-events.js";
+import { actionWords, roleName, seconds } from "../model/words.js";
+import { crashOrRestart, fireTimer, propose, takeSnapshot } from "./user-actions.js";
+import { SimulationControls } from "./read-only.js";
+import { PendingWrites, FreezeDisk } from "./storage.js";
 import { act, isPlaying, recording, selectedNode, view } from "./store.js";
 import { WitnessPanel } from "./witness.js";
 
@@ -64,7 +66,7 @@ function State({ server, isStored }: { server: ServerState; isStored: boolean })
 }
 
 /** The pending actions of a running node, and the last executed ones. */
-function Actions({ pending, done }: { pending: readonly Action[]; done: readonly Done[] }) {
+function Actions({ pending, executed }: { pending: readonly Action[]; executed: readonly ExecutedAction[] }) {
   return (
     <ol class="actions" aria-label="Actions">
       {pending.map((action) => {
@@ -75,7 +77,7 @@ function Actions({ pending, done }: { pending: readonly Action[]; done: readonly
           </li>
         );
       })}
-      {[...done]
+      {[...executed]
         .reverse()
         .slice(0, 8)
         .map(({ number, at, text, span, isSkipped }) => (
@@ -89,8 +91,8 @@ function Actions({ pending, done }: { pending: readonly Action[]; done: readonly
 
 /** The points at which a crash is possible: between pending actions, or between pending writes. */
 function crashesOf(server: ServerState, isAsynchronous: boolean): readonly CrashChoice[] {
-  if (isAsynchronous) return crashPlaces(server);
-  return crashChoices([...(server.node?.actions ?? [])]);
+  if (isAsynchronous) return crashPointsOfWrites(server);
+  return crashPointsOfActions([...(server.node?.actions ?? [])]);
 }
 
 function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous: boolean }) {
@@ -124,7 +126,7 @@ function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous
 }
 
 /** A leader hands over to a voter of one's choice. */
-function HandOver({ id, others }: { id: number; others: readonly number[] }) {
+function TransferLeadership({ id, others }: { id: number; others: readonly number[] }) {
   return (
     <div class="row" role="group" aria-label="Transfer leadership to">
       <span>Transfer leadership to</span>
@@ -138,7 +140,7 @@ function HandOver({ id, others }: { id: number; others: readonly number[] }) {
 }
 
 /** The role of a node, and its leader. */
-function standing({ id, node, isWitness }: ServerState, servers: readonly ServerState[]): string {
+function roleText({ id, node, isWitness }: ServerState, servers: readonly ServerState[]): string {
   const name = roleName(node, isWitness);
   if (node === undefined) return name;
   if (node.role === "leader") {
@@ -161,7 +163,7 @@ function ServerPanel({ server }: { server: ServerState }) {
   const others = ids.filter((other) => other !== id && !moment.witnesses.has(other));
   return (
     <>
-      <Acts>
+      <SimulationControls>
         <div class="row">
           <button type="button" onClick={() => propose()} disabled={!node} title="p">
             Propose
@@ -175,7 +177,7 @@ function ServerPanel({ server }: { server: ServerState }) {
           <button type="button" onClick={takeSnapshot} disabled={!node} title="s">
             Snapshot
           </button>
-          <StickDisk id={id} />
+          <FreezeDisk id={id} />
           <button type="button" onClick={() => act([`read ${id}`])} disabled={!node} title="Read x with read_index">
             Read
           </button>
@@ -198,13 +200,13 @@ function ServerPanel({ server }: { server: ServerState }) {
             </button>
           </div>
         )}
-        {node?.role === "leader" && <HandOver id={id} others={others} />}
-      </Acts>
+        {node?.role === "leader" && <TransferLeadership id={id} others={others} />}
+      </SimulationControls>
       <State server={server} isStored={isStored} />
-      {isAsynchronous && <OnTheWay server={server} />}
+      {isAsynchronous && <PendingWrites server={server} />}
       {(moment.options.get(id)?.events || events.length > 0) && <NodeEvents events={events} />}
       {isStored && <h3>Actions for your program</h3>}
-      {isStored && <Actions pending={[...(node?.actions ?? [])]} done={moment.done.get(id) ?? []} />}
+      {isStored && <Actions pending={[...(node?.actions ?? [])]} executed={moment.executed.get(id) ?? []} />}
       {isStored && (
         <label>
           <input
@@ -234,7 +236,7 @@ export function NodePanel() {
         ))}
       </div>
       <h2>
-        Node {id} <small>{standing(server, servers)}</small>
+        Node {id} <small>{roleText(server, servers)}</small>
       </h2>
       {server.isWitness ? <WitnessPanel server={server} /> : <ServerPanel server={server} />}
     </section>

@@ -4,7 +4,7 @@ import { commonOptions, type Switch } from "../engine/options.js";
 import { act, view } from "./store.js";
 
 /** The node whose options are shown and edited; `undefined` for all nodes. */
-const whom = signal<number | undefined>(undefined);
+const editedNode = signal<number | undefined>(undefined);
 
 /** The library's default, which is about one election timeout. */
 const DEFAULT_STABLE = { silentTimeouts: 8 };
@@ -36,12 +36,12 @@ const SWITCHES: readonly { readonly name: Switch; readonly label: string; readon
   },
 ];
 
-function words(options: NodeOptions): string {
+function optionsText(options: NodeOptions): string {
   const { stableLeadership: stable } = options;
-  const said = stable === undefined ? [] : [`stable leadership, ${stable.silentTimeouts} timeouts`];
-  if (options.campaignDelay) said.push(`campaign delay ${options.campaignDelay}`);
-  said.push(...SWITCHES.filter(({ name }) => options[name]).map(({ label }) => label.toLowerCase()));
-  return said.join("; ") || "the basic algorithm";
+  const names = stable === undefined ? [] : [`stable leadership, ${stable.silentTimeouts} timeouts`];
+  if (options.campaignDelay) names.push(`campaign delay ${options.campaignDelay}`);
+  names.push(...SWITCHES.filter(({ name }) => options[name]).map(({ label }) => label.toLowerCase()));
+  return names.join("; ") || "the basic algorithm";
 }
 
 /** Optional extensions to the paper's basic algorithm. */
@@ -49,11 +49,11 @@ export function OptionsPanel() {
   const { moment } = view.value;
   const ids = view.value.ids.filter((id) => !moment.witnesses.has(id));
   const of = (id: number): NodeOptions => moment.options.get(id) ?? {};
-  const one = whom.value !== undefined && ids.includes(whom.value) ? whom.value : undefined;
-  const present = one === undefined ? commonOptions(ids.map(of)) : of(one);
-  const silentTimeouts = present.stableLeadership?.silentTimeouts;
+  const one = editedNode.value !== undefined && ids.includes(editedNode.value) ? editedNode.value : undefined;
+  const current = one === undefined ? commonOptions(ids.map(of)) : of(one);
+  const silentTimeouts = current.stableLeadership?.silentTimeouts;
   const change = (changed: Partial<NodeOptions>): void => {
-    act(({ cluster }) => cluster.setNodeOptions({ ...present, ...changed }, one));
+    act(({ cluster }) => cluster.setNodeOptions({ ...current, ...changed }, one));
   };
   return (
     <section class="card options" aria-label="Options">
@@ -64,7 +64,7 @@ export function OptionsPanel() {
         <select
           value={String(one ?? "*")}
           onChange={(event) =>
-            (whom.value = event.currentTarget.value === "*" ? undefined : Number(event.currentTarget.value))
+            (editedNode.value = event.currentTarget.value === "*" ? undefined : Number(event.currentTarget.value))
           }
         >
           <option value="*">all nodes</option>
@@ -107,17 +107,17 @@ export function OptionsPanel() {
         <label>
           <input
             type="checkbox"
-            checked={Boolean(present.campaignDelay)}
-            onChange={() => change({ campaignDelay: present.campaignDelay ? 0 : DEFAULT_DELAY })}
+            checked={Boolean(current.campaignDelay)}
+            onChange={() => change({ campaignDelay: current.campaignDelay ? 0 : DEFAULT_DELAY })}
           />
           <span>
-            <b>Campaign delay</b> The node sits out {present.campaignDelay || DEFAULT_DELAY} of its timeouts before it
+            <b>Campaign delay</b> The node sits out {current.campaignDelay || DEFAULT_DELAY} of its timeouts before it
             starts an election, so other nodes go first.
           </span>
         </label>
         {SWITCHES.map(({ name, label, text }) => (
           <label key={name}>
-            <input type="checkbox" checked={present[name]} onChange={() => change({ [name]: !present[name] })} />
+            <input type="checkbox" checked={current[name]} onChange={() => change({ [name]: !current[name] })} />
             <span>
               <b>{label}</b> {text}
             </span>
@@ -127,7 +127,7 @@ export function OptionsPanel() {
       <ul class="faint" aria-label="Options of each node">
         {ids.map((id) => (
           <li key={id}>
-            <b>{id}</b> {words(of(id))}
+            <b>{id}</b> {optionsText(of(id))}
           </li>
         ))}
       </ul>

@@ -1,6 +1,6 @@
 import { computed } from "@preact/signals";
 import { flawLabel } from "../engine/flaws.js";
-import { crashLeader, restartAll, send } from "./acts.js";
+import { crashLeader, restartAll, send } from "./user-actions.js";
 import { Situation, suggestion } from "./situation.js";
 import { branch, servers, view } from "./store.js";
 
@@ -12,14 +12,16 @@ const hasLeader = computed(() => servers.value.some(({ node }) => node?.role ===
 const isAllUp = computed(() => servers.value.every(({ node }) => node !== undefined));
 const subtitle = computed(() => {
   const { flaw, broken } = view.value.moment;
-  if (flaw !== undefined) return `This run has a planted bug, “${flawLabel(flaw)}”. You can remove it under “Break it”.`;
-  if (broken.length > 0) return "Raft's guarantees hold only while all nodes follow its rules and keep what they stored.";
+  if (flaw !== undefined)
+    return `This run has a planted bug, “${flawLabel(flaw)}”. You can remove it under “Break it”.`;
+  if (broken.length > 0)
+    return "Raft's guarantees hold only while all nodes follow its rules and keep what they stored.";
   return "This is Raft: machines keep the same log of commands, so that their value survives crashes.";
 });
 
 /** The simulation without a lesson: what happens, and what to try next. */
 export function Playground() {
-  const look = (act: typeof suggestion.value): string => (suggestion.value === act ? "main" : "");
+  const classOf = (act: typeof suggestion.value): string => (suggestion.value === act ? "main" : "");
   return (
     <section class="prompter playground" aria-label="Playground">
       <div class="words">
@@ -27,13 +29,13 @@ export function Playground() {
         <p class="more">{subtitle.value}</p>
       </div>
       <div class="row">
-        <button type="button" class={`send ${look("send")}`} disabled={!hasLeader.value} onClick={send}>
+        <button type="button" class={`send ${classOf("send")}`} disabled={!hasLeader.value} onClick={send}>
           Send {command.value}
         </button>
-        <button type="button" class={look("crash")} disabled={!hasLeader.value} onClick={crashLeader}>
+        <button type="button" class={classOf("crash")} disabled={!hasLeader.value} onClick={crashLeader}>
           Crash the leader
         </button>
-        <button type="button" class={look("restart")} disabled={isAllUp.value} onClick={restartAll}>
+        <button type="button" class={classOf("restart")} disabled={isAllUp.value} onClick={restartAll}>
           Restart
         </button>
       </div>

@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
-import { download } from "./files.js";
-import { beginScenario, isPlaying, message } from "./store.js";
-import { copy, copyLink, presentText, scenarioWithEvents } from "./sharing.js";
+import { download } from "./download.js";
+import { startScenario, isPlaying, message } from "./store.js";
+import { copy, copyLink, currentScenario, scenarioWithEvents } from "./sharing.js";
 
 const text = signal("");
 
@@ -9,7 +9,7 @@ const text = signal("");
 export function openScenario(text: string): void {
   try {
     isPlaying.value = false;
-    beginScenario(text);
+    startScenario(text);
     message.value = "This is the end of the scenario; go back in time to see what led to it.";
   } catch (error) {
     message.value = `Not a scenario: ${error instanceof Error ? error.message : error}`;
@@ -29,13 +29,13 @@ export function ScenarioPanel() {
         <button type="button" class="main" onClick={() => void copyLink()}>
           Copy link
         </button>
-        <button type="button" onClick={() => void copy(presentText(), "The scenario is in the clipboard.")}>
+        <button type="button" onClick={() => void copy(currentScenario(), "The scenario is in the clipboard.")}>
           Copy text
         </button>
         <button type="button" onClick={() => download("scenario.txt", scenarioWithEvents(), "text/plain")}>
           Save
         </button>
-        <button type="button" onClick={() => (text.value = presentText())}>
+        <button type="button" onClick={() => (text.value = currentScenario())}>
           Show
         </button>
       </div>

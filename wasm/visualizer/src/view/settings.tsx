@@ -1,39 +1,41 @@
 import type { Settings } from "raftbare/simulator";
 import { act, view } from "./store.js";
 
-interface Knob {
+interface Slider {
   readonly label: string;
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
   readonly step: number;
   readonly unit: string;
   readonly value: (settings: Settings) => number;
   readonly change: (value: number, settings: Settings) => Partial<Settings>;
 }
 
-const KNOBS: readonly Knob[] = [
+const SLIDERS: readonly Slider[] = [
   {
     label: "Latency, about",
-    least: 1,
-    most: 200,
+    min: 1,
+    max: 200,
     step: 1,
     unit: "ms",
-    value: ({ latency: [least, most] }) => Math.round((least + most) / 2_000),
+    value: ({ latency: [min, max] }) => Math.round((min + max) / 2_000),
+    // A jitter of 25% lets messages overtake each other.
     change: (ms) => ({ latency: [ms * 750, ms * 1_250] }),
   },
   {
     label: "Loss",
-    least: 0,
-    most: 100,
+    min: 0,
+    max: 100,
     step: 5,
     unit: "%",
+    // The simulator counts losses per thousand.
     value: ({ loss }) => loss / 10,
     change: (percent) => ({ loss: percent * 10 }),
   },
   {
     label: "Time to store",
-    least: 0,
-    most: 300,
+    min: 0,
+    max: 300,
     step: 1,
     unit: "ms",
     value: ({ disk }) => disk / 1_000,
@@ -41,8 +43,8 @@ const KNOBS: readonly Knob[] = [
   },
   {
     label: "Heartbeat every",
-    least: 10,
-    most: 300,
+    min: 10,
+    max: 300,
     step: 10,
     unit: "ms",
     value: ({ heartbeat }) => heartbeat / 1_000,
@@ -50,17 +52,17 @@ const KNOBS: readonly Knob[] = [
   },
   {
     label: "Election timeout from",
-    least: 20,
-    most: 1_000,
+    min: 20,
+    max: 1_000,
     step: 10,
-    unit: "ms, to",
+    unit: "ms",
     value: ({ election }) => election[0] / 1_000,
     change: (ms, { election }) => ({ election: [ms * 1_000, Math.max(ms * 1_000, election[1])] }),
   },
   {
     label: "Election timeout to",
-    least: 20,
-    most: 2_000,
+    min: 20,
+    max: 2_000,
     step: 10,
     unit: "ms",
     value: ({ election }) => election[1] / 1_000,
@@ -68,19 +70,19 @@ const KNOBS: readonly Knob[] = [
   },
 ];
 
-/** The world around the nodes. */
+/** The timing of the network, the disks and the timers. */
 export function SettingsPanel() {
   const { settings } = view.value.moment;
   return (
     <section class="card settings" aria-label="Settings">
       <h2>Settings</h2>
-      {KNOBS.map(({ label, least, most, step, unit, value, change }) => (
+      {SLIDERS.map(({ label, min, max, step, unit, value, change }) => (
         <label key={label}>
           <span>{label}</span>
           <input
             type="range"
-            min={least}
-            max={most}
+            min={min}
+            max={max}
             step={step}
             value={value(settings)}
             onChange={(event) => {
@@ -89,7 +91,7 @@ export function SettingsPanel() {
             }}
           />
           <span class="value">
-            {value(settings)} {unit.replace(", to", "")}
+            {value(settings)} {unit}
           </span>
         </label>
       ))}

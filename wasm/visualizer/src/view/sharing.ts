@@ -3,28 +3,29 @@ import { ScriptWorld } from "raftbare/simulator";
 import { fromHash, toHash } from "../engine/link.js";
 import { scenarioText } from "../engine/scenario.js";
 import { acceptHash, cancelPendingHash, pushHash, replaceHash } from "./address.js";
-import { lesson, lessonHash, openLessonOf, place } from "./lesson-state.js";
+import { lesson, lessonHash, openLessonOf, stepIndex } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
-import { welcome } from "./welcome.js";
-import { beginCalm, beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
+import { startPlayground } from "./start-playground.js";
+import { startCluster, startScenario, branch, isPlaying, message, recording, view } from "./store.js";
 
 /** A longer history is put into a link only on request. */
 const MAX_LINES = 20_000;
-const PAUSE_MS = 400;
+/** Compressing a run takes time, so the URL waits until the user has stopped stepping. */
+const DEBOUNCE_MS = 400;
 
 /** The shown run up to the shown moment, as text. */
-export function presentText(): string {
+export function currentScenario(): string {
   return scenarioText(branch.value.run);
 }
 
-/** Like {@link presentText}, with the output under each line: a file for `tests/scenarios`. */
+/** Like {@link currentScenario}, with the output under each line: a file for `tests/scenarios`. */
 export function scenarioWithEvents(): string {
-  const { text, failure } = ScriptWorld.play(presentText());
+  const { text, failure } = ScriptWorld.play(currentScenario());
   return failure === undefined ? text : `${text}# broken: ${failure.violation.property}\n`;
 }
 
 export async function copyLink(): Promise<void> {
-  const hash = await toHash(presentText());
+  const hash = await toHash(currentScenario());
   replaceHash(hash);
   await copy(`${location.href.split("#")[0]}#${hash}`, "The link to this scenario is in the clipboard.");
 }
@@ -42,20 +43,20 @@ export async function copy(text: string, done: string): Promise<void> {
 let visit: { readonly name: string | undefined; readonly furthest: number } = { name: undefined, furthest: 0 };
 
 function beginVisit(): void {
-  visit = { name: lesson.peek()?.name, furthest: place.peek() };
+  visit = { name: lesson.peek()?.name, furthest: stepIndex.peek() };
 }
 
 /** Another lesson, the playground, and a step that is reached for the first time each get one entry in the history. */
-function isNewPlace(): boolean {
+function needsHistoryEntry(): boolean {
   const name = lesson.peek()?.name;
-  return name !== visit.name || (name !== undefined && place.peek() > visit.furthest);
+  return name !== visit.name || (name !== undefined && stepIndex.peek() > visit.furthest);
 }
 
 /** Keeps the URL in step with the lesson, or with the run while the page is paused. */
 export function startSharing(): void {
   effect(() => {
     const step = lessonHash();
-    if (isNewPlace()) {
+    if (needsHistoryEntry()) {
       beginVisit();
       pushHash(step ?? "");
     } else if (step !== undefined) {
@@ -70,9 +71,9 @@ export function startSharing(): void {
     cancelPendingHash();
     if (isPlaying.value || recording.value !== undefined || lines > MAX_LINES || isWatchAddress()) return;
     timer = window.setTimeout(async () => {
-      const hash = await toHash(presentText());
+      const hash = await toHash(currentScenario());
       if (!isPlaying.value && lessonHash() === undefined) replaceHash(hash);
-    }, PAUSE_MS);
+    }, DEBOUNCE_MS);
   });
 }
 
@@ -87,12 +88,12 @@ export async function openHash(): Promise<void> {
   });
   if (isLesson) return replaceHash(lessonHash()!);
   if (watchAddress()) return;
-  if (location.hash === "") return welcome();
+  if (location.hash === "") return startPlayground();
   const [, size] = /^#cluster=([1-9])$/.exec(location.hash) ?? [];
   try {
     const text = await fromHash(location.hash);
-    if (text !== undefined) beginScenario(text);
-    else if (size !== undefined) beginCalm(Number(size));
+    if (text !== undefined) startScenario(text);
+    else if (size !== undefined) startCluster(Number(size));
     else return;
     isPlaying.value = false;
   } catch (error) {

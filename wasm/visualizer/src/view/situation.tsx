@@ -11,7 +11,7 @@ const present = computed(() => {
 });
 const says = computed(() => present.value.says);
 
-/** The act that a newcomer should try next. */
+/** The action that a newcomer should try next. */
 export const suggestion = computed(() => present.value.suggests);
 
 /** The state of the cluster in one sentence. */

@@ -1,6 +1,6 @@
 import { MARKS } from "../model/drawing.js";
 import { EVENT_FILTERS, MESSAGE_FILTERS } from "../model/space-time.js";
-import { hidden, left, toggled } from "./space-time-state.js";
+import { hidden, hiddenKinds, toggled } from "./space-time-state.js";
 import { view } from "./store.js";
 
 function Check({ text, isOn, onToggle }: { text: string; isOn: boolean; onToggle: () => void }) {
@@ -19,8 +19,8 @@ export function Filters() {
       <Check
         key={name}
         text={name}
-        isOn={!left.value.has(name)}
-        onToggle={() => (left.value = toggled(left.value, name))}
+        isOn={!hiddenKinds.value.has(name)}
+        onToggle={() => (hiddenKinds.value = toggled(hiddenKinds.value, name))}
       />
     ));
   return (
@@ -54,7 +54,7 @@ export function Legend() {
     <p class="legend">
       Bars: wide and lined a leader, ruled a candidate, thin a follower; the colour is the term. Lines: → arrived, ✕
       lost, ○ under way or lost unseen, doubled line sent twice, dash-dotted late.{" "}
-      {Object.values(MARKS).map(([letter, , name]) => (
+      {Object.values(MARKS).map(({ letter, name }) => (
         <span key={name}>
           <b>{letter}</b> {name}{" "}
         </span>

@@ -8,7 +8,7 @@ export const HEIGHT = 440;
 
 export const scale = signal<number>(500);
 export const hidden = signal<ReadonlySet<number>>(new Set());
-export const left = signal<ReadonlySet<Filter>>(new Set());
+export const hiddenKinds = signal<ReadonlySet<Filter>>(new Set());
 /** Whether the shown moment stays in sight. */
 export const isFollowing = signal(true);
 /** The upper edge while it does not follow, in pixels. */
@@ -37,7 +37,8 @@ export function shownTop(): number {
 
 export function frame(): Frame {
   const { now, ids } = view.value;
-  const [each, from] = [usPerPixel(), shownTop() * usPerPixel()];
+  const each = usPerPixel();
+  const from = shownTop() * usPerPixel();
   return {
     from,
     usPerPixel: each,
@@ -46,7 +47,7 @@ export function frame(): Frame {
     now,
     nodes: ids,
     hidden: hidden.value,
-    left: left.value,
+    hiddenKinds: hiddenKinds.value,
   };
 }
 

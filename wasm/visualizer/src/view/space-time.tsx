@@ -52,13 +52,8 @@ function onKey(event: KeyboardEvent): void {
 
 function step(isDown: boolean): void {
   const rows = rowsOf(scene.value);
-  const present = focusedRow.value;
-  const next =
-    present === undefined
-      ? rows.at(isDown ? 0 : -1)
-      : isDown
-        ? rows.find((row) => row > present)
-        : rows.findLast((row) => row < present);
+  const focused = focusedRow.value;
+  const next = isDown ? rows.find((row) => row > (focused ?? -1)) : rows.findLast((row) => row < (focused ?? Infinity));
   if (next !== undefined) return point(next, true);
   // At the edge of the view, scroll on.
   scrollTo(shownTop() + (isDown ? HEIGHT : -HEIGHT) / 2);

@@ -1,12 +1,12 @@
 import { batch, computed, signal } from "@preact/signals";
 import type { ClusterOptions } from "raftbare/simulator";
-import { newCluster } from "../engine/acts.js";
+import { newCluster } from "../engine/new-cluster.js";
 import type { Moment } from "../engine/moment.js";
 import type { Playback } from "../engine/playback.js";
 import { Run } from "../engine/run.js";
 import { playScenario } from "../engine/scenario.js";
 import type { Timeline } from "../engine/timeline.js";
-import { look } from "./look.js";
+import { viewStateOf } from "./view-state.js";
 
 /** A run and where it comes from. */
 export interface Branch {
@@ -20,12 +20,13 @@ export interface Branch {
 /** The speed, in simulated seconds per real second. */
 export const SPEEDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.5, 1, 10];
 
-const FIRST_TIME = 1_000_000;
+/** Several election timeouts, so that a new cluster has a leader even after a split vote. */
+const ELECTED_BY_US = 1_000_000;
 
 const READ_ONLY = "A recording can be watched, not changed. Go back to the simulation to act.";
 const LIVE = "This is a running cluster, not the simulation.";
 
-const names = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+const BRANCH_NAMES = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 let newestId = 0;
 
 export const branches = signal<readonly Branch[]>([]);
@@ -57,7 +58,7 @@ export const timeline = computed<Timeline>(() => recording.value?.playback ?? br
 /** The shown state. */
 export const view = computed(() => {
   tick.value;
-  return look(timeline.value);
+  return viewStateOf(timeline.value);
 });
 
 /** The servers. They are the same object until a line is played. */
@@ -70,7 +71,9 @@ export function changed(): void {
 function add(run: Run, forkedAt: Branch["forkedAt"]): void {
   newestId += 1;
   const id = newestId;
-  const name = names[(id - 1) % names.length]! + (id > names.length ? Math.ceil(id / names.length) : "");
+  const name =
+    BRANCH_NAMES[(id - 1) % BRANCH_NAMES.length]! +
+    (id > BRANCH_NAMES.length ? Math.ceil(id / BRANCH_NAMES.length) : "");
   batch(() => {
     branches.value = [...branches.value, { id, name, run, forkedAt }];
     currentId.value = id;
@@ -96,15 +99,15 @@ export function begin(run: Run): void {
 }
 
 /** Starts a cluster without faults that has just elected its leader. */
-export function beginCalm(size: number, options: Partial<ClusterOptions> = {}): void {
+export function startCluster(size: number, options: Partial<ClusterOptions> = {}): void {
   const run = new Run();
   run.act(newCluster(size, options));
-  run.runTo(FIRST_TIME);
+  run.runTo(ELECTED_BY_US);
   begin(run);
 }
 
 /** A scenario, at its end. */
-export function beginScenario(text: string): void {
+export function startScenario(text: string): void {
   const run = playScenario(text);
   if (run.moment.outline.size > 0) return begin(run);
   run.free();
@@ -129,9 +132,9 @@ export function act(what: readonly string[] | ((run: Run) => void)): void {
     message.value = "";
   }
   try {
-    const present = branch.value.run;
-    if (typeof what === "function") what(present);
-    else present.act(what);
+    const current = branch.value.run;
+    if (typeof what === "function") what(current);
+    else current.act(what);
   } catch (error) {
     message.value = error instanceof Error ? error.message : String(error);
   }

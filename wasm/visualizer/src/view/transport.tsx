@@ -41,7 +41,13 @@ function Play() {
   // In the steps of a lesson, "Next" is the main button.
   const isMain = !isInLesson.value || isExercise.value;
   return (
-    <button type="button" class={isMain ? "play main" : "play"} onClick={togglePlay} disabled={isRunOver.value} title="Space">
+    <button
+      type="button"
+      class={isMain ? "play main" : "play"}
+      onClick={togglePlay}
+      disabled={isRunOver.value}
+      title="Space"
+    >
       <Icon path={isPlaying.value ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l9-6z"} /> {isPlaying.value ? "Pause" : "Play"}
     </button>
   );

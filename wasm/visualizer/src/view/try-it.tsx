@@ -1,15 +1,15 @@
 import { forgetVote, splitVote } from "../engine/demos.js";
-import { act, beginCalm, isPlaying, speed, view } from "./store.js";
+import { act, startCluster, isPlaying, speed, view } from "./store.js";
 
 function split(): void {
-  if (view.value.ids.length - view.value.moment.witnesses.size < 3 || view.value.isOver) beginCalm(5);
+  if (view.value.ids.length - view.value.moment.witnesses.size < 3 || view.value.isOver) startCluster(5);
   act(splitVote);
   speed.value = 0.01;
   isPlaying.value = true;
 }
 
 function twoLeaders(): void {
-  beginCalm(3);
+  startCluster(3);
   act(forgetVote);
 }
 
@@ -27,7 +27,7 @@ export function TryIt() {
       <button
         type="button"
         onClick={() => {
-          beginCalm(5);
+          startCluster(5);
           isPlaying.value = true;
         }}
       >

@@ -1,8 +1,8 @@
 import type { ServerState } from "raftbare/simulator";
 import { witnessStatuses } from "../model/witness.js";
 import { positionText } from "../model/words.js";
-import { crashOrRestart } from "./acts.js";
-import { Acts } from "./read-only.js";
+import { crashOrRestart } from "./user-actions.js";
+import { SimulationControls } from "./read-only.js";
 import { act, servers, timeline } from "./store.js";
 
 /** A sentence about each witness: whether it rests or stands in, and which server must wait. */
@@ -25,7 +25,7 @@ export function WitnessPanel({ server }: { server: ServerState }) {
   const { id, node, disk, alone } = server;
   return (
     <>
-      <Acts>
+      <SimulationControls>
         <div class="row">
           {node ? (
             <button type="button" class="bad" onClick={() => act(({ cluster }) => cluster.crash(Number(id)))}>
@@ -37,7 +37,7 @@ export function WitnessPanel({ server }: { server: ServerState }) {
             </button>
           )}
         </div>
-      </Acts>
+      </SimulationControls>
       <h3>Everything that it stores</h3>
       <table class="state">
         <tbody>

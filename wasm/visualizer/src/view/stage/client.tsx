@@ -1,13 +1,13 @@
 import { computed } from "@preact/signals";
 import { clientView } from "../../model/client.js";
-import { send } from "../acts.js";
-import { steady } from "../steady.js";
+import { send } from "../user-actions.js";
+import { computedByValue } from "../computed-by-value.js";
 import { timeline, view } from "../store.js";
 import { pressable } from "./pressable.js";
 import { layout } from "./scene.js";
 
-export const seen = computed(() => clientView(view.value.moment, timeline.value.outgoing));
-const calls = steady(() => seen.value.calls);
+export const clientState = computed(() => clientView(view.value.moment, timeline.value.outgoing));
+const calls = computedByValue(() => clientState.value.calls);
 
 const MARKS = { waiting: "…", done: "✓", stale: "!", failed: "✕", unknown: "?" } as const;
 

@@ -9,9 +9,9 @@ const GAP = 3;
 
 /** A command, as large as its cell allows. */
 function Command({ text, width }: { text: string; width: number }) {
-  const most = Math.floor((width - 8) / 9);
+  const max = Math.floor((width - 8) / 9);
   const tight = text.length * 14 < width ? text : text.replace(" = ", "=");
-  const shown = tight.length > most ? `${tight.slice(0, most - 1)}…` : tight;
+  const shown = tight.length > max ? `${tight.slice(0, max - 1)}…` : tight;
   const size = Math.min(
     21,
     0.68 * layout.value.cellHeight,
@@ -125,7 +125,8 @@ function Progress({ match, next }: NonNullable<StageRow["progress"]>) {
     const [, column] = [...columns.value].findLast(([at]) => at <= index) ?? [];
     return column === undefined ? log.x : column.x + column.width;
   };
-  const [y, tip] = [cellHeight / 2, cellHeight / 5];
+  const y = cellHeight / 2;
+  const tip = cellHeight / 5;
   return (
     <g class="progress">
       <rect class="match" x={log.x} y={y - 3} width={endOf(match) - log.x} height={5} rx={2} />

@@ -1,6 +1,6 @@
 import { arc, polygon } from "../../model/geometry.js";
 import { rowY } from "../../model/layout.js";
-import type { DiskLook, StageRow } from "../../model/stage.js";
+import type { DiskStatus, StageRow } from "../../model/stage.js";
 import { view } from "../store.js";
 import { layout, table } from "./scene.js";
 
@@ -29,16 +29,16 @@ function crownAt(radius: number): string {
 }
 
 /** A drum with the number of pending writes; dashed, with a cross, if the disk is frozen. */
-export function Drum({ disk: { writes, isStuck } }: { disk: DiskLook }) {
+export function Drum({ disk: { writes, isFrozen } }: { disk: DiskStatus }) {
   const { nodeX, radius } = layout.value;
-  const classes = ["drum", writes > 0 ? "busy" : "", isStuck ? "stuck" : ""].join(" ");
+  const classes = ["drum", writes > 0 ? "busy" : "", isFrozen ? "stuck" : ""].join(" ");
   return (
     <g class={classes} transform={`translate(${nodeX + radius - 2} ${radius - 16})`}>
-      <title>{`${writes || "no"} pending ${writes === 1 ? "write" : "writes"}${isStuck ? "; frozen" : ""}`}</title>
+      <title>{`${writes || "no"} pending ${writes === 1 ? "write" : "writes"}${isFrozen ? "; frozen" : ""}`}</title>
       <path d="M -11 0 v 17 a 11 4 0 0 0 22 0 v -17" />
       <ellipse rx={11} ry={4} />
       <text y={12}>{writes}</text>
-      {isStuck && <path class="cross" d="M -5 -16 l 10 10 m 0 -10 l -10 10" />}
+      {isFrozen && <path class="cross" d="M -5 -16 l 10 10 m 0 -10 l -10 10" />}
     </g>
   );
 }

@@ -1,14 +1,14 @@
 import { termColour } from "../../model/geometry.js";
 import { indexLabels, rowY } from "../../model/layout.js";
 import type { StageRow } from "../../model/stage.js";
-import { switchPower } from "../acts.js";
+import { switchPower } from "../user-actions.js";
 import { openDrawer } from "../drawer-state.js";
 import { isSimplified, step } from "../lesson-state.js";
 import { recording, selectedNode } from "../store.js";
 import { LogCells } from "./log-cells.js";
 import { Drum, NodeShape } from "./node-shape.js";
 import { pressable } from "./pressable.js";
-import { columns, ids, layout, showsProgress, table, unheard } from "./scene.js";
+import { columns, ids, layout, showsProgress, table, unreachable } from "./scene.js";
 
 /** The titles of the columns, and the index above each entry. */
 export function Heads() {
@@ -78,7 +78,7 @@ function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
 
 function Row({ row, at }: { row: StageRow; at: number }) {
   const { width, nodeX, radius, rowHeight, isNarrow } = layout.value;
-  const cut = unheard.value[at] ?? [];
+  const cut = unreachable.value[at] ?? [];
   const classes = ["node", row.role, `term-${termColour(row.term)}`, row.membership];
   if (row.isPreCandidate) classes.push("pre-candidate");
   if (row.witnessed) classes.push("witness");

@@ -5,7 +5,7 @@ import { recording } from "../store.js";
 import { Client } from "./client.js";
 import { Timers } from "./node-shape.js";
 import { Heads, Rows } from "./rows.js";
-import { layout, room, table } from "./scene.js";
+import { layout, stageSize, table } from "./scene.js";
 import { PointedAt, Traffic } from "./traffic.js";
 
 /** The client, the nodes with their logs and values, and the messages between them. It always fits its room. */
@@ -14,7 +14,7 @@ export function Stage() {
   useLayoutEffect(() => {
     const element = frame.current!;
     const measure = (): void => {
-      room.value = { width: element.clientWidth, height: element.clientHeight };
+      stageSize.value = { width: element.clientWidth, height: element.clientHeight };
     };
     const observer = new ResizeObserver(measure);
     observer.observe(element);

@@ -1,6 +1,6 @@
 import { type Flight, messageKind } from "raftbare/simulator";
 import { progress } from "../../engine/flight.js";
-import type { Parcel } from "../../model/client.js";
+import type { ClientMessage } from "../../model/client.js";
 import { arrowPath, termColour } from "../../model/geometry.js";
 import { rowY } from "../../model/layout.js";
 import { isRejection } from "../../model/refusal.js";
@@ -10,7 +10,7 @@ import { openDrawer } from "../drawer-state.js";
 import { isSimplified } from "../lesson-state.js";
 import { pointedEnds } from "../pointing.js";
 import { inspect, recording, selectedFlight, view } from "../store.js";
-import { seen } from "./client.js";
+import { clientState } from "./client.js";
 import { ids, layout, rowOf, showsProgress } from "./scene.js";
 
 const HEART = "M 0 8 C -13 -1 -8 -11 0 -4 C 8 -11 13 -1 0 8 Z";
@@ -29,7 +29,8 @@ function pathOf(exchange: Exchange): string {
 
 /** A word on a tag that points where it goes. The badge of a request names its sender. */
 function Tag({ token: { text, width, height, badge }, trip }: { token: Token; trip: Trip }) {
-  const [x, y] = [width / 2, height / 2];
+  const x = width / 2;
+  const y = height / 2;
   const ahead = trip.isResponse ? -1 : 1;
   const outline = `M ${ahead * x} 0 l ${-ahead * 7} ${y} H ${-ahead * x} V ${-y} H ${ahead * (x - 7)} Z`;
   const badgeX = text === undefined ? 0 : y - x + 1;
@@ -89,7 +90,7 @@ function tripOfFlight(flight: Flight): Trip {
   };
 }
 
-function tripOfParcel({ node, share, text, kind }: Parcel): Trip {
+function tripOfClientMessage({ node, share, text, kind }: ClientMessage): Trip {
   const isResponse = kind !== "command";
   return {
     caller: undefined,
@@ -103,9 +104,9 @@ function tripOfParcel({ node, share, text, kind }: Parcel): Trip {
 
 /** One arrow for all messages that take the same way. Arrows of words lie on top of the paler others. */
 function Arrows({ trips }: { trips: readonly Trip[] }) {
-  const arrows = (isLoud: boolean) => {
-    const paths = new Set(trips.filter(({ word }) => (word !== undefined) === isLoud).map(pathOf));
-    return [...paths].map((path, at) => <path key={at} class={isLoud ? "route loud" : "route"} d={path} />);
+  const arrows = (hasLabel: boolean) => {
+    const paths = new Set(trips.filter(({ word }) => (word !== undefined) === hasLabel).map(pathOf));
+    return [...paths].map((path, at) => <path key={at} class={hasLabel ? "route loud" : "route"} d={path} />);
   };
   return (
     <g>
@@ -117,11 +118,11 @@ function Arrows({ trips }: { trips: readonly Trip[] }) {
 
 /** The client's arrow stays while it waits. Without it, the leader's arrows would seem to come from the client. */
 function PendingCall() {
-  const { calls, travelling } = seen.value;
+  const { calls, inFlight } = clientState.value;
   const [call] = calls;
-  if (call?.outcome !== "waiting" || travelling.length > 0) return null;
+  if (call?.outcome !== "waiting" || inFlight.length > 0) return null;
   return (
-    <g class="parcel">
+    <g class="client-message">
       <path class="line" d={pathOf({ caller: undefined, callee: rowOf(call.node), isResponse: false })} />
     </g>
   );
@@ -132,8 +133,8 @@ export function Traffic() {
   const flights = [...view.value.moment.flights.values()]
     .filter(({ from, to }) => rowOf(from) >= 0 && rowOf(to) >= 0)
     .slice(-MAX_SHOWN);
-  const parcels = recording.value === undefined ? seen.value.travelling : [];
-  const trips = [...flights.map(tripOfFlight), ...parcels.map(tripOfParcel)];
+  const clientMessages = recording.value === undefined ? clientState.value.inFlight : [];
+  const trips = [...flights.map(tripOfFlight), ...clientMessages.map(tripOfClientMessage)];
   const tokens = placeTokens(layout.value, trips);
   const hasWord = (at: number): number => Number(trips[at]!.word !== undefined);
   const symbolsFirst = [...flights.keys()].sort((one, other) => hasWord(one) - hasWord(other));
@@ -141,10 +142,11 @@ export function Traffic() {
     <g aria-hidden="true">
       <PendingCall />
       <Arrows trips={trips.slice(0, flights.length)} />
-      {parcels.map(({ kind }, at) => {
-        const [trip, token] = [trips[flights.length + at]!, tokens[flights.length + at]!];
+      {clientMessages.map(({ kind }, at) => {
+        const trip = trips[flights.length + at]!;
+        const token = tokens[flights.length + at]!;
         return (
-          <g key={`parcel ${at}`} class={`parcel ${kind}`}>
+          <g key={`client-message ${at}`} class={`client-message ${kind}`}>
             <path class="line" d={pathOf(trip)} />
             <g transform={`translate(${token.x} ${token.y})`}>
               <Tag token={token} trip={trip} />

@@ -1,30 +1,30 @@
 import type { ClusterState, Flight, Observer, ScriptEvent, Step } from "raftbare/simulator";
-import { recordDecided } from "./client.js";
-import { type Moment, NO_STORY, type Story, momentOf } from "./moment.js";
+import { recordCommitted } from "./client.js";
+import { type Moment, NO_ANNOTATIONS, type Annotations, momentOf } from "./moment.js";
 import { narrate } from "./narrate.js";
 import { addNote } from "./notes.js";
 import { followReads } from "./reads.js";
 import { recordActions, recordEvent, recordRequest, refreshRequests } from "./record.js";
 import type { Trace } from "./trace.js";
 import { explainViolation, violationText } from "./violations.js";
-import { watch } from "./watch.js";
+import { traceStep } from "./trace-step.js";
 
-/** Writes the story of a cluster, and adds its steps to a trace. */
-export function observe(trace: Trace): Observer<Story> {
-  return { initial: NO_STORY, next: afterStep, record: (step) => watch(trace, step) };
+/** Writes the annotations of a cluster, and adds its steps to a trace. */
+export function observe(trace: Trace): Observer<Annotations> {
+  return { initial: NO_ANNOTATIONS, next: afterStep, record: (step) => traceStep(trace, step) };
 }
 
-/** The story after a step. */
-function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Story {
+/** The annotations after a step. */
+function afterStep(annotations: Annotations, step: Step, state: Readonly<ClusterState>): Annotations {
   const isCommand = step.line.startsWith("#: command");
-  if (!isCommand && (step.line.startsWith("#") || step.line === "")) return story;
-  const copy: Story = {
-    ...story,
-    counts: { ...story.counts },
-    ballots: new Map(story.ballots),
-    next: new Map(story.next),
-    done: new Map(story.done),
-    nodeEvents: new Map(story.nodeEvents),
+  if (!isCommand && (step.line.startsWith("#") || step.line === "")) return annotations;
+  const copy: Annotations = {
+    ...annotations,
+    counts: { ...annotations.counts },
+    receivedVotes: new Map(annotations.receivedVotes),
+    next: new Map(annotations.next),
+    executed: new Map(annotations.executed),
+    nodeEvents: new Map(annotations.nodeEvents),
   };
   // Everything is noted at the line that was played, not at the next one.
   const moment = momentOf(state, copy);
@@ -32,11 +32,12 @@ function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Sto
   if (!isCommand) follow(moment, step);
   for (const [id, node] of moment.outline) {
     // A node alone can have committed a command before its text is known.
-    if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) recordDecided(moment, id);
+    if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) recordCommitted(moment, id);
   }
   followReads(moment, step);
-  const { counts, ballots, next, requests, reads, decided, notes, done, nodeEvents, records, flaw } = moment;
-  return { counts, ballots, next, requests, reads, decided, notes, done, nodeEvents, records, flaw };
+  const { counts, receivedVotes, next, requests, reads, committed, notes, executed, nodeEvents, records, flaw } =
+    moment;
+  return { counts, receivedVotes, next, requests, reads, committed, notes, executed, nodeEvents, records, flaw };
 }
 
 function follow(moment: Moment, step: Step): void {

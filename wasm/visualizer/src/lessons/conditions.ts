@@ -4,13 +4,14 @@ import type { Moment } from "../engine/moment.js";
 type Role = "leader" | "candidate" | "follower";
 
 /** The nodes that believe to have this role. */
-export function who(moment: Moment, role: Role): number[] {
+export function nodesWithRole(moment: Moment, role: Role): number[] {
   return [...moment.outline].filter(([, node]) => node?.role === role).map(([id]) => id);
 }
 
 /** A node has this role; without a node, any. */
 export function has(role: Role, id?: number): (moment: Moment) => boolean {
-  return (moment) => (id === undefined ? who(moment, role).length > 0 : who(moment, role).includes(id));
+  return (moment) =>
+    id === undefined ? nodesWithRole(moment, role).length > 0 : nodesWithRole(moment, role).includes(id);
 }
 
 /** The state of a node in memory; `undefined` while it is down. */

@@ -1,10 +1,10 @@
 import type { ServerState } from "raftbare/simulator";
-import type { Shown, Timeline } from "../engine/timeline.js";
+import type { VisibleMoment, Timeline } from "../engine/timeline.js";
 import type { Trace } from "../engine/trace.js";
 
 /** A moment as the components read it. Expensive values are computed only after a new line was played. */
-export interface Look {
-  readonly moment: Shown;
+export interface ViewState {
+  readonly moment: VisibleMoment;
   readonly now: number;
   readonly lines: number;
   readonly end: number;
@@ -19,7 +19,7 @@ let cached:
   | { readonly timeline: Timeline; readonly lines: number; readonly servers: readonly ServerState[] }
   | undefined;
 
-export function look(timeline: Timeline): Look {
+export function viewStateOf(timeline: Timeline): ViewState {
   const { moment } = timeline;
   const isSame = cached?.timeline === timeline && cached.lines === moment.lines;
   if (!isSame) cached = { timeline, lines: moment.lines, servers: timeline.servers };

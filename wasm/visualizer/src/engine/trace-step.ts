@@ -1,12 +1,12 @@
 import type { Step } from "raftbare/simulator";
 import { withStates } from "./recording.js";
-import type { NodeBrief, Trace } from "./trace.js";
+import type { NodeStatus, Trace } from "./trace.js";
 
 /** Adds the results of a step to a trace. */
-export function watch(trace: Trace, { line, at, place, played, before, after }: Step): void {
+export function traceStep(trace: Trace, { line, at, place, played, before, after }: Step): void {
   const [verb, ids = ""] = line.split(" ");
   if (verb === "witness") for (const id of ids.split(",")) trace.witnesses.add(Number(id));
-  const changed = new Map<number, NodeBrief>();
+  const changed = new Map<number, NodeStatus>();
   for (const [id, node] of after.outline) {
     const was = before.outline.get(id);
     if (node === undefined) continue;

@@ -1,13 +1,3 @@
-/** Offers a file for download. */
-export function download(name: string, text: string, type: string): void {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([text], { type }));
-  link.download = name;
-  link.click();
-  // Some browsers start to read the file after the click.
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
-}
-
 const STYLES = [
   "fill",
   "stroke",
@@ -36,8 +26,10 @@ export function svgFile(drawn: SVGSVGElement, background: string): string {
   });
   // On the page, parts of the drawing overflow its frame.
   const box = drawn.getBBox();
-  const [x, y] = [Math.floor(box.x) - MARGIN, Math.floor(box.y) - MARGIN];
-  const [width, height] = [Math.ceil(box.width) + 2 * MARGIN, Math.ceil(box.height) + 2 * MARGIN];
+  const x = Math.floor(box.x) - MARGIN;
+  const y = Math.floor(box.y) - MARGIN;
+  const width = Math.ceil(box.width) + 2 * MARGIN;
+  const height = Math.ceil(box.height) + 2 * MARGIN;
   const paper = document.createElementNS("http://www.w3.org/2000/svg", "rect");
   for (const [name, value] of Object.entries({ x, y, width, height, fill: background })) {
     paper.setAttribute(name, String(value));

@@ -1,12 +1,12 @@
-import { presentLeader } from "../model/log.js";
+import { currentLeader } from "../model/log.js";
 import { isExercise } from "./lesson-state.js";
-import { isCalm } from "./motion.js";
+import { prefersReducedMotion } from "./motion.js";
 import { act, isPlaying, message, moment, selectedNode, stopAt, view } from "./store.js";
 
-/** Lets time pass, so that the result of an act is seen. An exercise needs that result even with reduced motion. */
+/** Lets time pass, so that the result of an action is seen. An exercise needs that result even with reduced motion. */
 function playOn(): void {
   stopAt.value = undefined;
-  if (!isCalm() || isExercise.value) isPlaying.value = true;
+  if (!prefersReducedMotion() || isExercise.value) isPlaying.value = true;
 }
 
 function togglePower(id: number): void {
@@ -14,9 +14,9 @@ function togglePower(id: number): void {
   act(({ cluster }) => (isDown ? cluster.restart(id) : cluster.crash(id)));
 }
 
-/** The present leader. Without one, the page says so. */
+/** The current leader. Without one, the page says so. */
 function leader(): number | undefined {
-  const found = presentLeader(view.value.servers);
+  const found = currentLeader(view.value.servers);
   if (found === undefined) message.value = "There is no leader now: clients must wait.";
   return found && Number(found.id);
 }
@@ -40,7 +40,7 @@ export function restartAll(): void {
 export function send(): void {
   const id = leader();
   if (id === undefined) return;
-  if (isCalm()) return proposeToLeader();
+  if (prefersReducedMotion()) return proposeToLeader();
   act((run) => run.send(id, run.nextCommands()[0]!));
   playOn();
 }

@@ -1,0 +1,27 @@
+import { seconds } from "../model/words.js";
+import { LiveBar } from "./live-bar.js";
+import { Situation } from "./situation.js";
+import { readOnly, recording, servers, watchRecording } from "./store.js";
+
+/** Says that this is a recording, and leads back. */
+export function RecordingBar() {
+  if (recording.value === undefined) return null;
+  if (recording.value.live) return <LiveBar />;
+  const { name, playback } = recording.value;
+  return (
+    <section class="prompter" aria-label="Recording">
+      <div class="words">
+        <Situation />
+        <p class="more">
+          <b>{name}</b>: {playback.length} events of {servers.value.length} nodes in {seconds(playback.end)}.{" "}
+          {readOnly.value}
+        </p>
+      </div>
+      <div class="row">
+        <button type="button" class="main" onClick={() => watchRecording(undefined)}>
+          Back to the simulation
+        </button>
+      </div>
+    </section>
+  );
+}
