@@ -15,7 +15,7 @@ const REWRITES: readonly { readonly detail: RegExp; readonly text: string }[] = 
     detail: /^(\d+\/(\d+)) and (\S+) are both committed, the latter on (\d+) .*/,
     text: "node $4 commits $3 at index $2, where $1 was committed",
   },
-  { detail: /^(.* not stored): (\d+) sends .*/, text: "node $2 sends a message although $1" },
+  { detail: /^the (?:own )?(.* not stored): (\d+) sends .*/, text: "node $2 sends a message although its $1" },
   { detail: /^(\d+ votes for \d+ and \d+ in term \d+)$/, text: "node $1" },
   {
     detail: /^(\d+) has \S+ and votes in term \d+ for (\d+), .*/,

@@ -46,13 +46,13 @@ const STALLED_TIMEOUT_US = 10_000_000;
 
 function election(servers: readonly ServerState[], { settings }: VisibleMoment): string {
   const candidates = servers.filter(({ node }) => node?.role === "candidate");
+  const verb = candidates.length === 1 ? "asks" : "ask";
+  const state = candidates.length === 0 ? "There is no leader." : `${nodes(candidates, "Nodes")} ${verb} for votes.`;
   const [shortestTimeout] = settings.election;
-  if (shortestTimeout >= STALLED_TIMEOUT_US) {
-    return "There is no leader, and this run has very slow timers. Click on a node, and press “Time out now”.";
-  }
-  if (candidates.length === 0) return "There is no leader. The first node whose timer runs out will ask for votes.";
-  const asks = candidates.length === 1 ? "asks" : "ask";
-  return `${nodes(candidates, "Nodes")} ${asks} for votes. A majority of them makes a leader.`;
+  if (shortestTimeout >= STALLED_TIMEOUT_US)
+    return `${state} This run's timers are stalled: use a node's “Time out now”.`;
+  if (candidates.length === 0) return `${state} The first node whose timer runs out will ask for votes.`;
+  return `${state} A majority of them makes a leader.`;
 }
 
 function leadership(leader: ServerState, servers: readonly ServerState[], moment: VisibleMoment): Situation {

@@ -13,7 +13,7 @@ const isAllUp = computed(() => servers.value.every(({ node }) => node !== undefi
 const subtitle = computed(() => {
   const { flaw, broken } = view.value.moment;
   if (flaw !== undefined)
-    return `This run has a planted bug, “${flawLabel(flaw)}”. You can remove it under “Break it”.`;
+    return `This run has a planted bug, “${flawLabel(flaw)}”. “Calm cluster”, under “Break it”, starts without one.`;
   if (broken.length > 0)
     return "Raft's guarantees hold only while all nodes follow its rules and keep what they stored.";
   return "This is Raft: machines keep the same log of commands, so that their value survives crashes.";
