@@ -93,7 +93,8 @@ test("the first lesson shows x and its commands, and nothing that only later les
       }
       expect(await page.locator(".leader .cell text").allTextContents()).toEqual(["x = 7", "x = 8", "x = 9"]);
       await page.getByRole("button", { name: "Leave the lesson" }).click();
-      expect(await page.locator(".leader .cell").count()).toBe(6);
+      // The playground also shows the configuration and the start of the term.
+      expect(await page.locator(".leader .cell").count()).toBe(3);
     },
     { hash: "#lesson=agreement", drawers: [] },
   ));
@@ -223,4 +224,8 @@ test.each(DEVICES)("on %s, axe finds nothing in the first view and in a lecture"
     },
     { hash: "", drawers: [], keepsSize: true },
   ),
+);
+
+test.each(["#lesson=agreement&step=2", "#lesson=reads&step=5"])("at %s, the waiting client keeps its arrow", (hash) =>
+  visit(DESKTOP, async (page) => expect(await page.locator(".stage .line").count()).toBe(1), { hash, drawers: [] }),
 );

@@ -1,4 +1,5 @@
 import { type Flight, messageKind } from "raftbare/simulator";
+import { READ_LABEL } from "../../engine/client.js";
 import { progress } from "../../engine/flight.js";
 import type { ClientMessage } from "../../model/client.js";
 import { arrowPath, termColour } from "../../model/geometry.js";
@@ -116,11 +117,15 @@ function Arrows({ trips }: { trips: readonly Trip[] }) {
   );
 }
 
-/** The client's arrow stays while it waits. Without it, the leader's arrows would seem to come from the client. */
+/**
+ * The arrow of a client that waits. In the first lesson, the leader's arrows would otherwise seem to come from the
+ * client. A read needs it because no log entry shows which node has the request.
+ */
 function PendingCall() {
   const { calls, inFlight } = clientState.value;
   const [call] = calls;
   if (call?.outcome !== "waiting" || inFlight.length > 0) return null;
+  if (!isSimplified.value && call.command !== READ_LABEL) return null;
   return (
     <g class="client-message">
       <path class="line" d={pathOf({ caller: undefined, callee: rowOf(call.node), isResponse: false })} />
