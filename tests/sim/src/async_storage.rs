@@ -20,7 +20,7 @@ use crate::write::Report;
 /// The simulator's server with an asynchronous disk. Writes wait in a queue. Each write is reported some time after it
 /// completes, alone or together with later writes, once or twice.
 ///
-/// With [liberties](Simulation::take_liberties), a snapshot can overtake the pending writes, and the report of one write
+/// With [perturbations](Simulation::take_liberties), a snapshot can overtake the pending writes, and the report of one write
 /// can come long after that of a later write of the other kind.
 #[derive(Debug, Clone)]
 pub struct AsyncStorageServer {
@@ -28,16 +28,16 @@ pub struct AsyncStorageServer {
     options: NodeOptions,
     /// The source of randomness of this disk.
     random: Random,
-    is_working: bool,
+    is_disk_busy: bool,
     /// Something was stored that the checker has not seen.
     has_stored: bool,
     /// The error in a write, if there is one.
-    failed: Option<&'static str>,
+    write_error: Option<&'static str>,
     /// A write takes up to this long, in microseconds.
-    disk_us: u64,
-    takes_liberties: bool,
+    max_write_us: u64,
+    is_perturbed: bool,
     /// A completed write was not reported, so the disk's work is not finished.
-    owes_report: bool,
+    has_delayed_report: bool,
 }
 
 impl AsyncStorageServer {
@@ -50,17 +50,17 @@ impl AsyncStorageServer {
         flaw: Option<AsyncStorageFlaw>,
     ) -> Self {
         let mut random = Random::new(mix(seed ^ mix(id.get())));
-        let disk_us = random.between(100, 60_000);
+        let max_write_us = random.between(100, 60_000);
         let mut this = Self {
             server: Server::new(id, None).with_async_storage_flaw(flaw),
             options,
             random,
-            is_working: false,
+            is_disk_busy: false,
             has_stored: false,
-            failed: None,
-            disk_us,
-            takes_liberties: false,
-            owes_report: false,
+            write_error: None,
+            max_write_us,
+            is_perturbed: false,
+            has_delayed_report: false,
         };
         this.set_node_options(options);
         this
@@ -72,24 +72,27 @@ impl AsyncStorageServer {
         &self.server
     }
 
-    /// Returns whether to take a liberty now. Without liberties, it draws no random number.
-    fn takes_liberty(&mut self) -> bool {
-        self.takes_liberties && self.random.chance(300)
+    /// Returns whether to deviate from the usual order now. Without perturbations, it draws no random number, so that saved
+    /// seeds keep their runs.
+    fn should_perturb(&mut self) -> bool {
+        self.is_perturbed && self.random.chance(300)
     }
 
     /// Completes the oldest pending write, or several at once.
     fn finish_writes(&mut self) -> Result<(), &'static str> {
-        if mem::take(&mut self.owes_report) || self.random.chance(100) {
+        if mem::take(&mut self.has_delayed_report) || self.random.chance(100) {
             // Repeats the last report while a newer write is pending.
             let newest: Vec<_> = self.server.newest_reports().collect();
             newest.into_iter().for_each(|it| self.server.report(it));
         }
         let waiting = self.server.waiting_writes().len() as u64;
-        let count = match self.random.chance(600) {
-            true => 1,
-            false => self.random.between(1, waiting.max(1)),
+        let count = if self.random.chance(600) {
+            1
+        } else {
+            self.random.between(1, waiting.max(1))
         };
-        let mut last = (None, None);
+        let mut hard_state = None;
+        let mut log = None;
         for _ in 0..count {
             let Some(write) = self.server.write_next()? else {
                 break;
@@ -97,32 +100,34 @@ impl AsyncStorageServer {
             self.has_stored = true;
             match write.report() {
                 // All earlier writes are reported before a snapshot, so the node sees them in the order of the disk.
-                None => self.report(mem::take(&mut last)),
-                Some(report @ Report::HardState(..)) => last.0 = Some(report),
+                None => self.report(hard_state.take(), log.take()),
+                Some(report @ Report::HardState(..)) => hard_state = Some(report),
                 Some(report @ Report::Log(_)) => {
-                    last.1 = Some(report);
+                    log = Some(report);
                     if self.random.chance(500) {
                         self.server.report(report);
                     }
                 }
             }
         }
-        self.report(last);
+        self.report(hard_state, log);
         Ok(())
     }
 
     /// Reports the last write of each kind, which covers all earlier writes. The reports come in any order, once or twice.
-    fn report(&mut self, (hard_state, log): (Option<Report>, Option<Report>)) {
+    fn report(&mut self, hard_state: Option<Report>, log: Option<Report>) {
         let mut reports = [hard_state, log];
         if self.random.chance(500) {
             reports.reverse();
         }
         for report in reports.into_iter().flatten() {
-            if self.takes_liberty() {
-                self.owes_report = true;
+            if self.should_perturb() {
+                self.has_delayed_report = true;
                 continue;
             }
-            for _ in 0..=u64::from(self.random.chance(100)) {
+            self.server.report(report);
+            let is_duplicated = self.random.chance(100);
+            if is_duplicated {
                 self.server.report(report);
             }
         }
@@ -181,7 +186,7 @@ impl Integration for AsyncStorageServer {
 
     fn receive(&mut self, packet: Box<Payload>) {
         match *packet {
-            Payload::Snapshot(snapshot) if self.takes_liberty() => self.server.install(snapshot),
+            Payload::Snapshot(snapshot) if self.should_perturb() => self.server.install(snapshot),
             _ => Integration::receive(&mut self.server, packet),
         }
     }
@@ -191,7 +196,7 @@ impl Integration for AsyncStorageServer {
     }
 
     fn next_effect(&mut self) -> Option<Effect<Box<Payload>>> {
-        if let Some(what) = self.failed {
+        if let Some(what) = self.write_error {
             return Some(Effect::Failed(Violation {
                 property: "What is written fits",
                 detail: format!("{}: {what}", self.server.id),
@@ -204,18 +209,19 @@ impl Integration for AsyncStorageServer {
     }
 
     fn disk_work(&mut self) -> DiskWork {
-        if self.server.waiting_writes().len() == 0 && !self.owes_report {
+        if self.server.waiting_writes().len() == 0 && !self.has_delayed_report {
             return DiskWork::None;
         }
-        match mem::replace(&mut self.is_working, true) {
-            true => DiskWork::GoesOn,
-            false => DiskWork::Begins(self.random.between(1, self.disk_us)),
+        if self.is_disk_busy {
+            return DiskWork::GoesOn;
         }
+        self.is_disk_busy = true;
+        DiskWork::Begins(self.random.between(1, self.max_write_us))
     }
 
     fn finish_disk_work(&mut self) {
-        self.is_working = false;
-        self.failed = self.finish_writes().err();
+        self.is_disk_busy = false;
+        self.write_error = self.finish_writes().err();
     }
 
     fn apply_next(&mut self) -> Result<bool, &'static str> {
@@ -228,11 +234,11 @@ impl Integration for AsyncStorageServer {
         }
         let waiting = self.server.waiting_writes().len() as u64;
         let count = random.below(waiting + 1) as usize;
-        let within = random.chance(300).then(|| random.below(8) as usize);
-        self.server.crash_within_writes(count, within);
-        self.is_working = false;
+        let torn_after = random.chance(300).then(|| random.below(8) as usize);
+        self.server.crash_within_writes(count, torn_after);
+        self.is_disk_busy = false;
         self.has_stored = false;
-        self.owes_report = false;
+        self.has_delayed_report = false;
     }
 
     fn restart(&mut self) {
@@ -265,11 +271,11 @@ impl Integration for AsyncStorageServer {
     }
 
     fn take_liberties(&mut self) {
-        self.takes_liberties = true;
+        self.is_perturbed = true;
     }
 
     fn calm_down(&mut self) {
-        self.takes_liberties = false;
+        self.is_perturbed = false;
     }
 
     fn cut(&self, packet: &mut Box<Payload>, len: usize) {

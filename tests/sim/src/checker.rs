@@ -39,8 +39,8 @@ use raftbare_rules::rules;
 use crate::integration::{Durable, Integration};
 use crate::state::State;
 
-mod answers;
-mod promises;
+mod clients;
+mod messages;
 
 pub use crate::violation::{Verdict, Violation};
 
@@ -61,7 +61,7 @@ struct Committed {
 
 /// State of a server after its last step.
 #[derive(Debug, Clone, Default)]
-struct Seen {
+struct Observed {
     current_term: Option<Term>,
     commit_index: Option<LogIndex>,
     /// As a leader: its term and the end of its log.
@@ -70,21 +70,36 @@ struct Seen {
     stored_term: Option<Term>,
     /// The end of its log.
     end: Option<LogPosition>,
-    /// Its latest vote: the term, the candidate, and the end of its own log when it decided.
-    vote: Option<(Term, NodeId, LogPosition)>,
+    /// Its latest vote.
+    vote: Option<Vote>,
 }
 
-impl Seen {
+#[derive(Debug, Clone, Copy)]
+struct Vote {
+    term: Term,
+    candidate: NodeId,
+    /// The end of the voter's log when it decided.
+    log_end: LogPosition,
+}
+
+impl Observed {
     /// Remembers the log on which a new vote is based. That log can change before the vote is sent.
     fn record_vote(&mut self, node: &Node) {
-        let (term, end) = (node.current_term(), node.log().last_position());
+        let term = node.current_term();
+        let end = node.log().last_position();
         let before = self.end.replace(end);
         if let Some(candidate) = node.voted_for()
-            && self.vote.is_none_or(|it| (it.0, it.1) != (term, candidate))
+            && self
+                .vote
+                .is_none_or(|vote| vote.term != term || vote.candidate != candidate)
         {
             // A vote from before the start was based on an unknown log.
-            let end = before.map_or(LogPosition::ZERO, |before| before.min(end));
-            self.vote = Some((term, candidate, end));
+            let log_end = before.map_or(LogPosition::ZERO, |before| before.min(end));
+            self.vote = Some(Vote {
+                term,
+                candidate,
+                log_end,
+            });
         }
     }
 }
@@ -100,12 +115,12 @@ pub struct Checker {
     /// Every entry that was ever stored, with the term of the entry before it.
     stored: BTreeMap<(LogIndex, Term), (Term, Content)>,
     /// Number of entries that were committed before the checker started.
-    begun_after: u64,
+    base_index: u64,
     /// The committed entries after that.
     committed: Vec<Committed>,
     /// The state after each index.
     digests: Vec<u64>,
-    seen: BTreeMap<NodeId, Seen>,
+    observed: BTreeMap<NodeId, Observed>,
     /// The commands as clients have proposed them.
     proposed: BTreeMap<LogPosition, u64>,
     /// Positions that a server has reported as rejected.
@@ -120,21 +135,21 @@ impl Checker {
     /// The highest index that any server has known to be committed.
     #[must_use]
     pub fn commit_index(&self) -> LogIndex {
-        LogIndex::new(self.begun_after + self.committed.len() as u64)
+        LogIndex::new(self.base_index + self.committed.len() as u64)
     }
 
     /// Assumes that all entries up to `index` are committed, for a history that begins with a snapshot there. Call this
     /// before the first commit is observed. A later call has no effect.
     pub fn begin_after(&mut self, index: LogIndex) {
         if self.committed.is_empty() {
-            self.begun_after = self.begun_after.max(index.get());
+            self.base_index = self.base_index.max(index.get());
         }
     }
 
     /// The committed entry at `index`, if it is known.
     fn committed_at(&self, index: LogIndex) -> Option<&Committed> {
-        let place = index.get().checked_sub(self.begun_after)?;
-        self.committed.get(place.checked_sub(1)? as usize)
+        let offset = index.get().checked_sub(self.base_index)?;
+        self.committed.get(offset.checked_sub(1)? as usize)
     }
 
     /// How many terms have had a leader.
@@ -149,37 +164,38 @@ impl Checker {
             return Ok(());
         };
         let commit_index = server.commit_index();
-        self.check_never_back(node, commit_index)?;
+        self.check_monotonic(node, commit_index)?;
         self.check_state_machine_safety(node, commit_index)?;
         self.check_leader(node, || server.durable().current_term)
     }
 
     /// Records that a server has crashed, and forgets its volatile state.
     pub fn note_crash(&mut self, id: NodeId) {
-        let seen = self.seen.entry(id).or_default();
-        *seen = Seen {
-            stored_term: seen.stored_term,
-            ..Seen::default()
+        let observed = self.observed.entry(id).or_default();
+        *observed = Observed {
+            stored_term: observed.stored_term,
+            ..Observed::default()
         };
     }
 
     /// Between two restarts, the term and the commit index never decrease.
-    fn check_never_back(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
-        let seen = self.seen.entry(node.id()).or_default();
+    fn check_monotonic(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
+        let observed = self.observed.entry(node.id()).or_default();
         let term = node.current_term();
-        rules::term_never_goes_back(seen.current_term.unwrap_or(term), term, node)?;
-        let before = seen.commit_index.unwrap_or(commit_index);
+        rules::term_never_goes_back(observed.current_term.unwrap_or(term), term, node)?;
+        let before = observed.commit_index.unwrap_or(commit_index);
         rules::commit_never_goes_back(before, commit_index, node)?;
-        seen.current_term = Some(term);
-        seen.record_vote(node);
+        observed.current_term = Some(term);
+        observed.record_vote(node);
         Ok(())
     }
 
     /// State Machine Safety: no two servers commit different entries at one index.
     fn check_state_machine_safety(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
-        let seen = self.seen.entry(node.id()).or_default();
-        let start = seen.commit_index.unwrap_or(LogIndex::ZERO);
-        seen.commit_index = Some(commit_index);
+        let observed = self.observed.entry(node.id()).or_default();
+        let start = observed.commit_index.unwrap_or(LogIndex::ZERO);
+        observed.commit_index = Some(commit_index);
+        // Compacted entries cannot be compared, so the check resumes at the snapshot's position.
         let first = start.max(node.log().snapshot_position().index.min(commit_index));
         if start < first || start == LogIndex::ZERO {
             self.check_committed(node, first)?;
@@ -193,7 +209,7 @@ impl Checker {
     }
 
     fn check_committed(&mut self, node: &Node, index: LogIndex) -> Verdict {
-        if index.get() <= self.begun_after {
+        if index.get() <= self.base_index {
             return Ok(());
         }
         let position = rules::commits_own_entry(index, node.log().entries().get_term(index), node)?;
@@ -248,9 +264,9 @@ impl Checker {
             in_term: node.current_term(),
         });
         let later = self
-            .seen
+            .observed
             .iter()
-            .filter_map(|(id, seen)| Some((id, seen.leading?)));
+            .filter_map(|(id, observed)| Some((id, observed.leading?)));
         for (id, (term, end)) in later {
             if term > node.current_term() {
                 let leader = format_args!("{id}, which leads term {term} up to {end},");
@@ -267,12 +283,12 @@ impl Checker {
     fn check_leader(&mut self, node: &Node, stored_term: impl FnOnce() -> Term) -> Verdict {
         let term = node.current_term();
         let end = node.log().last_position();
-        let seen = self.seen.entry(node.id()).or_default();
+        let observed = self.observed.entry(node.id()).or_default();
         if !node.role().is_leader() || stored_term() < term {
-            seen.leading = None;
+            observed.leading = None;
             return Ok(());
         }
-        let before = seen.leading.replace((term, end));
+        let before = observed.leading.replace((term, end));
         match before {
             Some((led, old_end)) if led == term => {
                 rules::leader_append_only(old_end, node.log().entries(), node)
@@ -283,8 +299,10 @@ impl Checker {
 
     /// Compares a new leader with the leader of its term, and with the last commit of an earlier term.
     fn check_new_leader(&mut self, node: &Node) -> Verdict {
-        let (term, id) = (node.current_term(), node.id());
-        rules::election_safety(term, self.leaders.insert(term, id).unwrap_or(id), id)?;
+        let term = node.current_term();
+        let id = node.id();
+        let previous = self.leaders.insert(term, id);
+        rules::election_safety(term, previous.unwrap_or(id), id)?;
         let earlier = self.committed.iter().rfind(|entry| entry.in_term < term);
         earlier.map_or(Ok(()), |last| {
             rules::leader_completeness((last.position, last.in_term), node.log().entries(), node)
@@ -336,7 +354,8 @@ impl Checker {
         if durable.equals_memory(node) {
             return Ok(());
         }
-        let (term, vote) = (durable.current_term, durable.voted_for);
+        let term = durable.current_term;
+        let vote = durable.voted_for;
         let log = Log::new(
             durable.snapshot_config.into_owned(),
             durable.entries.into_owned(),
@@ -349,8 +368,8 @@ impl Checker {
 
     /// The stored term never decreases, even across restarts.
     pub fn check_disk(&mut self, id: NodeId, durable: &Durable<'_>) -> Verdict {
-        let seen = self.seen.entry(id).or_default();
-        if seen
+        let observed = self.observed.entry(id).or_default();
+        if observed
             .stored_term
             .is_some_and(|term| durable.current_term < term)
         {
@@ -359,7 +378,7 @@ impl Checker {
                 format!("{id}: {}", durable.current_term),
             );
         }
-        seen.stored_term = Some(durable.current_term);
+        observed.stored_term = Some(durable.current_term);
         Ok(())
     }
 
@@ -379,7 +398,7 @@ impl Checker {
         let committed = self.committed_at(position.index);
         let committed = committed.map(|entry| entry.position);
         match status {
-            _ if position.index.get() <= self.begun_after => Ok(()),
+            _ if position.index.get() <= self.base_index => Ok(()),
             CommitStatus::Committed if committed != Some(position) => violation(
                 "Committed is final",
                 format!("{position}, but {committed:?} is committed"),

@@ -59,9 +59,10 @@ impl Operation {
             _ => {
                 if let Self::Write { bytes, .. } = &mut self {
                     let kept = random.below(bytes.len() as u64 + 1) as usize;
-                    match random.chance(500) {
-                        true => bytes.truncate(kept),
-                        false => bytes[kept..].fill(0),
+                    if random.chance(500) {
+                        bytes.truncate(kept);
+                    } else {
+                        bytes[kept..].fill(0);
                     }
                 }
             }

@@ -12,7 +12,7 @@ use crate::integration::Read;
 /// Defines the bugs: name, violated rule of the paper, and description.
 macro_rules! flaws {
     ($($name:ident: $rule:literal, $how:literal;)*) => {
-        /// A deliberate bug.
+        /// An injected bug, as in mutation testing.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
         pub enum Flaw {
             $(#[doc = concat!("Breaks ", $rule, ": ", $how, ".")] $name,)*
@@ -205,12 +205,16 @@ fn majority_index(node: &Node, own_index: LogIndex) -> LogIndex {
         return LogIndex::ZERO;
     }
     let voters = &node.config().voters;
-    let index_of = |&id: &NodeId| match id == node.id() {
-        true => own_index,
-        false => node.match_index(id).unwrap_or(LogIndex::ZERO),
+    let index_of = |&id: &NodeId| {
+        if id == node.id() {
+            own_index
+        } else {
+            node.match_index(id).unwrap_or(LogIndex::ZERO)
+        }
     };
     let mut indexes: alloc::vec::Vec<LogIndex> = voters.iter().map(index_of).collect();
     indexes.sort_unstable();
-    let lacking = indexes.len().saturating_sub(1) / 2;
-    indexes.get(lacking).copied().unwrap_or(LogIndex::ZERO)
+    // The largest minority may lag behind.
+    let minority = indexes.len().saturating_sub(1) / 2;
+    indexes.get(minority).copied().unwrap_or(LogIndex::ZERO)
 }

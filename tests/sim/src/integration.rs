@@ -146,14 +146,14 @@ pub trait Integration {
     /// Returns a packet with a snapshot of the current state, without compacting the log. `None` if the machine is down
     /// or has applied nothing.
     ///
-    /// Only a simulation that [takes liberties](crate::simulation::Simulation::take_liberties) asks for one. It delivers
+    /// Only a simulation with [perturbations](crate::simulation::Simulation::take_liberties) asks for one. It delivers
     /// the packet to any machine, at any later time.
     fn snapshot(&self) -> Option<Self::Packet> {
         None
     }
 
-    /// The simulation [takes liberties](crate::simulation::Simulation::take_liberties). If your machine has some of its
-    /// own, take them until [`calm_down`](Self::calm_down).
+    /// Enables [perturbations](crate::simulation::Simulation::take_liberties): legal but unusual behaviour. If your machine
+    /// has some of its own, apply them until [`calm_down`](Self::calm_down).
     fn take_liberties(&mut self) {}
 
     /// Truncates the call in a packet to its first `len` entries, as for a small datagram. If you do not support this,
@@ -169,7 +169,7 @@ pub trait Integration {
     /// The time of a [`DiskWork::Begins`] is over: `next_effect` continues.
     fn finish_disk_work(&mut self) {}
 
-    /// All faults have ended. If your machine creates random faults, stop that.
+    /// Ends fault injection. If your machine injects random faults of its own, stop them.
     fn calm_down(&mut self) {}
 
     /// Returns whether this machine has stopped because its disk has failed. The simulator then cuts its power, and
@@ -232,7 +232,7 @@ pub enum DiskWork {
     GoesOn,
 }
 
-/// Answers to clients, and commands for the state machine, in this order.
+/// Responses to clients, and commands for the state machine, in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Answer {
     /// The entry at this index was applied; its command, if it is one.
@@ -257,7 +257,7 @@ pub enum Content<'a> {
     Message(Cow<'a, Message>),
     /// The snapshot at this position.
     Snapshot(LogPosition),
-    /// A part of the snapshot at this position, or an answer to one.
+    /// A chunk of the snapshot at this position, or the acknowledgement of a chunk.
     Part(LogPosition),
 }
 

@@ -72,20 +72,25 @@ impl Network {
     /// Creates a random partition: one isolated server, two halves, two halves with a bridge, or single links that fail in
     /// one direction.
     pub fn cut_by_chance(&mut self, servers: &[NodeId], random: &mut Random) {
-        let Some(&one) = random.pick(servers) else {
+        let Some(&chosen) = random.pick(servers) else {
             return;
         };
         let kind = random.below(4);
+        // One random bit for each server.
         let sides = random.next_u64();
         let side = |id: NodeId| sides >> (id.get() % 64) & 1;
         for &from in servers {
-            let from_side = random.chance(500);
+            let is_sender_faulty = random.chance(500);
             for &to in servers {
                 let is_cut = match kind {
-                    0 => from == one || to == one,
+                    // The chosen server is isolated.
+                    0 => from == chosen || to == chosen,
+                    // Two halves.
                     1 => side(from) != side(to),
-                    2 => from != one && to != one && side(from) != side(to),
-                    _ => from_side && random.chance(300),
+                    // Two halves, with the chosen server as their bridge.
+                    2 => from != chosen && to != chosen && side(from) != side(to),
+                    // Asymmetric failures of single links.
+                    _ => is_sender_faulty && random.chance(300),
                 };
                 if is_cut && from != to {
                     self.cut(from, to);

@@ -19,7 +19,7 @@ pub struct Options {
     pub truncation: u64,
     /// The maximum latency of a message.
     pub delay_us: u64,
-    /// The probability that a message takes up to a hundred times as long, so that others overtake it.
+    /// The probability that a message takes up to a hundred times as long, which reorders messages.
     pub straggling: u64,
     /// The probability that a node gets further inputs before all its actions are executed.
     pub partial_drain: u64,
@@ -62,8 +62,8 @@ impl Options {
     ];
 
     /// Switches off one of the [`TROUBLES`](Self::TROUBLES). Returns whether there is one with this name.
-    pub fn switch_off(&mut self, trouble: &str) -> bool {
-        match trouble {
+    pub fn switch_off(&mut self, fault: &str) -> bool {
+        match fault {
             "loss" => self.loss = 0,
             "duplication" => self.duplication = 0,
             "truncation" => self.truncation = 0,
@@ -79,7 +79,7 @@ impl Options {
         true
     }
 
-    /// No faults.
+    /// Options for a fault-free run.
     #[must_use]
     pub const fn calm(servers: u64, voters: u64) -> Self {
         Self {
@@ -118,13 +118,21 @@ impl Options {
     /// Options for a random mixture of faults.
     #[must_use]
     pub fn with_random_faults(random: &mut Random) -> Self {
-        let mut some = |likely: u64, most: u64| match random.chance(likely) {
-            true => random.between(1, most),
-            false => 0,
+        // Swarm testing: each run omits some kinds of faults, so that they do not mask the other kinds.
+        let mut rate_or_zero = |per_mille: u64, max: u64| {
+            if random.chance(per_mille) {
+                random.between(1, max)
+            } else {
+                0
+            }
         };
-        let (loss, duplication, truncation) = (some(600, 200), some(500, 200), some(300, 200));
-        let (straggling, partial_drain) = (some(500, 150), some(600, 400));
-        let (crash_in_drain, is_hasty) = (some(500, 10), some(500, 1));
+        let loss = rate_or_zero(600, 200);
+        let duplication = rate_or_zero(500, 200);
+        let truncation = rate_or_zero(300, 200);
+        let straggling = rate_or_zero(500, 150);
+        let partial_drain = rate_or_zero(600, 400);
+        let crash_in_drain = rate_or_zero(500, 10);
+        let is_fast_network = rate_or_zero(500, 1) == 1;
         let voters = random.between(1, 5);
         Self {
             servers: voters + random.below(3),
@@ -132,7 +140,7 @@ impl Options {
             loss,
             duplication,
             truncation,
-            delay_us: if is_hasty == 1 {
+            delay_us: if is_fast_network {
                 2_000
             } else {
                 random.between(5_000, 100_000)

@@ -1,5 +1,5 @@
-//! Servers around a [`Replica`]: a disk that stores what a batch says, slowly or at once, whole or step by step;
-//! envelopes as bytes; snapshots in small chunks; clients that wait.
+//! Simulated servers that run a [`Replica`], with encoded envelopes, chunked snapshots and waiting clients. Their disks store
+//! a batch atomically or step by step, with or without latency.
 //!
 //! [`ReplicaServer`] is an [`Integration`](crate::integration::Integration), so it runs in the same simulations with
 //! the same checks. It also checks the promises of a replica itself, and reports violations as [`Effect::Failed`]:
@@ -30,7 +30,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use raftbare::NodeId;
-use raftbare::replica::Replica;
+use raftbare::replica::{NewSnapshot, Replica};
 
 use crate::integration::{Answer, Effect};
 use crate::options::Options;
@@ -39,41 +39,43 @@ use crate::simulation::Simulation;
 use crate::state::State;
 use crate::violation::Violation;
 
+mod apply;
 mod batches;
 mod checks;
+mod chunk_header;
 mod clients;
 mod command;
+mod counters;
 mod disk;
 pub mod flaw;
-mod given;
 mod heavy;
 mod integration;
-mod manner;
+mod monitor;
 mod outputs;
-mod part;
+mod owned_output;
 mod proposing;
+mod settings;
 mod snapshots;
 mod transfers;
-mod watch;
 mod writing;
 
 pub use command::Command;
+pub use counters::Seen;
 pub use disk::ReplicaDisk;
 pub use heavy::HeavyWorld;
-pub use manner::Manner;
+pub use settings::Manner;
 
 use clients::{Clients, RawViolation};
 use flaw::ReplicaFlaw;
-use given::Given;
-use snapshots::Taking;
-use watch::Watch;
+use monitor::Monitor;
+use owned_output::OwnedOutput;
 use writing::Writing;
 
 /// A server of the simulated cluster: a replica, its disk, its state machine and its clients.
 #[derive(Debug)]
 pub struct ReplicaServer<P> {
     id: NodeId,
-    manner: Manner,
+    settings: Manner,
     /// The minimum length of a snapshot.
     state_bytes: usize,
     /// Whether the log is compacted without a snapshot.
@@ -85,24 +87,24 @@ pub struct ReplicaServer<P> {
     replica: Option<Replica<P>>,
     /// The batch that is being written.
     writing: Option<Writing<P>>,
-    taking: Option<Taking>,
+    /// The snapshot that is being taken. Its bytes are stored.
+    pending_snapshot: Option<NewSnapshot>,
     /// The next effects to return.
     effects: VecDeque<Effect<Vec<u8>>>,
-    /// The next changes of the state, and answers to clients.
-    given: VecDeque<Given>,
+    /// The outputs that change the state or respond to clients, in order. `apply_next` executes them.
+    apply_queue: VecDeque<OwnedOutput>,
     answers: VecDeque<Answer>,
     state: State,
     clients: Clients,
-    watch: Watch,
+    monitor: Monitor,
     /// The disk without the last batch, if that batch is not synced.
     unsynced: Option<Box<ReplicaDisk>>,
     /// All outputs of the last batch were taken.
-    takes_all: bool,
+    has_drained_outputs: bool,
     /// There is no batch, and no reason to take one.
     is_idle: bool,
-    /// The disk has failed.
-    has_ended: bool,
-    seen: Seen,
+    has_disk_failed: bool,
+    counters: Seen,
     /// The first violation.
     violation: Option<Violation>,
 }
@@ -110,7 +112,7 @@ pub struct ReplicaServer<P> {
 impl<P: Command> ReplicaServer<P> {
     /// A new server. The seed determines the random behaviour of its disk.
     #[must_use]
-    pub fn new(id: NodeId, manner: Manner, seed: u64, flaw: Option<ReplicaFlaw>) -> Self {
+    pub fn new(id: NodeId, settings: Manner, seed: u64, flaw: Option<ReplicaFlaw>) -> Self {
         Self {
             id,
             state_bytes: 0,
@@ -118,22 +120,22 @@ impl<P: Command> ReplicaServer<P> {
             random: Random::new(mix(seed) ^ mix(id.get())),
             flaw,
             disk: ReplicaDisk::default(),
-            replica: Some(Replica::start(id, manner.options.clone())),
+            replica: Some(Replica::start(id, settings.options.clone())),
             writing: None,
-            taking: None,
+            pending_snapshot: None,
             effects: VecDeque::new(),
-            given: VecDeque::new(),
+            apply_queue: VecDeque::new(),
             answers: VecDeque::new(),
             state: State::default(),
             clients: Clients::default(),
-            watch: Watch::default(),
+            monitor: Monitor::default(),
             unsynced: None,
-            takes_all: true,
+            has_drained_outputs: true,
             is_idle: false,
-            has_ended: false,
-            seen: Seen::default(),
+            has_disk_failed: false,
+            counters: Seen::default(),
             violation: None,
-            manner,
+            settings,
         }
     }
 
@@ -164,16 +166,16 @@ impl<P: Command> ReplicaServer<P> {
         self.replica.as_mut()
     }
 
-    /// How its replica and its disk behave.
+    /// The settings of its replica and its disk.
     #[must_use]
     pub fn manner(&self) -> &Manner {
-        &self.manner
+        &self.settings
     }
 
     /// Numbers of events at this server.
     #[must_use]
     pub fn seen(&self) -> Seen {
-        self.seen
+        self.counters
     }
 
     /// The data that survives a crash.
@@ -192,69 +194,31 @@ impl<P: Command> ReplicaServer<P> {
     }
 }
 
-/// Counts of events at a server, across all restarts.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub struct Seen {
-    /// Proposals that were reported as committed.
-    pub committed: u64,
-    /// Proposals that were reported as rejected.
-    pub rejected: u64,
-    /// Proposals whose outcome is unknown, because a snapshot has replaced their entries.
-    pub unknown: u64,
-    /// Proposals that were refused because too many entries were uncommitted, or too many proposals were pending.
-    pub refused: u64,
-    /// Calls of the maximum length.
-    pub full_calls: u64,
-    /// Calls with entries from before the snapshot.
-    pub kept_calls: u64,
-    /// Chunks of snapshots that were sent.
-    pub chunks: u64,
-    /// Chunks that were sent while others were in flight to the same follower.
-    pub chunks_together: u64,
-    /// Chunks that arrived one by one and were stored together.
-    pub chunks_joined: u64,
-    /// Snapshots that were begun while another one was being sent.
-    pub begun_while_sending: u64,
-    /// Replies that showed again that a follower had not taken the entries of the last call, before the leader repeated
-    /// them.
-    pub withheld: u64,
-    /// Snapshots that were loaded.
-    pub loaded: u64,
-    /// Steps of the disk that took time.
-    pub slow_steps: u64,
-    /// Outputs that were returned while a batch was being written.
-    pub meanwhile: u64,
-    /// Batches that were interrupted by a crash.
-    pub interrupted: u64,
-    /// Batches that failed.
-    pub failed: u64,
-}
-
-/// A simulation with this seed, whose replicas behave as `manner` says.
+/// A simulation with this seed, whose replicas have these settings.
 #[must_use]
 pub fn world<P: Command>(
     seed: u64,
     options: Options,
-    manner: Manner,
+    settings: Manner,
     flaw: Option<ReplicaFlaw>,
 ) -> Simulation<ReplicaServer<P>> {
-    world_of(seed, options, manner, 0, flaw)
+    world_with_state_bytes(seed, options, settings, 0, flaw)
 }
 
 /// As [`world`], with snapshots of at least this length.
-fn world_of<P: Command>(
+fn world_with_state_bytes<P: Command>(
     seed: u64,
     mut options: Options,
-    mut manner: Manner,
+    mut settings: Manner,
     state_bytes: usize,
     flaw: Option<ReplicaFlaw>,
 ) -> Simulation<ReplicaServer<P>> {
     if let Some(flaw) = flaw {
-        flaw.prepare(&mut manner);
+        flaw.prepare(&mut settings);
     }
-    options.transfers = manner.transfers;
+    options.transfers = settings.transfers;
     Simulation::with_integration(seed, options, |id| {
-        ReplicaServer::new(id, manner.clone(), seed, flaw).with_state_bytes(state_bytes)
+        ReplicaServer::new(id, settings.clone(), seed, flaw).with_state_bytes(state_bytes)
     })
 }
 

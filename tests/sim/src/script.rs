@@ -116,19 +116,19 @@ mod drain;
 mod event;
 mod expect;
 mod inputs;
-mod mail;
+mod network;
 mod parse;
 mod record;
 mod recorded;
 mod suggest;
 mod verb;
+mod witness_state;
 mod witnesses;
-mod witnessing;
 mod world;
 mod writes;
 
 pub use event::Event;
-pub use mail::{Flying, Sent};
+pub use network::{Flying, Sent};
 pub use raftbare_rules::text::{Error, read};
 pub use recorded::{Did, Recorded};
 pub use verb::{Fact, Ids, Links, Messages, Stored, Verb, Which};
@@ -177,9 +177,10 @@ impl Script {
             if text.starts_with("  ") {
                 continue;
             }
-            let verb = match text.is_empty() || text.starts_with('#') {
-                true => None,
-                false => Some(Verb::parse(&text).map_err(|what| Error { line: number, what })?),
+            let verb = if text.is_empty() || text.starts_with('#') {
+                None
+            } else {
+                Some(Verb::parse(&text).map_err(|what| Error { line: number, what })?)
             };
             let text = text.into_owned();
             lines.push(Line { number, text, verb });
@@ -196,23 +197,23 @@ impl Script {
     /// Runs the script in a new cluster, and returns it with the output under each verb.
     pub fn play(&self) -> Result<String, Failure> {
         let mut world = World::default();
-        let mut told = String::new();
+        let mut output = String::new();
         for line in &self.lines {
-            told.push_str(&line.text);
-            told.push('\n');
+            output.push_str(&line.text);
+            output.push('\n');
             let Some(verb) = &line.verb else { continue };
             let verdict = world.step(verb);
             for event in world.take_events() {
-                told.push_str(&format!("  {event}\n"));
+                output.push_str(&format!("  {event}\n"));
             }
             if let Err(violation) = verdict {
                 return Err(Failure {
                     line: line.number,
                     violation,
-                    text: told,
+                    text: output,
                 });
             }
         }
-        Ok(told)
+        Ok(output)
     }
 }

@@ -36,7 +36,7 @@ pub struct Server {
     pub state: State,
     /// The sequence number of the newest call that was sent.
     pub newest_seqno: MessageSeqNo,
-    /// The deliberate bug of this server.
+    /// The injected bug of this server.
     pub flaw: Option<Flaw>,
     /// The entries that are being appended.
     appending: Option<LogEntries>,
@@ -182,17 +182,17 @@ impl Server {
 
     fn keep_commands(&mut self, entries: &LogEntries, commands: &[u64]) {
         let Some(node) = &self.node else { return };
-        let of_entries = entries
+        let command_entries = entries
             .iter_with_positions()
             .filter(|(_, entry)| *entry == LogEntry::Command);
-        for ((position, _), &command) in of_entries.zip(commands) {
+        for ((position, _), &command) in command_entries.zip(commands) {
             // A runtime that stores commands by index alone keeps the first one.
             let is_kept_by_index = self.flaw == Some(Flaw::CommandsByIndex)
                 && self.commands.get_by_index(position.index).is_some();
-            let is_taken = position.index > node.log().snapshot_position().index
+            let is_appended = position.index > node.log().snapshot_position().index
                 && node.log().entries().contains(position)
                 && !is_kept_by_index;
-            if is_taken {
+            if is_appended {
                 self.commands.insert(position, command);
             }
         }
@@ -200,9 +200,10 @@ impl Server {
 
     /// Receives a snapshot from the leader.
     pub fn receive_snapshot(&mut self, snapshot: Snapshot) {
-        match self.has_async_storage() {
-            true => self.begin_snapshot(snapshot),
-            false => self.install(snapshot),
+        if self.has_async_storage() {
+            self.begin_snapshot(snapshot);
+        } else {
+            self.install(snapshot);
         }
     }
 

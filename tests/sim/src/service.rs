@@ -116,8 +116,11 @@ impl<M: StateMachine> Simulate<M> {
         let violated = Rc::new(Cell::new(None));
         let last_violated = violated.clone();
         let always: Condition<M> = Box::new(move |state, context| {
-            let first = self.conditions.iter().find(|it| !(it.1)(state, context));
-            last_violated.set(first.map(|it| it.0));
+            let first = self
+                .conditions
+                .iter()
+                .find(|(_, holds)| !holds(state, context));
+            last_violated.set(first.map(|&(location, _)| location));
             first.is_none()
         });
         for seed in seeds {

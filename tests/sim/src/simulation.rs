@@ -21,7 +21,7 @@ use raftbare::{LogPosition, Node, NodeId, NodeOptions, ReadStatus, TransferOutco
 use crate::checker::Checker;
 use crate::flaw::Flaw;
 use crate::hardware::Hardware;
-use crate::integration::{Answer, Content, Integration, Read};
+use crate::integration::{Answer, Content, Integration};
 use crate::network::Network;
 use crate::options::Options;
 use crate::random::Random;
@@ -29,22 +29,24 @@ use crate::server::Server;
 use crate::traffic::Traffic;
 use crate::violation::{Verdict, Violation};
 
-mod aim;
 mod clients;
 mod control;
 mod effects;
 mod event;
 mod faults;
 mod healing;
-mod lasting;
-mod liberties;
+mod long_faults;
+mod machine;
 mod majority;
+mod perturbations;
+mod targeted_faults;
 
-use aim::{Aim, Moment};
 pub use control::Pending;
 use event::{Event, Scheduled};
-use liberties::Liberties;
+use machine::Machine;
 use majority::Majority;
+use perturbations::Perturbations;
+use targeted_faults::{Targeting, Trigger};
 
 /// Numbers of events so far.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -71,43 +73,6 @@ pub struct Counts {
     pub handovers: u64,
 }
 
-/// One server, with its faults and the requests of its clients.
-#[derive(Debug, Clone)]
-struct Machine {
-    /// Number of timers so far. Only the newest one fires.
-    timer: u64,
-    /// Number of power failures.
-    crashes: u64,
-    /// The rate of its clock, in microseconds per thousand real microseconds.
-    clock_rate: u64,
-    /// Until this time it does nothing, as under SIGSTOP.
-    paused_until: u64,
-    /// Until this time each step of its disk is slow.
-    slow_disk_until: u64,
-    /// Until this time it fails again after each restart.
-    resets_until: u64,
-    /// Until this time its timer does not fire.
-    timer_held_until: u64,
-    /// Until this time an input is not followed by its actions.
-    busy_until: u64,
-    /// Pending reads.
-    reads: Vec<Read>,
-}
-
-impl Machine {
-    const NEW: Self = Self {
-        timer: 0,
-        crashes: 0,
-        clock_rate: 1_000,
-        paused_until: 0,
-        slow_disk_until: 0,
-        resets_until: 0,
-        timer_held_until: 0,
-        busy_until: 0,
-        reads: Vec::new(),
-    };
-}
-
 /// A simulated cluster that runs automatically. The same seed and options give the same run.
 ///
 /// The servers are the simulator's own, or another [`Integration`].
@@ -115,10 +80,10 @@ impl Machine {
 pub struct Simulation<I: Integration = Server> {
     options: Options,
     hardware: Hardware,
-    /// While this is `None`, no liberty draws a random number, so that saved seeds keep their runs.
-    liberties: Option<Liberties<I::Packet>>,
-    /// While this is `None`, no aimed fault draws a random number.
-    aim: Option<Aim>,
+    /// While this is `None`, no perturbation draws a random number, so that saved seeds keep their runs.
+    perturbations: Option<Perturbations<I::Packet>>,
+    /// While this is `None`, no targeted fault draws a random number.
+    targeting: Option<Targeting>,
     /// The servers that are healed, while the faults of the others are frozen.
     majority: Option<Majority>,
     random: Random,
@@ -178,8 +143,8 @@ impl<I: Integration> Simulation<I> {
             proposed: Vec::new(),
             options,
             hardware: Hardware::default(),
-            liberties: None,
-            aim: None,
+            perturbations: None,
+            targeting: None,
             majority: None,
             node_options: None,
         };
@@ -260,18 +225,21 @@ impl<I: Integration> Simulation<I> {
         match event {
             Event::Arrival { to, packet } => self.arrive(to, packet),
             Event::Timeout { server, timer } => self.time_out(server, timer),
-            Event::Drain { server } => match self.postpone(server, Event::Drain { server }) {
-                true => Ok(()),
-                false => self.drain(server, usize::MAX),
-            },
+            Event::Drain { server } => {
+                if self.postpone(server, Event::Drain { server }) {
+                    Ok(())
+                } else {
+                    self.drain(server, usize::MAX)
+                }
+            }
             Event::DiskDone { server, crashes } => self.finish_disk_work(server, crashes),
             Event::Restart { server } if self.stays_down(server) => Ok(()),
             Event::Restart { server } => self.restart(server),
             Event::Reset { server, crashes } => self.reset(server, crashes),
-            Event::Client => self.act_as_client(),
-            Event::Fault => self.act_as_fault(),
-            Event::AimedFault { server } => self.strike(server),
-            Event::Liberty => self.act_with_liberty(),
+            Event::Client => self.send_client_request(),
+            Event::Fault => self.inject_fault(),
+            Event::TargetedFault { server } => self.inject_targeted_fault(server),
+            Event::Perturbation => self.perturb(),
             Event::Transfer { from, to } => {
                 self.transfer_snapshot(from, to);
                 Ok(())
@@ -312,7 +280,7 @@ impl<I: Integration> Simulation<I> {
         &mut self.servers[Self::index_of(id)]
     }
 
-    /// Postpones an event of a paused server.
+    /// Postpones an event if its server is paused. Returns whether the event was postponed.
     fn postpone(&mut self, id: NodeId, event: Event<I::Packet>) -> bool {
         let until = self.machines[Self::index_of(id)].paused_until;
         let is_paused = until > self.now;
@@ -330,10 +298,10 @@ impl<I: Integration> Simulation<I> {
         if self.defers_arrival(to, &packet) {
             return Ok(());
         }
-        if self.liberties.is_some() && matches!(I::content(&packet), Content::Snapshot(_)) {
-            self.echo(to);
+        if self.perturbations.is_some() && matches!(I::content(&packet), Content::Snapshot(_)) {
+            self.redeliver(to);
         }
-        self.aim_at_packet(to, &packet);
+        self.target_arrival(to, &packet);
         let server = &mut self.servers[Self::index_of(to)];
         match (I::content(&packet), server.node()) {
             (Content::Message(message), Some(node)) => self.traffic.note_reply(node, &message),
@@ -343,7 +311,7 @@ impl<I: Integration> Simulation<I> {
         if server.node().is_some() {
             server.receive(packet);
         }
-        self.follow_input(to)
+        self.after_input(to)
     }
 
     fn time_out(&mut self, id: NodeId, timer: u64) -> Verdict {
@@ -358,7 +326,7 @@ impl<I: Integration> Simulation<I> {
             return Ok(());
         }
         self.server_mut(id).handle_timeout();
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     /// A disk has done its work, if the power has not failed meanwhile.
@@ -409,27 +377,27 @@ impl<I: Integration> Simulation<I> {
         }
         self.bootstrap();
         self.schedule_next_reset(id);
-        self.aim_at(Moment::Restart, id);
-        self.follow_input(id)
+        self.schedule_targeted_fault(Trigger::Restart, id);
+        self.after_input(id)
     }
 
     /// Applies the committed entries on one server, and checks the server.
     fn check(&mut self, id: NodeId) -> Verdict {
         let server = &mut self.servers[Self::index_of(id)];
-        let led = self.checker.leaders_seen();
+        let leaders_before = self.checker.leaders_seen();
         self.checker.check_server(server)?;
-        self.counts.elections += self.checker.leaders_seen() - led;
+        self.counts.elections += self.checker.leaders_seen() - leaders_before;
         if server.node().is_none() {
             return Ok(());
         }
-        let wrong = |what| Violation {
+        let violation = |what| Violation {
             property: "Committed entries can be applied",
             detail: format!("{id}: {what}"),
         };
-        while self.server_mut(id).apply_next().map_err(wrong)? {
+        while self.server_mut(id).apply_next().map_err(violation)? {
             let state = self.server_mut(id).state();
             self.checker.check_applied(id, state)?;
-            self.scatter_snapshot(id);
+            self.send_stray_snapshots(id);
         }
         let server = &mut self.servers[Self::index_of(id)];
         while let Some(event) = server.next_event() {

@@ -87,7 +87,7 @@ use crate::random::Random;
 use cluster::{Cluster, Restarts};
 use functions::SyncState;
 use scenarios::Scenario;
-use subject::Subject;
+use subject::StoreUnderTest;
 
 /// The number of runs with random steps.
 const SEEDS: u64 = 12;
@@ -137,7 +137,7 @@ fn check<S, P: Payload, E: Display>(
         restart_at_each_write(functions, sync_state, &scenario)?;
     }
     for seed in 0..SEEDS {
-        let mut subject = Subject::new(functions, sync_state, format!("random-{seed}"));
+        let mut subject = StoreUnderTest::new(functions, sync_state, format!("random-{seed}"));
         let restarts = Restarts::AtRandom(Random::new(!seed));
         let play = |cluster: &mut _| scenarios::random_steps(cluster, seed);
         if let Err(what) = Cluster::run(&mut subject, restarts, play) {
@@ -156,7 +156,8 @@ fn restart_at_each_write<S, P: Payload, E: Display>(
     // A loss is noticed at the next restart. The run with the fewest writes has restarted right after the faulty write.
     let mut earliest: Option<StoreFailure> = None;
     for write in 1.. {
-        let mut subject = Subject::new(functions, sync_state, format!("{}-{write}", scenario.name));
+        let mut subject =
+            StoreUnderTest::new(functions, sync_state, format!("{}-{write}", scenario.name));
         let result = Cluster::run(&mut subject, Restarts::AfterWrite(write), scenario.play);
         let writes = subject.history().writes();
         if let Err(what) = result

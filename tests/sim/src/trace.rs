@@ -124,13 +124,13 @@ impl Display for Trace {
 /// assert_ne!(three_nodes(7, 1_000), three_nodes(8, 1_000));
 /// ```
 pub fn three_nodes(seed: u64, steps: u64) -> Result<Trace, Violation> {
-    run(Simulation::new(seed, trouble()), steps)
+    run(Simulation::new(seed, faults()), steps)
 }
 
 /// Runs three servers around replicas for `steps` events, with all kinds of faults, including those of disks.
 pub fn three_replicas(seed: u64, steps: u64) -> Result<Trace, Violation> {
-    let manner = Manner::of_seed(seed);
-    let world: Simulation<ReplicaServer<Vec<u8>>> = replica::world(seed, trouble(), manner, None);
+    let settings = Manner::of_seed(seed);
+    let world: Simulation<ReplicaServer<Vec<u8>>> = replica::world(seed, faults(), settings, None);
     run(world, steps)
 }
 
@@ -144,7 +144,7 @@ fn run<I: Integration>(simulation: Simulation<I>, steps: u64) -> Result<Trace, V
 }
 
 /// Three servers that crash and restart, with messages that are lost, duplicated and reordered.
-fn trouble() -> Options {
+fn faults() -> Options {
     Options {
         servers: 3,
         voters: 3,

@@ -35,13 +35,17 @@ impl Write {
     /// If the write does not match the stored data.
     pub fn make(self, disk: &mut Disk) -> Result<(), &'static str> {
         match self {
-            Self::HardState(term, vote) => (disk.current_term, disk.voted_for) = (term, vote),
+            Self::HardState(term, vote) => {
+                disk.current_term = term;
+                disk.voted_for = vote;
+            }
             Self::Append(entries, commands) => {
                 let stored = disk.snapshot.position;
                 // A snapshot has arrived meanwhile, so only the entries that follow the snapshot are written.
-                let rest = match entries.prev_position().index < stored.index {
-                    true => entries.since(stored),
-                    false => Some(entries),
+                let rest = if entries.prev_position().index < stored.index {
+                    entries.since(stored)
+                } else {
+                    Some(entries)
                 };
                 if let Some(rest) = rest {
                     disk.append(&rest, &commands, usize::MAX)?;

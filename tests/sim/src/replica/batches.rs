@@ -18,7 +18,7 @@ pub(super) fn records_of<P: Command>(
     let mut records: Vec<StoredRecord> = Vec::new();
     for record in batch.records() {
         let payload = record.payload();
-        let wrong = |what| Err(("Records are the log", format!("{what}: {record:?}")));
+        let violation = |what| Err(("Records are the log", format!("{what}: {record:?}")));
         let mut bytes = Vec::new();
         let len = record.encode(&mut bytes).expect("a vector has room");
         let head = len - payload.map_or(0, <[u8]>::len);
@@ -28,23 +28,23 @@ pub(super) fn records_of<P: Command>(
             .ok()
             .and_then(|it| it.iter_with_positions().next())
         else {
-            return wrong("no entry");
+            return violation("no entry");
         };
         let prev = entries.map_or(position, |it| it.prev_position());
         let kept = replica.payload(position).map(AsRef::as_ref);
         if position != record.position() || entry != *record.entry() || kept != payload {
-            return wrong("another entry or payload");
+            return violation("another entry or payload");
         }
         let is_next = match records.last() {
             Some(last) => last.position == prev,
             None => batch.truncate_from() == Some(position.index),
         };
         if !is_next {
-            return wrong("a gap");
+            return violation("a gap");
         }
         let command = payload.map(P::read);
         if command == Some(None) {
-            return wrong("no command");
+            return violation("no command");
         }
         records.push(StoredRecord {
             bytes,
@@ -62,7 +62,9 @@ pub(super) fn state_row<P: Command>(
     batch: &Batch<P>,
     records: &[StoredRecord],
 ) -> Result<Option<Vec<u8>>, RawViolation> {
-    let (mut row, mut removed, mut put) = (None, Vec::new(), Vec::new());
+    let mut row = None;
+    let mut removed = Vec::new();
+    let mut put = Vec::new();
     for change in batch.changes() {
         match change {
             Change::Remove(keys) => removed.push(keys),
@@ -87,8 +89,9 @@ pub(super) fn state_row<P: Command>(
         && put.len() == records.len()
         && records.iter().zip(&put).all(is_put)
         && row.is_some() == (batch.hard_state().is_some() || batch.snapshot().is_some());
-    match is_equal {
-        true => Ok(row),
-        false => Err(("The changes of a batch are its parts", format!("{batch:?}"))),
+    if is_equal {
+        Ok(row)
+    } else {
+        Err(("The changes of a batch are its parts", format!("{batch:?}")))
     }
 }

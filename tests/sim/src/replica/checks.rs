@@ -10,84 +10,99 @@ use super::clients::RawViolation;
 use super::disk::ReplicaDisk;
 use super::{Command, ReplicaServer};
 
+/// A check of the whole log after every step would take quadratic time. So only one in this many checks is complete.
+const FULL_CHECK_INTERVAL: u64 = 64;
+/// The number of entries at the end of the log that the other checks cover.
+const CHECKED_TAIL: u64 = 4;
+
 impl<P: Command> ReplicaServer<P> {
     /// Without a pending batch, all answers were returned, no snapshot is received needlessly, and all payloads belong
     /// to the log.
     pub(super) fn check_idle(&mut self) {
         let Some(replica) = &self.replica else { return };
         let applied = replica.applied();
-        let told = self.clients.check_idle(applied);
+        let answered = self.clients.check_idle(applied);
         let incoming = replica.incoming_snapshot();
-        let useless = incoming.filter(|it| it.0.position().index <= applied);
-        let useless = useless.map(|it| format!("{:?}, and {applied} is applied", it.0));
-        if let Some(detail) = useless {
+        let obsolete = incoming.filter(|(snapshot, _)| snapshot.position().index <= applied);
+        let obsolete =
+            obsolete.map(|(snapshot, _)| format!("{snapshot:?}, and {applied} is applied"));
+        if let Some(detail) = obsolete {
             self.fail(("A snapshot that is of no use is given up", detail));
         }
-        if let Err(wrong) = told {
-            self.fail(wrong);
+        if let Err(violation) = answered {
+            self.fail(violation);
         }
     }
 
     /// Checks the payloads at the end of the log. Checks all payloads after some were dropped, and periodically.
     pub(super) fn check_log(&mut self) {
-        self.watch.occasions += 1;
+        self.monitor.log_checks += 1;
         let Some(replica) = &self.replica else { return };
         let log = replica.node().log();
         let start = replica.node().log_start();
         let starts = Some([start, log.snapshot_position()]);
-        let is_cut = core::mem::replace(&mut self.watch.starts, starts) != starts;
-        let first = match is_cut || self.watch.occasions.is_multiple_of(64) {
-            true => 0,
-            false => log.last_position().index.get().saturating_sub(4),
+        let is_compacted = self.monitor.starts != starts;
+        self.monitor.starts = starts;
+        let first = if is_compacted || self.monitor.log_checks.is_multiple_of(FULL_CHECK_INTERVAL) {
+            0
+        } else {
+            log.last_position().index.get().saturating_sub(CHECKED_TAIL)
         };
-        let mut checked = payloads_are_right(replica, &self.disk, first);
-        checked = checked.and_then(|()| indexes_are_in_order(replica));
+        let mut checked = check_payloads(replica, &self.disk, first);
+        checked = checked.and_then(|()| check_index_order(replica));
         if first == 0 {
-            self.watch.applied.retain(|&position, _| position > start);
-            checked = checked.and_then(|()| kept_is_right(replica, &self.watch.applied));
+            self.monitor.applied.retain(|&position, _| position > start);
+            checked = checked.and_then(|()| check_retained_entries(replica, &self.monitor.applied));
         }
-        if let Err(wrong) = checked {
-            self.fail(wrong);
+        if let Err(violation) = checked {
+            self.fail(violation);
         }
     }
 
     /// Checks the log of a leader that could begin a snapshot and does not: the log must be short, or little of it
     /// applied. A follower that is being sent the last snapshot must not delay the next one until the log is full.
     pub(super) fn check_log_is_compacted(&self) -> Result<(), RawViolation> {
-        let Some(replica) = self.replica.as_ref().filter(|_| self.leads().is_some()) else {
+        let Some(replica) = self
+            .replica
+            .as_ref()
+            .filter(|_| self.leader_term().is_some())
+        else {
             return Ok(());
         };
-        let (log, options) = (replica.node().log(), replica.options());
-        let (snapshot, stored) = (log.snapshot_position(), replica.snapshot());
+        let log = replica.node().log();
+        let options = replica.options();
+        let snapshot = log.snapshot_position();
+        let stored = replica.snapshot();
         let is_stored = stored.map_or(LogPosition::ZERO, Snapshot::position) == snapshot;
         // A finished copy can have the position of the marker that it is about to replace.
-        let has_copy = stored.is_some_and(Snapshot::is_marker) && self.disk.own.is_some();
-        let is_free = is_stored && !has_copy && replica.incoming_snapshot().is_none();
+        let has_copy = stored.is_some_and(Snapshot::is_marker) && self.disk.local.is_some();
+        let can_begin = is_stored && !has_copy && replica.incoming_snapshot().is_none();
         let snapshot = snapshot.index;
         let applied = replica.applied().get() - snapshot.get();
         let len = log.last_position().index.get() - snapshot.get();
-        let is_due = applied >= options.snapshot_after || applied > 0 && len >= options.max_log;
+        let is_due = applied >= options.snapshot_after || (applied > 0 && len >= options.max_log);
         let is_full = len >= options.max_log.saturating_sub(options.max_uncommitted);
         let is_long = || {
             let payloads = log.entries().iter_with_positions();
             let payloads = payloads.filter_map(|(position, _)| replica.payload(position));
             let bytes: usize = payloads.map(|it| it.as_ref().len()).sum();
             let cost = bytes + len as usize * size_of::<(Term, Option<P>)>();
-            let most = options.catch_up_bytes.max(2 * options.keep_bytes);
-            len >= options.snapshot_after.saturating_mul(2) && cost > most
+            let max = options.catch_up_bytes.max(2 * options.keep_bytes);
+            len >= options.snapshot_after.saturating_mul(2) && cost > max
         };
-        match is_free && is_due && (is_full || is_long()) {
-            true => Err((
+        if can_begin && is_due && (is_full || is_long()) {
+            Err((
                 "A due snapshot does not wait for long",
                 format!("{applied} of {len} entries are applied: {}", replica.node()),
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }
 
 /// Checks that log start <= snapshot index <= applied index <= commit index.
-fn indexes_are_in_order<P: Command>(replica: &Replica<P>) -> Result<(), RawViolation> {
+fn check_index_order<P: Command>(replica: &Replica<P>) -> Result<(), RawViolation> {
     let node = replica.node();
     let indexes = [
         node.log_start().index,
@@ -95,23 +110,25 @@ fn indexes_are_in_order<P: Command>(replica: &Replica<P>) -> Result<(), RawViola
         replica.applied(),
         node.commit_index(),
     ];
-    match indexes.is_sorted() {
-        true => Ok(()),
-        false => Err((
+    if indexes.is_sorted() {
+        Ok(())
+    } else {
+        Err((
             "Start, snapshot, applied and committed index rise",
             format!("{indexes:?} of {node}"),
-        )),
+        ))
     }
 }
 
 /// Checks that each `applied` command that is kept before the snapshot has its payload, and that their total size is within
 /// the limit.
-fn kept_is_right<P: Command>(
+fn check_retained_entries<P: Command>(
     replica: &Replica<P>,
     applied: &BTreeMap<LogPosition, u64>,
 ) -> Result<(), RawViolation> {
     let node = replica.node();
-    let (start, snapshot) = (node.log_start(), node.log().snapshot_position());
+    let start = node.log_start();
+    let snapshot = node.log().snapshot_position();
     let entries = snapshot.index.get() - start.index.get();
     let mut cost = entries as usize * size_of::<(Term, Option<P>)>();
     for (&position, &command) in applied.range(..=snapshot) {
@@ -123,31 +140,33 @@ fn kept_is_right<P: Command>(
         cost += payload.map_or(0, <[u8]>::len);
     }
     let options = replica.options();
-    let most = options.keep_bytes.max(options.catch_up_bytes);
-    match cost <= most {
-        true => Ok(()),
-        false => Err((
+    let max = options.keep_bytes.max(options.catch_up_bytes);
+    if cost <= max {
+        Ok(())
+    } else {
+        Err((
             "Kept entries cost no more than they may",
-            format!("{cost} of {most} bytes"),
-        )),
+            format!("{cost} of {max} bytes"),
+        ))
     }
 }
 
 /// Checks that after `first`, each command in the log after the snapshot has the stored payload, and that no other entry
 /// has a payload.
-fn payloads_are_right<P: Command>(
+fn check_payloads<P: Command>(
     replica: &Replica<P>,
     disk: &ReplicaDisk,
     first: u64,
 ) -> Result<(), RawViolation> {
     let log = replica.node().log();
-    let (base, last) = (log.snapshot_position(), log.last_position());
+    let base = log.snapshot_position();
+    let last = log.last_position();
     let start = replica.node().log_start();
     let command_at = |position| {
         let payload = replica.payload(position).map(AsRef::as_ref);
         payload.map(P::read)
     };
-    let wrong = |at: LogPosition| {
+    let violation = |at: LogPosition| {
         let detail = format!("at {at} of {}", replica.node());
         Err(("Each command in the log has its payload", detail))
     };
@@ -160,7 +179,7 @@ fn payloads_are_right<P: Command>(
         let is_command = log.entries().get_entry(index) == Some(LogEntry::Command);
         let command = command_at(position);
         let stored = disk.command(position);
-        let is_right = match command {
+        let is_valid = match command {
             None => !is_command,
             Some(None) => false,
             Some(command) => is_command && (stored.is_none() || stored == command),
@@ -170,15 +189,15 @@ fn payloads_are_right<P: Command>(
             term: term + Term::new(1),
             index,
         };
-        if !is_right || command_at(other).is_some() {
-            return wrong(position);
+        if !is_valid || command_at(other).is_some() {
+            return violation(position);
         }
     }
     let after = last.index + LogIndex::new(1);
     for term in [last.term, replica.node().current_term()] {
-        let behind = LogPosition { term, index: after };
-        if command_at(behind).is_some() || command_at(start).is_some() {
-            return wrong(behind);
+        let past_end = LogPosition { term, index: after };
+        if command_at(past_end).is_some() || command_at(start).is_some() {
+            return violation(past_end);
         }
     }
     Ok(())

@@ -10,7 +10,10 @@ use raftbare::{LogIndex, LogPosition, Term};
 /// A violation: the property, and a description.
 pub(super) type RawViolation = (&'static str, String);
 
-const ONE_END: &str = "A ticket gets one end, the right one";
+const ONE_OUTCOME: &str = "A ticket gets one end, the right one";
+
+/// The number of proposals that a replica tracks for one index; see `core/src/replica/tickets.rs`.
+const TICKETS_PER_INDEX: usize = 4;
 
 /// Clients that wait at a server, until its next restart.
 #[derive(Debug, Default)]
@@ -21,8 +24,8 @@ pub(super) struct Clients {
     reads: BTreeMap<ReadTicket, (LogIndex, Term)>,
 }
 
-fn wrong(detail: String) -> Result<(), RawViolation> {
-    Err((ONE_END, detail))
+fn violation(detail: String) -> Result<(), RawViolation> {
+    Err((ONE_OUTCOME, detail))
 }
 
 impl Clients {
@@ -33,15 +36,19 @@ impl Clients {
     ) -> Result<(), RawViolation> {
         match self.proposals.insert(ticket, command) {
             None => Ok(()),
-            Some(_) => wrong(format!("{ticket:?} is issued twice")),
+            Some(_) => violation(format!("{ticket:?} is issued twice")),
         }
     }
 
-    /// Returns the number of indexes with pending proposals, and how many of those are for configurations.
-    pub(super) fn waiting(&self) -> (usize, usize) {
-        let indexes = self.proposals.keys().map(|it| it.position().index);
-        let configs = self.proposals.values().filter(|it| it.is_none());
-        (indexes.collect::<BTreeSet<_>>().len(), configs.count())
+    /// Returns the number of indexes with pending proposals.
+    pub(super) fn pending_indexes(&self) -> usize {
+        let indexes = self.proposals.keys().map(|ticket| ticket.position().index);
+        indexes.collect::<BTreeSet<_>>().len()
+    }
+
+    /// Returns the number of pending proposals of configurations.
+    pub(super) fn pending_configs(&self) -> usize {
+        self.proposals.values().filter(|it| it.is_none()).count()
     }
 
     /// The replica has returned the entry at `position` to be applied.
@@ -53,14 +60,14 @@ impl Clients {
     ) -> Result<(), RawViolation> {
         match ticket {
             Some(ticket) if ticket.position() != position => {
-                wrong(format!("{ticket:?} at the entry {position}"))
+                violation(format!("{ticket:?} at the entry {position}"))
             }
             Some(ticket) => match self.proposals.remove(&ticket) {
                 Some(proposed) if proposed == command => Ok(()),
-                proposed => wrong(format!("{ticket:?}: {proposed:?} became {command:?}")),
+                proposed => violation(format!("{ticket:?}: {proposed:?} became {command:?}")),
             },
             None => match self.proposals.keys().find(|it| it.position() == position) {
-                Some(ticket) => wrong(format!(
+                Some(ticket) => violation(format!(
                     "{ticket:?} is committed, but that was not reported"
                 )),
                 None => Ok(()),
@@ -71,7 +78,7 @@ impl Clients {
     pub(super) fn rejected(&mut self, ticket: Ticket) -> Result<(), RawViolation> {
         match self.proposals.remove(&ticket) {
             Some(_) => Ok(()),
-            None => wrong(format!("{ticket:?} is rejected, but is not pending")),
+            None => violation(format!("{ticket:?} is rejected, but is not pending")),
         }
     }
 
@@ -83,10 +90,10 @@ impl Clients {
     ) -> Result<(), RawViolation> {
         let index = ticket.position().index;
         let same = |it: &&Ticket| it.position().index == index;
-        let is_crowd = self.proposals.keys().filter(same).count() > 4;
+        let is_overflow = self.proposals.keys().filter(same).count() > TICKETS_PER_INDEX;
         match self.proposals.remove(&ticket) {
-            Some(_) if index <= snapshot || is_crowd => Ok(()),
-            known => wrong(format!(
+            Some(_) if index <= snapshot || is_overflow => Ok(()),
+            known => violation(format!(
                 "{ticket:?}, {known:?}, is unknown, and the snapshot at {snapshot}"
             )),
         }
@@ -95,7 +102,7 @@ impl Clients {
     /// Checks that no proposal up to `applied` still waits for its answer.
     pub(super) fn check_idle(&self, applied: LogIndex) -> Result<(), RawViolation> {
         match self.proposals.first_key_value() {
-            Some((ticket, _)) if ticket.position().index <= applied => wrong(format!(
+            Some((ticket, _)) if ticket.position().index <= applied => violation(format!(
                 "{ticket:?} has no answer, but {applied} is applied"
             )),
             _ => Ok(()),
@@ -110,11 +117,11 @@ impl Clients {
     ) -> Result<(), RawViolation> {
         match self.reads.insert(ticket, (bound, term)) {
             None => Ok(()),
-            Some(_) => wrong(format!("{ticket:?} is issued twice")),
+            Some(_) => violation(format!("{ticket:?} is issued twice")),
         }
     }
 
-    pub(super) fn reading(&self) -> usize {
+    pub(super) fn pending_reads(&self) -> usize {
         self.reads.len()
     }
 
@@ -122,22 +129,25 @@ impl Clients {
     pub(super) fn read_ready(&mut self, ticket: ReadTicket) -> Result<LogIndex, RawViolation> {
         match self.reads.remove(&ticket) {
             Some((bound, _)) => Ok(bound),
-            None => Err((ONE_END, format!("{ticket:?} is ready, but is not pending"))),
+            None => Err((
+                ONE_OUTCOME,
+                format!("{ticket:?} is ready, but is not pending"),
+            )),
         }
     }
 
-    /// The read is lost. `leads` is the term in which this server leads at present.
+    /// The read is lost. `leader_term` is the term in which this server leads at present.
     pub(super) fn read_lost(
         &mut self,
         ticket: ReadTicket,
-        leads: Option<Term>,
+        leader_term: Option<Term>,
     ) -> Result<(), RawViolation> {
         match self.reads.remove(&ticket) {
-            Some((_, term)) if leads == Some(term) => {
-                wrong(format!("{ticket:?} is lost, and term {term} goes on"))
+            Some((_, term)) if leader_term == Some(term) => {
+                violation(format!("{ticket:?} is lost, and term {term} goes on"))
             }
             Some(_) => Ok(()),
-            None => wrong(format!("{ticket:?} is lost, but is not pending")),
+            None => violation(format!("{ticket:?} is lost, but is not pending")),
         }
     }
 }

@@ -38,7 +38,7 @@ pub(super) enum Step {
     /// Writes these bytes at this offset. The offset 0 begins a new file.
     Chunk(Snapshot, u64, Vec<u8>),
     /// Makes this the current snapshot.
-    Mark(Snapshot),
+    SnapshotMetadata(Snapshot),
     DropThrough(LogIndex),
     TruncateFrom(LogIndex),
     Records(Vec<StoredRecord>),
@@ -49,21 +49,23 @@ pub(super) enum Step {
 /// The disk of a server. A step that is performed is durable.
 #[derive(Debug, Clone)]
 pub struct ReplicaDisk {
-    /// In a table: term, vote and the mark of the snapshot.
+    /// In a table: term, vote and the metadata of the snapshot.
     row: Option<Vec<u8>>,
     hard_state: Vec<u8>,
-    /// The encoded mark of the snapshot.
-    mark: Option<Vec<u8>>,
+    /// The encoded metadata of the snapshot.
+    metadata: Option<Vec<u8>>,
     pub(super) snapshot: Option<File>,
     /// A snapshot that is being received from the leader.
     pub(super) incoming: Option<File>,
     /// The bytes of a snapshot that this server is still taking.
-    pub(super) own: Option<(LogPosition, Vec<u8>)>,
+    pub(super) local: Option<(LogPosition, Vec<u8>)>,
     records: BTreeMap<LogIndex, StoredRecord>,
-    /// The stored state, with the applied index that is stored for it.
-    pub(super) state: (LogIndex, State),
+    pub(super) state: State,
+    /// The applied index that is stored with the state.
+    pub(super) applied: LogIndex,
     /// Term, vote and log as a restart would find them.
-    ballot: (Term, Option<NodeId>),
+    current_term: Term,
+    voted_for: Option<NodeId>,
     log: LogEntries,
 }
 
@@ -72,13 +74,15 @@ impl Default for ReplicaDisk {
         Self {
             row: None,
             hard_state: Vec::new(),
-            mark: None,
+            metadata: None,
             snapshot: None,
             incoming: None,
-            own: None,
+            local: None,
             records: BTreeMap::new(),
-            state: (LogIndex::ZERO, State::default()),
-            ballot: (Term::ZERO, None),
+            state: State::default(),
+            applied: LogIndex::ZERO,
+            current_term: Term::ZERO,
+            voted_for: None,
             log: LogEntries::new(LogPosition::ZERO),
         }
     }
@@ -92,8 +96,8 @@ impl ReplicaDisk {
             None => Cow::Owned(ClusterConfig::new()),
         };
         Durable {
-            current_term: self.ballot.0,
-            voted_for: self.ballot.1,
+            current_term: self.current_term,
+            voted_for: self.voted_for,
             snapshot_config: config,
             entries: Cow::Borrowed(&self.log),
         }
@@ -108,7 +112,7 @@ impl ReplicaDisk {
     /// Reads everything, as a restart does.
     pub(super) fn load<P: Command>(&self) -> Result<Stored<P>, StoredError> {
         let mut stored = Stored::default();
-        stored.applied = self.state.0;
+        stored.applied = self.applied;
         if let Some(row) = &self.row {
             stored.load(0, row)?;
             for (index, record) in &self.records {
@@ -118,10 +122,11 @@ impl ReplicaDisk {
         }
         if !self.hard_state.is_empty() {
             let (term, vote) = codec::decode_hard_state(&self.hard_state, &stored.limits)?;
-            (stored.current_term, stored.voted_for) = (term, vote);
+            stored.current_term = term;
+            stored.voted_for = vote;
         }
-        if let Some(mark) = &self.mark {
-            stored.snapshot = Some(Snapshot::decode(mark, &stored.limits)?);
+        if let Some(metadata) = &self.metadata {
+            stored.snapshot = Some(Snapshot::decode(metadata, &stored.limits)?);
         }
         for record in self.records.values() {
             stored.push(&record.bytes)?;
@@ -132,14 +137,15 @@ impl ReplicaDisk {
     /// Removes data that does not survive a restart: it is unknown how much of an unfinished snapshot is stored.
     pub(super) fn drop_unfinished_snapshots(&mut self) {
         self.incoming = None;
-        self.own = None;
+        self.local = None;
     }
 
     /// Returns whether a chunk of this snapshot at this offset begins a file, or continues the existing file.
-    pub(super) fn takes_chunk(&self, snapshot: &Snapshot, offset: u64) -> bool {
+    pub(super) fn accepts_chunk(&self, snapshot: &Snapshot, offset: u64) -> bool {
         let incoming = self.incoming.as_ref();
-        let goes_on = |file: &File| file.snapshot == *snapshot && file.bytes.len() as u64 == offset;
-        offset == 0 || incoming.is_some_and(goes_on)
+        let continues =
+            |file: &File| file.snapshot == *snapshot && file.bytes.len() as u64 == offset;
+        offset == 0 || incoming.is_some_and(continues)
     }
 
     /// Returns the bytes of this snapshot, if it is the stored snapshot.
@@ -154,11 +160,12 @@ impl ReplicaDisk {
                 self.hard_state.clear();
                 codec::encode_hard_state(term, vote, &mut self.hard_state)
                     .expect("a vector has room");
-                self.ballot = (term, vote);
+                self.current_term = term;
+                self.voted_for = vote;
             }
             Step::StateRow(row) => self.row = Some(row),
             Step::Chunk(snapshot, offset, bytes) => self.write_chunk(snapshot, offset, &bytes),
-            Step::Mark(snapshot) => self.mark(snapshot),
+            Step::SnapshotMetadata(snapshot) => self.install_snapshot(snapshot),
             Step::DropThrough(index) => {
                 self.records.retain(|&at, _| at > index);
             }
@@ -167,14 +174,17 @@ impl ReplicaDisk {
                 self.read_log();
             }
             Step::Records(records) => records.into_iter().for_each(|record| self.put(record)),
-            Step::State(applied, state) => self.state = (applied, state),
+            Step::State(applied, state) => {
+                self.applied = applied;
+                self.state = state;
+            }
             Step::Transaction(steps) => steps.into_iter().for_each(|step| self.perform(step)),
         }
     }
 
     /// Simulates a power failure during a step. Records are written from the first to the last. They are dropped from the
     /// outside in, so the remaining records have no gap.
-    pub(super) fn perform_part(&mut self, step: Step, random: &mut Random) {
+    pub(super) fn perform_torn(&mut self, step: Step, random: &mut Random) {
         let first = self.records.keys().next().copied();
         let last = self.records.keys().next_back().copied();
         match (step, first, last) {
@@ -183,12 +193,12 @@ impl ReplicaDisk {
                 self.write_chunk(snapshot, offset, &bytes);
             }
             (Step::DropThrough(index), Some(first), _) if first <= index => {
-                let some = random.between(first.get(), index.get());
-                self.perform(Step::DropThrough(LogIndex::new(some)));
+                let reached = random.between(first.get(), index.get());
+                self.perform(Step::DropThrough(LogIndex::new(reached)));
             }
             (Step::TruncateFrom(index), _, Some(last)) if index <= last => {
-                let some = random.between(index.get(), last.get());
-                self.perform(Step::TruncateFrom(LogIndex::new(some)));
+                let reached = random.between(index.get(), last.get());
+                self.perform(Step::TruncateFrom(LogIndex::new(reached)));
             }
             (Step::Records(mut records), ..) => {
                 records.truncate(random.below(records.len() as u64 + 1) as usize);
@@ -211,16 +221,20 @@ impl ReplicaDisk {
 
     /// Makes this the current snapshot. Its bytes are the incoming file, if that has the whole snapshot, or else this
     /// server's own snapshot.
-    fn mark(&mut self, snapshot: Snapshot) {
-        let mut mark = Vec::new();
-        snapshot.encode(&mut mark).expect("a vector has room");
-        self.mark = Some(mark);
-        let is_it = |file: &mut File| {
+    fn install_snapshot(&mut self, snapshot: Snapshot) {
+        let mut metadata = Vec::new();
+        snapshot.encode(&mut metadata).expect("a vector has room");
+        self.metadata = Some(metadata);
+        let is_complete = |file: &mut File| {
             file.snapshot == snapshot && file.bytes.len() as u64 == snapshot.len()
         };
-        let incoming = self.incoming.take_if(is_it);
-        let own = self.own.take_if(|own| own.0 == snapshot.position());
-        let bytes = incoming.map(|file| file.bytes).or(own.map(|own| own.1));
+        let incoming = self.incoming.take_if(is_complete);
+        let local = self
+            .local
+            .take_if(|(position, _)| *position == snapshot.position());
+        let bytes = incoming
+            .map(|file| file.bytes)
+            .or(local.map(|(_, bytes)| bytes));
         let bytes = bytes.unwrap_or_default();
         self.snapshot = Some(File { snapshot, bytes });
         self.read_log();
@@ -230,9 +244,10 @@ impl ReplicaDisk {
         let extends = self.log.last_position() == record.prev;
         let entry = record.entry.clone();
         self.records.insert(record.position.index, record);
-        match extends {
-            true => self.log.push(entry),
-            false => self.read_log(),
+        if extends {
+            self.log.push(entry);
+        } else {
+            self.read_log();
         }
     }
 
@@ -242,11 +257,11 @@ impl ReplicaDisk {
         let base = self.snapshot.as_ref();
         let base = base.map_or(LogPosition::ZERO, |file| file.snapshot.position());
         self.log = LogEntries::new(base);
-        for record in self.records.range(base.index + LogIndex::new(1)..) {
-            if record.1.prev != self.log.last_position() {
+        for (_, record) in self.records.range(base.index + LogIndex::new(1)..) {
+            if record.prev != self.log.last_position() {
                 return;
             }
-            self.log.push(record.1.entry.clone());
+            self.log.push(record.entry.clone());
         }
     }
 }

@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 use raftbare::LogIndex;
 
 use super::disk::{ReplicaDisk, Step};
-use super::manner::Manner;
+use super::settings::Manner;
 
 /// Defines the bugs: name and description.
 macro_rules! flaws {
     ($($name:ident: $how:literal;)*) => {
-        /// A bug in the use of a [`Replica`](raftbare::replica::Replica).
+        /// An injected bug in the use of a [`Replica`](raftbare::replica::Replica).
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
         pub enum ReplicaFlaw {
             $(#[doc = concat!("Wrong: ", $how, ".")] $name,)*
@@ -57,19 +57,19 @@ flaws! {
 
 impl ReplicaFlaw {
     /// Adjusts the simulation so that the bug can show.
-    pub(super) fn prepare(self, manner: &mut Manner) {
+    pub(super) fn prepare(self, settings: &mut Manner) {
         match self {
-            Self::FailureIgnored => manner.failure = 20,
-            // In a table, the mark and the hard state are one row.
-            Self::HardStateNotStored | Self::ChunkNotStored => manner.is_table = false,
-            Self::AppliedWithoutState | Self::StateWithoutApplied => manner.keeps_state = true,
-            Self::TruncatesLast | Self::ChunkAfterMark => manner.transactions = false,
+            Self::FailureIgnored => settings.failure = 20,
+            // In a table, the snapshot's metadata and the hard state are one row.
+            Self::HardStateNotStored | Self::ChunkNotStored => settings.is_table = false,
+            Self::AppliedWithoutState | Self::StateWithoutApplied => settings.keeps_state = true,
+            Self::TruncatesLast | Self::ChunkAfterMark => settings.transactions = false,
             Self::TornRecordKept => {
-                manner.transactions = false;
-                manner.slow = 500;
+                settings.transactions = false;
+                settings.slow = 500;
             }
-            Self::SnapshotOfLaterState => manner.finish = 100,
-            Self::ChunksNeverAnew => manner.damage = 50,
+            Self::SnapshotOfLaterState => settings.finish = 100,
+            Self::ChunksNeverAnew => settings.damage = 50,
             _ => {}
         }
     }
@@ -93,6 +93,7 @@ impl ReplicaFlaw {
                     if let Step::Chunk(_, offset, _) = step
                         && *offset == 0
                     {
+                        // An offset beyond the end of the file appends to the file.
                         *offset = u64::from(u32::MAX);
                     }
                 }
@@ -102,8 +103,6 @@ impl ReplicaFlaw {
     }
 
     fn alter_one(self, step: &mut Step, disk: &ReplicaDisk) {
-        // The stored state, with the applied index that is stored for it.
-        let before = disk.state;
         match (self, &mut *step) {
             (Self::ChunksOfTwoSnapshots, Step::Chunk(snapshot, 0, bytes)) => {
                 let other = disk.incoming.as_ref().filter(|it| it.snapshot != *snapshot);
@@ -113,10 +112,10 @@ impl ReplicaFlaw {
             (Self::LosesRecordsAbove, Step::DropThrough(index)) => {
                 *step = Step::TruncateFrom(*index + LogIndex::new(1));
             }
-            (Self::AppliedWithoutState, Step::State(_, state)) => state.digest = before.1.digest,
+            (Self::AppliedWithoutState, Step::State(_, state)) => state.digest = disk.state.digest,
             (Self::StateWithoutApplied, Step::State(applied, state)) => {
-                *applied = before.0;
-                state.applied = before.0;
+                *applied = disk.applied;
+                state.applied = disk.applied;
             }
             _ => {}
         }

@@ -9,7 +9,7 @@ use crate::options::Options;
 use crate::random::{Random, mix};
 use crate::simulation::Simulation;
 
-/// A simulation with large snapshots on slow links, disks that are temporarily slow, and servers in a reset loop.
+/// A stress test: a simulation with large snapshots on slow links, disks that are temporarily slow, and servers in a reset loop.
 ///
 /// ```
 /// use raftbare_sim::replica::HeavyWorld;
@@ -24,33 +24,34 @@ pub struct HeavyWorld {
     pub options: Options,
     /// The bandwidth of the links, and the long-lasting faults.
     pub hardware: Hardware,
-    /// How its replicas and their disks behave.
+    /// The settings of its replicas and their disks.
     pub manner: Manner,
     /// The minimum length of a snapshot.
     pub state_bytes: usize,
 }
 
 impl HeavyWorld {
-    /// Returns the heavy world of this seed. Links carry 100 kB/s to 100 MB/s. A snapshot needs up to 5 seconds on
-    /// them, and in a few worlds up to 30 seconds for up to 30 MB.
+    /// Returns the configuration for this seed. Links carry 100 kB/s to 100 MB/s. A snapshot needs up to 5 seconds on
+    /// them, and with a few seeds up to 30 seconds for up to 30 MB.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
         let random = &mut Random::new(mix(seed));
-        let widths = [100_000, 300_000, 1_000_000, 10_000_000, 100_000_000];
+        let bandwidths = [100_000, 300_000, 1_000_000, 10_000_000, 100_000_000];
         let hardware = Hardware {
-            bytes_per_s: random.pick(&widths).copied().unwrap_or(0),
+            bytes_per_s: random.pick(&bandwidths).copied().unwrap_or(0),
             lasting_faults: 300,
         };
-        let (transfer_ms, most) = match random.chance(50) {
-            true => (30_000, 30_000_000),
-            false => (random.between(100, 5_000), 600_000),
+        let (transfer_ms, max_state_bytes) = if random.chance(50) {
+            (30_000, 30_000_000)
+        } else {
+            (random.between(100, 5_000), 600_000)
         };
         let state_bytes = hardware.bytes_per_s / 1_000 * transfer_ms;
         Self {
             options: options(random),
             hardware,
-            manner: manner(seed, hardware.bytes_per_s, random),
-            state_bytes: state_bytes.min(most) as usize,
+            manner: settings(seed, hardware.bytes_per_s, random),
+            state_bytes: state_bytes.min(max_state_bytes) as usize,
         }
     }
 
@@ -61,8 +62,10 @@ impl HeavyWorld {
         seed: u64,
         flaw: Option<ReplicaFlaw>,
     ) -> Simulation<ReplicaServer<P>> {
-        let (options, manner) = (self.options.clone(), self.manner.clone());
-        let mut world = super::world_of(seed, options, manner, self.state_bytes, flaw);
+        let options = self.options.clone();
+        let settings = self.manner.clone();
+        let mut world =
+            super::world_with_state_bytes(seed, options, settings, self.state_bytes, flaw);
         world.set_hardware(self.hardware);
         world
     }
@@ -93,7 +96,7 @@ fn options(random: &mut Random) -> Options {
 }
 
 /// The limits that a user would choose for such links, and a disk that needs some time for each step.
-fn manner(seed: u64, bytes_per_s: u64, random: &mut Random) -> Manner {
+fn settings(seed: u64, bytes_per_s: u64, random: &mut Random) -> Manner {
     // A link carries the longest packets in 10 to 50 ms.
     let packet_bytes = (bytes_per_s / random.between(20, 100)) as usize;
     let mut options = ReplicaOptions::default();
@@ -115,12 +118,12 @@ fn manner(seed: u64, bytes_per_s: u64, random: &mut Random) -> Manner {
         1 => random.between(1_000, 20_000) as usize,
         _ => 0,
     };
-    let mut manner = Manner::of_seed(seed);
-    options.node = manner.options.node;
+    let mut settings = Manner::of_seed(seed);
+    options.node = settings.options.node;
     // Otherwise, removed nodes can force elections until a follower has its snapshot.
     options.node.stable_leadership.get_or_insert_default();
-    manner.options = options;
-    manner.slow = 1_000;
-    manner.damage = 0;
-    manner
+    settings.options = options;
+    settings.slow = 1_000;
+    settings.damage = 0;
+    settings
 }

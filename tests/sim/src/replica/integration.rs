@@ -10,8 +10,8 @@ use raftbare::{
     ClusterConfig, CommitStatus, LogEntry, LogIndex, LogPosition, Message, Node, NodeId,
 };
 
+use super::chunk_header::ChunkHeader;
 use super::flaw::ReplicaFlaw;
-use super::part::Part;
 use super::{Command, ReplicaDisk, ReplicaServer};
 use crate::integration::{Answer, Content, DiskWork, Durable, Effect, Integration, Read};
 use crate::random::Random;
@@ -36,7 +36,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
     fn handle_timeout(&mut self) {
         if let Some(replica) = &mut self.replica {
             replica.handle_timeout();
-            self.watch.transfers.record_timeout();
+            self.monitor.transfers.record_timeout();
         }
     }
 
@@ -44,24 +44,25 @@ impl<P: Command> Integration for ReplicaServer<P> {
         let Some(replica) = &mut self.replica else {
             return;
         };
-        if self.random.chance(self.manner.damage) {
-            Part::damage(&mut packet);
+        if self.random.chance(self.settings.damage) {
+            ChunkHeader::corrupt(&mut packet);
         }
         if let Ok((message, _)) = decode_envelope(&packet, &Limits::default()) {
-            self.seen.withheld += u64::from(self.watch.record_arrival(&message));
-        } else if let Some(part) = Part::read(&packet)
-            && let Some((checksum, stored)) = part.reply
-            && part.term == replica.node().current_term()
+            let is_repeated_rejection = self.monitor.record_arrival(&message);
+            self.counters.withheld += u64::from(is_repeated_rejection);
+        } else if let Some(header) = ChunkHeader::read(&packet)
+            && let Some((checksum, stored)) = header.reply
+            && header.term == replica.node().current_term()
         {
-            let snapshot = (part.position, checksum);
-            self.watch
+            let snapshot = (header.position, checksum);
+            self.monitor
                 .transfers
-                .record_reply(part.from, snapshot, stored);
+                .record_reply(header.from, snapshot, stored);
         }
-        if let Some(part) = Part::read(&packet).filter(|part| part.reply.is_none())
-            && part.term > replica.node().current_term()
+        if let Some(header) = ChunkHeader::read(&packet).filter(|header| header.reply.is_none())
+            && header.term > replica.node().current_term()
         {
-            return self.fail(("No chunk comes from a later term", format!("{part:?}")));
+            return self.fail(("No chunk comes from a later term", format!("{header:?}")));
         }
         if let Err(error) = replica.receive(&packet) {
             self.fail(("An envelope can be read", format!("{error}: {packet:?}")));
@@ -70,8 +71,8 @@ impl<P: Command> Integration for ReplicaServer<P> {
 
     fn propose(&mut self, command: u64) -> LogPosition {
         let proposed = self.propose_to_replica(command);
-        proposed.unwrap_or_else(|wrong| {
-            self.fail(wrong);
+        proposed.unwrap_or_else(|violation| {
+            self.fail(violation);
             LogPosition::INVALID
         })
     }
@@ -103,7 +104,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
         }
         self.continue_snapshot();
         if self.writing.is_some() {
-            if !self.has_ended && self.take_outputs_meanwhile() {
+            if !self.has_disk_failed && self.take_outputs_during_write() {
                 return Some(Effect::Done);
             }
             return self.continue_writing();
@@ -131,26 +132,26 @@ impl<P: Command> Integration for ReplicaServer<P> {
     }
 
     fn calm_down(&mut self) {
-        self.manner.calm_down();
+        self.settings.disable_faults();
     }
 
     fn has_ended(&self) -> bool {
-        self.has_ended
+        self.has_disk_failed
     }
 
     fn apply_next(&mut self) -> Result<bool, &'static str> {
         if self.violation.is_some() {
             return Ok(false);
         }
-        let taken = self.take_given();
-        if taken == Ok(false) {
+        let progressed = self.apply_queued();
+        if progressed == Ok(false) {
             self.check_log();
             if self.is_idle {
                 self.check_idle();
             }
         }
-        Ok(taken.unwrap_or_else(|wrong| {
-            self.fail(wrong);
+        Ok(progressed.unwrap_or_else(|violation| {
+            self.fail(violation);
             false
         }))
     }
@@ -163,16 +164,16 @@ impl<P: Command> Integration for ReplicaServer<P> {
         self.interrupt_writing(random);
         self.disk.drop_unfinished_snapshots();
         self.replica = None;
-        self.taking = None;
+        self.pending_snapshot = None;
         self.effects.clear();
-        self.given.clear();
+        self.apply_queue.clear();
         self.answers.clear();
         self.state = State::default();
         self.clients = super::Clients::default();
-        self.watch = super::Watch::default();
-        self.has_ended = false;
+        self.monitor = super::Monitor::default();
+        self.has_disk_failed = false;
         self.is_idle = false;
-        self.takes_all = false;
+        self.has_drained_outputs = false;
         if let Some(unsynced) = self.unsynced.take() {
             self.disk = *unsynced;
         }
@@ -182,12 +183,13 @@ impl<P: Command> Integration for ReplicaServer<P> {
     }
 
     fn restart(&mut self) {
-        let (id, options) = (self.id, &self.manner.options);
+        let id = self.id;
+        let options = &self.settings.options;
         let restarted = self
             .disk
             .load::<P>()
             .and_then(|stored| Replica::restart(id, options.clone(), stored));
-        self.state = self.disk.state.1;
+        self.state = self.disk.state;
         // The write during the power failure has either succeeded or not: now this is visible.
         let log = self.disk.durable().entries.into_owned();
         self.effects.push_back(Effect::Append(log));
@@ -215,7 +217,9 @@ impl<P: Command> Integration for ReplicaServer<P> {
     fn content(packet: &Vec<u8>) -> Content<'_> {
         match decode_envelope(packet, &Limits::default()) {
             Ok((message, _)) => Content::Message(Cow::Owned(message)),
-            Err(_) => Content::Part(Part::read(packet).map_or(LogPosition::ZERO, |it| it.position)),
+            Err(_) => {
+                Content::Part(ChunkHeader::read(packet).map_or(LogPosition::ZERO, |it| it.position))
+            }
         }
     }
 
@@ -253,7 +257,7 @@ impl<P: Command> Integration for ReplicaServer<P> {
     fn commit_status(&self, position: LogPosition) -> Option<CommitStatus> {
         // The node may be ahead of the disk.
         let replica = self.replica.as_ref()?;
-        let is_let_out = position.index <= replica.applied();
-        is_let_out.then(|| replica.node().get_commit_status(position))
+        let is_applied = position.index <= replica.applied();
+        is_applied.then(|| replica.node().get_commit_status(position))
     }
 }

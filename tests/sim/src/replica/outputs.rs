@@ -1,17 +1,17 @@
-//! Executes the outputs of a replica.
+//! Takes the outputs of a replica, and checks those that it sends.
 
 use alloc::format;
 use alloc::vec::Vec;
 
-use raftbare::replica::{ChunkToSend, Ticket};
-use raftbare::{LogIndex, LogPosition, Message, NodeId};
+use raftbare::replica::ChunkToSend;
+use raftbare::{LogIndex, Message, NodeId};
 
+use super::chunk_header::ChunkHeader;
 use super::clients::RawViolation;
 use super::flaw::ReplicaFlaw;
-use super::given::Given;
-use super::part::Part;
+use super::owned_output::OwnedOutput;
 use super::{Command, ReplicaServer};
-use crate::integration::{Answer, Effect};
+use crate::integration::Effect;
 
 impl<P: Command> ReplicaServer<P> {
     /// Returns the stored batch to the replica, and takes all or some of the outputs.
@@ -20,68 +20,72 @@ impl<P: Command> ReplicaServer<P> {
         let (Some(batch), Some(replica)) = (batch, &mut self.replica) else {
             return;
         };
-        let most = match self.random.chance(self.manner.partial_outputs) {
-            true => self.random.below(6) as usize,
-            false => usize::MAX,
+        let max = if self.random.chance(self.settings.partial_outputs) {
+            self.random.below(6) as usize
+        } else {
+            usize::MAX
         };
-        let outputs = replica.persisted(batch).take(most);
-        let given = outputs.map(Given::from_output).collect();
-        self.take_each(given, most == usize::MAX);
+        let outputs = replica.persisted(batch).take(max);
+        let outputs = outputs.map(OwnedOutput::from_output).collect();
+        self.dispatch_all(outputs, max == usize::MAX);
     }
 
     /// Takes the outputs while a batch is being written. Returns whether there were any.
-    pub(super) fn take_outputs_meanwhile(&mut self) -> bool {
+    pub(super) fn take_outputs_during_write(&mut self) -> bool {
         let Some(replica) = &mut self.replica else {
             return false;
         };
         if !replica.node().options().asynchronous_storage {
             return false;
         }
-        let given: Vec<_> = replica.outputs().map(Given::from_output).collect();
-        let is_any = !given.is_empty();
-        self.seen.meanwhile += given.len() as u64;
+        let outputs: Vec<_> = replica.outputs().map(OwnedOutput::from_output).collect();
+        let has_outputs = !outputs.is_empty();
+        self.counters.meanwhile += outputs.len() as u64;
         // This is needed even without outputs: the replica has updated its followers, and has passed entries that cause no
         // output.
-        self.take_each(given, is_any || self.takes_all);
-        is_any
+        self.dispatch_all(outputs, has_outputs || self.has_drained_outputs);
+        has_outputs
     }
 
-    fn take_each(&mut self, given: Vec<Given>, is_all: bool) {
+    fn dispatch_all(&mut self, outputs: Vec<OwnedOutput>, is_drained: bool) {
         let Some(replica) = &self.replica else { return };
         let applied = replica.applied();
         let config = replica.node().config();
-        self.watch.retain(|id| config.contains(id));
-        for next in given {
-            if let Given::ReadReady(_) = next {
+        self.monitor.retain(|id| config.contains(id));
+        for next in outputs {
+            if let OwnedOutput::ReadReady(_) = next {
                 // All entries were returned before a read.
-                self.given.push_back(Given::Through(applied));
+                self.apply_queue
+                    .push_back(OwnedOutput::AppliedThrough(applied));
             }
-            if let Err(wrong) = self.take_output(next) {
-                self.fail(wrong);
+            if let Err(violation) = self.dispatch(next) {
+                self.fail(violation);
             }
         }
-        self.takes_all = is_all;
+        self.has_drained_outputs = is_drained;
         // Otherwise a snapshot that counts as applied may not have been returned yet.
-        if is_all && !self.is_given_through(applied) {
-            self.given.push_back(Given::Through(applied));
+        if is_drained && !self.is_queued_through(applied) {
+            self.apply_queue
+                .push_back(OwnedOutput::AppliedThrough(applied));
         }
     }
 
-    fn is_given_through(&self, applied: LogIndex) -> bool {
-        match self.given.back() {
-            Some(last) => matches!(last, Given::Through(index) if *index == applied),
+    fn is_queued_through(&self, applied: LogIndex) -> bool {
+        match self.apply_queue.back() {
+            Some(last) => matches!(last, OwnedOutput::AppliedThrough(index) if *index == applied),
             None => self.state.applied == applied,
         }
     }
 
-    fn take_output(&mut self, given: Given) -> Result<(), RawViolation> {
-        match given {
-            Given::SetTimer => self.effects.push_back(Effect::SetTimer),
-            Given::Send(to, bytes, message) => {
+    /// Turns an output into an effect, or queues it for the state machine.
+    fn dispatch(&mut self, output: OwnedOutput) -> Result<(), RawViolation> {
+        match output {
+            OwnedOutput::SetTimer => self.effects.push_back(Effect::SetTimer),
+            OwnedOutput::Send(to, bytes, message) => {
                 let is_dropped = self.flaw == Some(ReplicaFlaw::EntriesSentOnce)
                     && message
                         .as_ref()
-                        .is_some_and(|it| self.watch.has_sent(to, it));
+                        .is_some_and(|it| self.monitor.has_sent(to, it));
                 match &message {
                     Some(message) => self.check_message(to, &bytes, message)?,
                     None => self.check_chunk_reply(&bytes)?,
@@ -90,24 +94,24 @@ impl<P: Command> ReplicaServer<P> {
                     self.effects.push_back(Effect::Send(to, bytes));
                 }
             }
-            Given::SendChunk(to, chunk) => {
+            OwnedOutput::SendChunk(to, chunk) => {
                 let bytes = self.chunk_envelope(&chunk)?;
-                let transfers = &mut self.watch.transfers;
+                let transfers = &mut self.monitor.transfers;
                 let is_dropped = self.flaw == Some(ReplicaFlaw::ChunksSentOnce)
                     && transfers.has_sent(to, &chunk);
-                let others = transfers.check_sent(&self.manner.options, to, &chunk)?;
-                self.seen.chunks += 1;
-                self.seen.chunks_together += u64::from(others);
+                let is_pipelined = transfers.check_sent(&self.settings.options, to, &chunk)?;
+                self.counters.chunks += 1;
+                self.counters.chunks_together += u64::from(is_pipelined);
                 if !is_dropped {
                     self.effects.push_back(Effect::Send(to, bytes));
                 }
             }
             // The snapshot is read at once, because the next batch can replace it with a newer one.
-            Given::Load(snapshot) => {
+            OwnedOutput::Load(snapshot) => {
                 let state = self.stored_state(&snapshot)?;
-                self.given.extend(state.map(Given::Loaded));
+                self.apply_queue.extend(state.map(OwnedOutput::Loaded));
             }
-            later => self.given.push_back(later),
+            later => self.apply_queue.push_back(later),
         }
         Ok(())
     }
@@ -118,33 +122,33 @@ impl<P: Command> ReplicaServer<P> {
         bytes: &[u8],
         message: &Message,
     ) -> Result<(), RawViolation> {
-        let options = &self.manner.options;
+        let options = &self.settings.options;
         if let Message::AppendEntriesCall { entries, .. } = message {
-            self.seen.full_calls += u64::from(entries.len() == options.max_call_entries);
+            self.counters.full_calls += u64::from(entries.len() == options.max_call_entries);
             let log = self.replica.as_ref().map(|it| it.node().log());
             let is_kept = log.is_some_and(|it| entries.prev_position() < it.snapshot_position());
-            self.seen.kept_calls += u64::from(is_kept && !entries.is_empty());
+            self.counters.kept_calls += u64::from(is_kept && !entries.is_empty());
         }
-        self.watch.check_sent(options, to, bytes, message)
+        self.monitor.check_sent(options, to, bytes, message)
     }
 
     /// If the reply to a chunk says that data is stored, it is stored or not needed.
     fn check_chunk_reply(&self, bytes: &[u8]) -> Result<(), RawViolation> {
-        let part = Part::read(bytes);
-        let Some((part, (checksum, next_offset))) = part.and_then(|it| Some((it, it.reply?)))
+        let header = ChunkHeader::read(bytes);
+        let Some((header, (checksum, next_offset))) = header.and_then(|it| Some((it, it.reply?)))
         else {
             return Err(("An envelope can be read", format!("{bytes:?} is not")));
         };
         let commit_index = self.replica.as_ref().map(|it| it.node().commit_index());
-        let is_of_it = |file: &&super::disk::File| {
-            (file.snapshot.position(), file.snapshot.checksum()) == (part.position, checksum)
+        let is_same_snapshot = |file: &&super::disk::File| {
+            (file.snapshot.position(), file.snapshot.checksum()) == (header.position, checksum)
         };
-        let incoming = self.disk.incoming.as_ref().filter(is_of_it);
+        let incoming = self.disk.incoming.as_ref().filter(is_same_snapshot);
         let stored = incoming.map_or(0, |file| file.bytes.len() as u64);
-        if stored >= next_offset || Some(part.position.index) <= commit_index {
+        if stored >= next_offset || Some(header.position.index) <= commit_index {
             return Ok(());
         }
-        let detail = format!("{stored} bytes are, of {next_offset}: {part:?}");
+        let detail = format!("{stored} bytes are, of {next_offset}: {header:?}");
         Err(("A chunk is stored before it is answered", detail))
     }
 
@@ -158,7 +162,7 @@ impl<P: Command> ReplicaServer<P> {
         if chunk.snapshot().is_marker() {
             return Err(("A marker is never sent", format!("{chunk:?}")));
         }
-        if chunk.len() > self.manner.options.chunk_bytes {
+        if chunk.len() > self.settings.options.chunk_bytes {
             return Err(("Chunks keep within their bounds", format!("{chunk:?}")));
         }
         let start = chunk.offset() as usize;
@@ -168,102 +172,5 @@ impl<P: Command> ReplicaServer<P> {
             .encode(bytes.unwrap_or_default(), &mut envelope)
             .expect("a vector has room");
         Ok(envelope)
-    }
-
-    /// Executes the next queued output. Returns whether that has changed the state.
-    pub(super) fn take_given(&mut self) -> Result<bool, RawViolation> {
-        while let Some(next) = self.given.pop_front() {
-            match next {
-                Given::Loaded(state) => {
-                    self.state = state;
-                    self.seen.loaded += 1;
-                    return Ok(true);
-                }
-                Given::Apply(position, ..) | Given::Config(position, _)
-                    if self.passes_over(position.index)? =>
-                {
-                    self.given.push_front(next);
-                    return Ok(true);
-                }
-                Given::Apply(position, command, ticket) => {
-                    self.apply(position.index, command)?;
-                    self.watch.applied.extend(command.map(|it| (position, it)));
-                    self.record_outcome(position, command, ticket)?;
-                    return Ok(true);
-                }
-                Given::Config(position, ticket) => {
-                    self.apply(position.index, None)?;
-                    self.record_outcome(position, None, ticket)?;
-                    return Ok(true);
-                }
-                Given::Through(index) => {
-                    if self.state.applied < index {
-                        self.given.push_front(next);
-                        self.apply(self.state.applied + LogIndex::new(1), None)?;
-                        return Ok(true);
-                    }
-                }
-                other => self.respond(&other)?,
-            }
-        }
-        Ok(false)
-    }
-
-    /// Applies an entry that is not a command, if there is one before `index`.
-    fn passes_over(&mut self, index: LogIndex) -> Result<bool, RawViolation> {
-        let next = self.state.applied + LogIndex::new(1);
-        if next < index {
-            self.apply(next, None)?;
-        }
-        Ok(next < index)
-    }
-
-    /// Records the answer for the client of the applied entry at `position`.
-    fn record_outcome(
-        &mut self,
-        position: LogPosition,
-        command: Option<u64>,
-        ticket: Option<Ticket>,
-    ) -> Result<(), RawViolation> {
-        let answer = ticket.map(|_| Answer::Committed(position));
-        self.seen.committed += u64::from(answer.is_some());
-        self.answers.extend(answer);
-        self.clients.applied(position, command, ticket)
-    }
-
-    fn apply(&mut self, index: LogIndex, command: Option<u64>) -> Result<(), RawViolation> {
-        let applied = self.state.applied;
-        if index != applied + LogIndex::new(1) {
-            let detail = format!("{index} is returned after {applied}");
-            return Err(("A command is applied once, in its order", detail));
-        }
-        self.state.apply(index, command);
-        self.answers.push_back(Answer::Applied(index, command));
-        Ok(())
-    }
-
-    /// Returns the outcome of a proposal or read to its client.
-    fn respond(&mut self, given: &Given) -> Result<(), RawViolation> {
-        let snapshot = self.replica.as_ref().and_then(|it| it.snapshot());
-        let snapshot = snapshot.map_or(LogIndex::ZERO, |it| it.position().index);
-        match *given {
-            Given::Rejected(ticket) => {
-                self.seen.rejected += 1;
-                self.answers.push_back(Answer::Rejected(ticket.position()));
-                self.clients.rejected(ticket)
-            }
-            Given::Unknown(ticket) => {
-                self.seen.unknown += 1;
-                self.clients.unknown(ticket, snapshot)
-            }
-            Given::ReadReady(ticket) => {
-                let bound = self.clients.read_ready(ticket)?;
-                let seen = self.state.applied;
-                self.answers.push_back(Answer::Read { bound, seen });
-                Ok(())
-            }
-            Given::ReadLost(ticket) => self.clients.read_lost(ticket, self.leads()),
-            _ => Ok(()),
-        }
     }
 }

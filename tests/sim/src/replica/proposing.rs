@@ -12,7 +12,7 @@ use crate::integration::Answer;
 
 impl<P: Command> ReplicaServer<P> {
     /// The term that this server leads.
-    pub(super) fn leads(&self) -> Option<Term> {
+    pub(super) fn leader_term(&self) -> Option<Term> {
         let node = self.replica.as_ref()?.node();
         node.role().is_leader().then(|| node.current_term())
     }
@@ -32,10 +32,13 @@ impl<P: Command> ReplicaServer<P> {
                 Ok(ticket.position())
             }
             Err(refused) if is_unchanged => {
-                self.seen.refused += u64::from(self.leads().is_some());
+                self.counters.refused += u64::from(self.leader_term().is_some());
                 self.check_refusal(&refused, command)
             }
-            Err(refused) => Err((REASON, format!("{refused}, and the log is longer"))),
+            Err(refused) => Err((
+                JUSTIFIED_REFUSAL,
+                format!("{refused}, and the log is longer"),
+            )),
         }
     }
 
@@ -66,19 +69,19 @@ impl<P: Command> ReplicaServer<P> {
 
     /// Checks the limits after a command was accepted, before its ticket is recorded.
     fn check_bounds(&self) -> Result<(), RawViolation> {
-        let options = &self.manner.options;
+        let options = &self.settings.options;
         let uncommitted = self.uncommitted();
-        let (waiting, configs) = self.clients.waiting();
-        let is_jammed =
+        let waiting = self.clients.pending_indexes();
+        let configs = self.clients.pending_configs();
+        let is_over_limit =
             uncommitted > options.max_uncommitted || waiting >= options.max_waiting + configs;
         let commands = self.commands_in_log();
-        match is_jammed || commands > options.max_log {
-            true => {
-                let detail =
-                    format!("{uncommitted} uncommitted, {waiting} wait, {commands} in the log");
-                Err(("Few enough wait", detail))
-            }
-            false => Ok(()),
+        if is_over_limit || commands > options.max_log {
+            let detail =
+                format!("{uncommitted} uncommitted, {waiting} wait, {commands} in the log");
+            Err(("Few enough wait", detail))
+        } else {
+            Ok(())
         }
     }
 
@@ -87,13 +90,13 @@ impl<P: Command> ReplicaServer<P> {
         refused: &Refused<P>,
         command: u64,
     ) -> Result<LogPosition, RawViolation> {
-        let options = &self.manner.options;
-        let is_right = match refused.reason {
-            Refusal::NotLeader(_) => self.leads().is_none(),
+        let options = &self.settings.options;
+        let is_valid = match refused.reason {
+            Refusal::NotLeader(_) => self.leader_term().is_none(),
             Refusal::TooManyUncommitted => self.uncommitted() >= options.max_uncommitted,
             Refusal::LogFull => self.log_len() >= options.max_log,
-            Refusal::TooManyWaiting => self.clients.waiting().0 >= options.max_waiting,
-            Refusal::Stopped => self.has_ended,
+            Refusal::TooManyWaiting => self.clients.pending_indexes() >= options.max_waiting,
+            Refusal::Stopped => self.has_disk_failed,
             Refusal::ChangeInProgress => self.is_removed(),
             Refusal::Transferring(target) => {
                 let node = self.replica.as_ref().map(Replica::node);
@@ -101,9 +104,10 @@ impl<P: Command> ReplicaServer<P> {
             }
             _ => false,
         };
-        match is_right && P::read(refused.payload.as_ref()) == Some(command) {
-            true => Ok(LogPosition::INVALID),
-            false => Err((REASON, format!("{refused:?}"))),
+        if is_valid && P::read(refused.payload.as_ref()) == Some(command) {
+            Ok(LogPosition::INVALID)
+        } else {
+            Err((JUSTIFIED_REFUSAL, format!("{refused:?}")))
         }
     }
 
@@ -121,9 +125,9 @@ impl<P: Command> ReplicaServer<P> {
         let replica = self.replica.as_mut();
         let proposed = replica.and_then(|it| it.propose_config(config).ok());
         if let Some(ticket) = proposed
-            && let Err(wrong) = self.clients.propose(ticket, None)
+            && let Err(violation) = self.clients.propose(ticket, None)
         {
-            self.fail(wrong);
+            self.fail(violation);
         }
         proposed.map_or(LogPosition::INVALID, Ticket::position)
     }
@@ -140,14 +144,14 @@ impl<P: Command> ReplicaServer<P> {
         }
         let Ok(ticket) = replica.read() else { return };
         let term = replica.node().current_term();
-        if let Err(wrong) = self.clients.read(ticket, bound, term) {
-            self.fail(wrong);
+        if let Err(violation) = self.clients.read(ticket, bound, term) {
+            self.fail(violation);
         }
-        let reading = self.clients.reading();
-        if reading > self.manner.options.max_waiting {
-            self.fail(("Few enough wait", format!("{reading} reads")));
+        let pending_reads = self.clients.pending_reads();
+        if pending_reads > self.settings.options.max_waiting {
+            self.fail(("Few enough wait", format!("{pending_reads} reads")));
         }
     }
 }
 
-const REASON: &str = "What is refused has its reason";
+const JUSTIFIED_REFUSAL: &str = "What is refused has its reason";

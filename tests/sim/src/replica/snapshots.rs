@@ -13,17 +13,12 @@ use super::{Command, ReplicaServer};
 use crate::random::mix;
 use crate::state::State;
 
-/// A snapshot that is being taken. Its bytes are stored.
-#[derive(Debug)]
-pub(super) struct Taking {
-    new: NewSnapshot,
-}
-
 /// Encodes a state: a few dozen bytes, and then a pattern up to this length. All bytes depend on the state.
 fn encode(state: State, len: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(len + 48);
     bytes.extend(state.applied.get().to_le_bytes());
     bytes.extend(state.digest.to_le_bytes());
+    // Up to 31 bytes of padding, so that snapshots end at different offsets of a chunk.
     bytes.resize(16 + state.digest as usize % 32, state.digest as u8);
     let mut word = state.digest;
     while bytes.len() < len {
@@ -56,9 +51,9 @@ impl<P: Command> ReplicaServer<P> {
             self.begin_snapshot();
         }
         if self.may_begin_snapshot()
-            && let Err(wrong) = self.check_log_is_compacted()
+            && let Err(violation) = self.check_log_is_compacted()
         {
-            self.fail(wrong);
+            self.fail(violation);
         }
     }
 
@@ -73,8 +68,7 @@ impl<P: Command> ReplicaServer<P> {
                 .perform(Step::State(self.state.applied, self.state));
         }
         if let Some(replica) = &mut self.replica {
-            let (synced, _) = self.disk.state;
-            replica.compact_log(synced);
+            replica.compact_log(self.disk.applied);
             if self.random.chance(200) {
                 replica.shrink_to_fit();
             }
@@ -91,7 +85,7 @@ impl<P: Command> ReplicaServer<P> {
 
     /// Returns whether no snapshot is being taken, and the state has applied all entries that the replica has returned.
     fn may_begin_snapshot(&self) -> bool {
-        self.taking.is_none() && self.given.is_empty() && self.takes_all
+        self.pending_snapshot.is_none() && self.apply_queue.is_empty() && self.has_drained_outputs
     }
 
     /// Begins a snapshot of the current state, if that has applied all entries that the replica has returned.
@@ -103,8 +97,9 @@ impl<P: Command> ReplicaServer<P> {
         let Some(mut new) = self.replica.as_mut().and_then(Replica::begin_snapshot) else {
             return;
         };
-        self.seen.begun_while_sending += u64::from(is_sending);
-        let (position, applied) = (new.position(), self.state.applied);
+        self.counters.begun_while_sending += u64::from(is_sending);
+        let position = new.position();
+        let applied = self.state.applied;
         if position.index != applied {
             let detail = format!("{applied} is applied, and the snapshot should be at {position}");
             return self.fail(("A snapshot is of what is applied", detail));
@@ -112,7 +107,7 @@ impl<P: Command> ReplicaServer<P> {
         if self.flaw != Some(ReplicaFlaw::SnapshotOfLaterState) {
             self.write_snapshot(&mut new);
         }
-        self.taking = Some(Taking { new });
+        self.pending_snapshot = Some(new);
     }
 
     /// Adds and stores the bytes, in two pieces.
@@ -121,21 +116,21 @@ impl<P: Command> ReplicaServer<P> {
         let (head, tail) = bytes.split_at(self.random.below(bytes.len() as u64) as usize);
         new.write(head);
         new.write(tail);
-        self.disk.own = Some((new.position(), bytes));
+        self.disk.local = Some((new.position(), bytes));
     }
 
     /// Eventually finishes or abandons the snapshot in progress.
     pub(super) fn continue_snapshot(&mut self) {
-        if self.taking.is_none() || !self.random.chance(self.manner.finish) {
+        if self.pending_snapshot.is_none() || !self.random.chance(self.settings.finish) {
             return;
         }
-        let (Some(Taking { mut new }), Some(replica)) = (self.taking.take(), &mut self.replica)
+        let (Some(mut new), Some(replica)) = (self.pending_snapshot.take(), &mut self.replica)
         else {
             return;
         };
         if self.random.chance(50) {
             replica.abandon_snapshot(new);
-            self.disk.own = None;
+            self.disk.local = None;
             return;
         }
         if self.flaw == Some(ReplicaFlaw::SnapshotOfLaterState) {
@@ -148,9 +143,9 @@ impl<P: Command> ReplicaServer<P> {
         if replica.finish_snapshot(new) {
             return;
         }
-        self.disk.own = None;
-        let is_overtaken = replica.node().log().snapshot_position().index >= position.index;
-        if !is_overtaken && !replica.is_stopped() {
+        self.disk.local = None;
+        let is_superseded = replica.node().log().snapshot_position().index >= position.index;
+        if !is_superseded && !replica.is_stopped() {
             let detail = format!("that at {position} is not: {}", replica.node());
             self.fail(("A finished snapshot is the newest", detail));
         }
@@ -163,8 +158,8 @@ impl<P: Command> ReplicaServer<P> {
         }
         let bytes = self.disk.bytes_of(snapshot);
         let state = bytes.and_then(decode);
-        let is_there = |state: &State| state.applied == snapshot.position().index;
-        let state = state.filter(is_there);
+        let is_at_position = |state: &State| state.applied == snapshot.position().index;
+        let state = state.filter(is_at_position);
         if state.is_none() {
             let bytes = bytes.map(|it| &it[..it.len().min(64)]);
             let detail = format!("{snapshot:?}, stored is {bytes:?}");

@@ -8,6 +8,9 @@ use raftbare::{LogPosition, NodeId};
 
 use super::clients::RawViolation;
 
+/// The number of heartbeats that a leader's congestion window spans; see `core/src/replica/window.rs`.
+const WINDOW_HEARTBEATS: usize = 4;
+
 /// The snapshots that one server sends, by follower.
 #[derive(Debug, Default)]
 pub(super) struct Transfers(BTreeMap<NodeId, Transfer>);
@@ -20,15 +23,15 @@ struct Transfer {
     sent: u64,
     acknowledged: u64,
     /// Number of bytes that it has acknowledged since the last heartbeat, and between the heartbeats before.
-    lately: [u64; 4],
+    recently_acknowledged: [u64; WINDOW_HEARTBEATS],
 }
 
 impl Transfers {
     /// The leader sends a heartbeat.
     pub(super) fn record_timeout(&mut self) {
         for transfer in self.0.values_mut() {
-            transfer.lately.rotate_right(1);
-            transfer.lately[0] = 0;
+            transfer.recently_acknowledged.rotate_right(1);
+            transfer.recently_acknowledged[0] = 0;
         }
     }
 
@@ -37,7 +40,7 @@ impl Transfers {
         let transfer = self.0.get_mut(&from);
         if let Some(transfer) = transfer.filter(|it| it.snapshot == snapshot) {
             let newly = stored.saturating_sub(transfer.acknowledged);
-            transfer.lately[0] += newly;
+            transfer.recently_acknowledged[0] += newly;
             transfer.acknowledged += newly;
         }
     }
@@ -59,22 +62,23 @@ impl Transfers {
             snapshot: key(chunk),
             sent: 0,
             acknowledged: 0,
-            lately: [0; 4],
+            recently_acknowledged: [0; WINDOW_HEARTBEATS],
         };
         let transfer = self.0.entry(to).or_insert_with(new);
         if transfer.snapshot != key(chunk) {
             *transfer = new();
         }
-        let (offset, len) = (chunk.offset(), chunk.len() as u64);
+        let offset = chunk.offset();
+        let len = chunk.len() as u64;
         transfer.sent = transfer.sent.max(offset + len);
         // If the leader has gone back, it considers the bytes from there on lost.
         transfer.acknowledged = transfer.acknowledged.min(offset);
         let in_flight = offset + len - transfer.acknowledged;
         let chunk_bytes = options.chunk_bytes as u64;
-        let window = chunk_bytes + transfer.lately.iter().sum::<u64>();
-        let most = chunk_bytes.max(options.max_snapshot_bytes_in_flight as u64);
-        if in_flight > window.min(most) {
-            let detail = format!("{in_flight} of {window} and of {most} bytes to {to}: {chunk:?}");
+        let window = chunk_bytes + transfer.recently_acknowledged.iter().sum::<u64>();
+        let max = chunk_bytes.max(options.max_snapshot_bytes_in_flight as u64);
+        if in_flight > window.min(max) {
+            let detail = format!("{in_flight} of {window} and of {max} bytes to {to}: {chunk:?}");
             return Err(("Few enough bytes of a snapshot are in flight", detail));
         }
         Ok(in_flight > len)

@@ -30,8 +30,9 @@ impl<P: Command> ReplicaServer<P> {
     fn plan(&self, batch: &Batch<P>, replica: &Replica<P>) -> Result<VecDeque<Step>, RawViolation> {
         let mut steps = Vec::new();
         if let Some(chunk) = batch.chunk() {
-            if self.flaw.is_none() && !self.disk.takes_chunk(chunk.snapshot(), chunk.offset()) {
-                let (snapshot, offset) = (chunk.snapshot(), chunk.offset());
+            if self.flaw.is_none() && !self.disk.accepts_chunk(chunk.snapshot(), chunk.offset()) {
+                let snapshot = chunk.snapshot();
+                let offset = chunk.offset();
                 let detail = format!("{snapshot} from byte {offset} on");
                 return Err(("Chunks follow each other", detail));
             }
@@ -43,10 +44,10 @@ impl<P: Command> ReplicaServer<P> {
             .map(|(term, vote)| Step::HardState(term, vote))
             .into_iter()
             .collect();
-        state.extend(batch.snapshot().cloned().map(Step::Mark));
+        state.extend(batch.snapshot().cloned().map(Step::SnapshotMetadata));
         let records = records_of(batch, replica)?;
         let row = state_row(batch, &records)?;
-        if self.manner.is_table {
+        if self.settings.is_table {
             state.extend(row.map(Step::StateRow));
             state = vec![Step::Transaction(state)];
         }
@@ -57,13 +58,13 @@ impl<P: Command> ReplicaServer<P> {
         if !records.is_empty() {
             steps.push(Step::Records(records));
         }
-        if self.manner.keeps_state && self.disk.state.1 != self.state {
+        if self.settings.keeps_state && self.disk.state != self.state {
             steps.push(Step::State(self.state.applied, self.state));
         }
         if let Some(flaw) = self.flaw {
             flaw.alter(&mut steps, &self.disk);
         }
-        if self.manner.transactions && steps.len() > 1 {
+        if self.settings.transactions && steps.len() > 1 {
             steps = vec![Step::Transaction(steps)];
         }
         Ok(steps.into())
@@ -74,19 +75,21 @@ impl<P: Command> ReplicaServer<P> {
         let mut replica = self.replica.take()?;
         let batch = replica.next_batch();
         let planned = batch.as_ref().map(|batch| self.plan(batch, &replica));
-        let waits = planned.is_some() && replica.node().actions().append_log_entries.is_some();
-        let starves = core::mem::replace(&mut self.watch.left_out, waits) && waits;
+        let defers_append =
+            planned.is_some() && replica.node().actions().append_log_entries.is_some();
+        let is_starved = self.monitor.has_deferred_append && defers_append;
+        self.monitor.has_deferred_append = defers_append;
         self.replica = Some(replica);
         match planned? {
-            Ok(_) if starves => {
+            Ok(_) if is_starved => {
                 let detail = "two successive batches omit it".into();
                 self.fail(("An append does not wait for long", detail));
             }
             Ok(steps) => {
                 let chunk = batch.as_ref().and_then(Batch::chunk);
-                let chunk_bytes = self.manner.options.chunk_bytes;
+                let chunk_bytes = self.settings.options.chunk_bytes;
                 let is_joined = chunk.is_some_and(|it| it.bytes().len() > chunk_bytes);
-                self.seen.chunks_joined += u64::from(is_joined);
+                self.counters.chunks_joined += u64::from(is_joined);
                 if self.flaw == Some(ReplicaFlaw::BatchNotSynced) {
                     self.unsynced = Some(self.disk.clone().into());
                 }
@@ -94,7 +97,7 @@ impl<P: Command> ReplicaServer<P> {
                 self.writing = Some(Writing { batch, steps, work });
                 self.begin_step();
             }
-            Err(wrong) => self.fail(wrong),
+            Err(violation) => self.fail(violation),
         }
         Some(Effect::Done)
     }
@@ -104,20 +107,20 @@ impl<P: Command> ReplicaServer<P> {
         let Some(writing) = &mut self.writing else {
             return;
         };
-        if self.random.chance(self.manner.slow) {
-            let time_us = self.random.between(1, self.manner.disk_us.max(1));
+        if self.random.chance(self.settings.slow) {
+            let time_us = self.random.between(1, self.settings.disk_us.max(1));
             writing.work = DiskWork::Begins(time_us);
-            self.seen.slow_steps += 1;
+            self.counters.slow_steps += 1;
         }
-        if self.random.chance(self.manner.failure) {
+        if self.random.chance(self.settings.failure) {
             if self.flaw == Some(ReplicaFlaw::FailureIgnored) {
                 writing.steps.clear();
                 return;
             }
             if let (Some(batch), Some(replica)) = (writing.batch.take(), &mut self.replica) {
                 replica.storage_failed(batch);
-                self.has_ended = true;
-                self.seen.failed += 1;
+                self.has_disk_failed = true;
+                self.counters.failed += 1;
                 if !replica.is_stopped() || replica.next_batch().is_some() {
                     let detail = "a batch after storage_failed".into();
                     self.fail(("A failed store is the end", detail));
@@ -129,7 +132,7 @@ impl<P: Command> ReplicaServer<P> {
     /// Continues to write the current batch.
     pub(super) fn continue_writing(&mut self) -> Option<Effect<Vec<u8>>> {
         let writing = self.writing.as_mut()?;
-        if self.has_ended || writing.work != DiskWork::None {
+        if self.has_disk_failed || writing.work != DiskWork::None {
             return None;
         }
         let Some(step) = writing.steps.pop_front() else {
@@ -149,12 +152,12 @@ impl<P: Command> ReplicaServer<P> {
     /// Simulates a power failure during a batch: some steps are complete, and one can be torn.
     pub(super) fn interrupt_writing(&mut self, random: &mut Random) {
         let steps = self.writing.take().map(|writing| writing.steps);
-        self.seen.interrupted += u64::from(steps.is_some());
+        self.counters.interrupted += u64::from(steps.is_some());
         for step in steps.into_iter().flatten() {
             match random.below(3) {
                 0 => return,
                 1 => {
-                    self.disk.perform_part(self.tear(step), random);
+                    self.disk.perform_torn(self.tear(step), random);
                     return;
                 }
                 _ => self.disk.perform(step),

@@ -37,9 +37,10 @@ impl World {
             let action = server.next_action();
             let is_skipped = action.as_ref().is_some_and(|it| server.skips(it));
             let Some(effect) = server.next_effect() else {
-                let verdict = match server.has_unreported_writes() {
-                    true => Ok(()),
-                    false => Checker::check_drained(server),
+                let verdict = if server.has_unreported_writes() {
+                    Ok(())
+                } else {
+                    Checker::check_drained(server)
                 };
                 return self.tolerate_if_flawed(id, verdict);
             };
@@ -47,14 +48,14 @@ impl World {
                 Some(action) if is_skipped => self.events.push(Event::Skipped(id, action)),
                 action => executed.extend(action),
             }
-            self.follow(id, effect)?;
+            self.execute_effect(id, effect)?;
             self.check(id)?;
         }
         Ok(())
     }
 
     /// Executes an effect. There are no power failures here, and timers fire only when the script says so.
-    fn follow(&mut self, id: NodeId, effect: Effect<Box<Payload>>) -> Verdict {
+    fn execute_effect(&mut self, id: NodeId, effect: Effect<Box<Payload>>) -> Verdict {
         let Some(server) = self.servers.get_mut(&id) else {
             return Ok(());
         };
@@ -67,27 +68,29 @@ impl World {
             Effect::Append(entries) => {
                 self.checker
                     .check_stored(&entries, |position| server.command(position))?;
-                match server.is_appending() {
-                    true => (server.next_effect()).map_or(Ok(()), |it| self.follow(id, it)),
-                    false => Ok(()),
+                if server.is_appending() {
+                    (server.next_effect()).map_or(Ok(()), |it| self.execute_effect(id, it))
+                } else {
+                    Ok(())
                 }
             }
-            Effect::Send(to, payload) => self.pass_on(id, to, *payload),
+            Effect::Send(to, payload) => self.forward(id, to, *payload),
             Effect::Broadcast(payload) => {
                 let peers: Vec<NodeId> = server.node.iter().flat_map(Node::peers).collect();
                 peers
                     .into_iter()
-                    .try_for_each(|to| self.pass_on(id, to, (*payload).clone()))
+                    .try_for_each(|to| self.forward(id, to, (*payload).clone()))
             }
             Effect::Failed(violation) => Err(violation),
         }
     }
 
     /// Sends the message of an action, unless it is for a witness that must not get it.
-    fn pass_on(&mut self, from: NodeId, to: NodeId, payload: Payload) -> Verdict {
-        match self.is_sent_to(to, &payload) {
-            true => self.send(from, to, payload),
-            false => Ok(()),
+    fn forward(&mut self, from: NodeId, to: NodeId, payload: Payload) -> Verdict {
+        if self.is_sent_to(to, &payload) {
+            self.send(from, to, payload)
+        } else {
+            Ok(())
         }
     }
 
@@ -101,14 +104,14 @@ impl World {
             self.tolerate_if_flawed(from, verdict)?;
         }
         let mut record = |did| {
-            let recorded = Recorded::on_the_way(did, from, to, &payload);
+            let recorded = Recorded::at_sender(did, from, to, &payload);
             self.recorded.push(recorded);
         };
         record(Did::Send);
-        if self.mail.is_cut(from, to) {
+        if self.network.is_cut(from, to) {
             record(Did::Drop);
         }
-        self.mail.send(from, to, payload);
+        self.network.send(from, to, payload);
         Ok(())
     }
 
@@ -116,7 +119,7 @@ impl World {
     fn tolerate_if_flawed(&mut self, id: NodeId, verdict: Verdict) -> Verdict {
         match verdict {
             Err(violation) if self.server(id)?.flaw.is_some() => {
-                if self.noted.insert(violation.property) {
+                if self.tolerated.insert(violation.property) {
                     self.events.push(Event::Noted(violation));
                 }
                 Ok(())
@@ -158,12 +161,12 @@ impl World {
             return Ok(());
         };
         self.checker.check_server(server)?;
-        let wrong = |what| Violation {
+        let violation = |what| Violation {
             property: "Committed entries can be applied",
             detail: format!("{id}: {what}"),
         };
-        while server.apply_next().map_err(wrong)? {
-            if !self.has_snapshot_of_script {
+        while server.apply_next().map_err(violation)? {
+            if !self.has_injected_snapshot {
                 self.checker.check_applied(id, server.state)?;
             }
         }

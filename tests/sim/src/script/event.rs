@@ -7,7 +7,7 @@ use core::fmt::{Display, Formatter, Result};
 use raftbare::witness::Record;
 use raftbare::{Action, NodeId};
 
-use super::mail::{Flying, Sent};
+use super::network::{Flying, Sent};
 use crate::violation::Violation;
 use crate::write::{Report, Write};
 
@@ -16,7 +16,7 @@ use crate::write::{Report, Write};
 pub enum Event {
     /// A message is delivered, or is lost, held, duplicated or truncated, as the verb says.
     Message(Flying),
-    /// A message arrives at a node that is down.
+    /// A message is dropped, because its receiver is down.
     Unheard(Flying),
     /// A node has executed these actions.
     Executed(NodeId, Vec<Action>),
@@ -34,9 +34,9 @@ pub enum Event {
     WitnessStored(NodeId, Record),
     /// An event of a node.
     Told(NodeId, raftbare::Event),
-    /// A flaw has violated this promise, but no guarantee yet. Reported once for each promise.
+    /// An injected bug has violated this obligation of a runtime, but no safety property yet. Reported once for each.
     Noted(Violation),
-    /// The answer of a node to a client.
+    /// The response of a node to a client.
     Answer(NodeId, String),
     /// The state of a node.
     State(String),
@@ -47,8 +47,8 @@ pub enum Event {
 impl Display for Event {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
-            Self::Message(flying) => flying.fmt(f),
-            Self::Unheard(flying) => write!(f, "{flying} (down)"),
+            Self::Message(packet) => packet.fmt(f),
+            Self::Unheard(packet) => write!(f, "{packet} (down)"),
             Self::Executed(id, actions) => {
                 write!(f, "{id}:")?;
                 write_list(f, actions)

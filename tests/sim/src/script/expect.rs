@@ -14,11 +14,11 @@ impl World {
     /// Fails unless all of this is true of a node.
     pub(super) fn expect(&mut self, id: NodeId, facts: &[Fact]) -> Verdict {
         for fact in facts {
-            let (is_so, seen) = self.look(id, fact)?;
-            if !is_so {
+            let (is_true, actual) = self.evaluate(id, fact)?;
+            if !is_true {
                 return Err(Violation {
                     property: "As expected",
-                    detail: format!("{id} {fact}, but there is: {seen}"),
+                    detail: format!("{id} {fact}, but there is: {actual}"),
                 });
             }
         }
@@ -26,7 +26,7 @@ impl World {
     }
 
     /// Returns whether a fact is true, and the actual value.
-    fn look(&mut self, id: NodeId, fact: &Fact) -> Result<(bool, String), Violation> {
+    fn evaluate(&mut self, id: NodeId, fact: &Fact) -> Result<(bool, String), Violation> {
         match fact {
             Fact::Down => {
                 let is_down = self.server(id)?.node.is_none();

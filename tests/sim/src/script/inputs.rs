@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use raftbare::{ClusterConfig, LogEntry, LogIndex, LogPosition, Message, Node, NodeId};
 
 use super::event::Event;
-use super::mail::Flying;
+use super::network::Flying;
 use super::recorded::{Did, Recorded};
 use super::verb::Stored;
 use super::world::{World, refuse};
@@ -18,7 +18,7 @@ use crate::random::mix;
 use crate::server::{Payload, Server};
 use crate::state::State;
 
-/// The maximum number of proposals whose status is checked.
+/// The number of newest proposals whose status is checked. The limit bounds the cost of the check after each action.
 const MAX_PROPOSED: usize = 64;
 
 impl World {
@@ -35,10 +35,10 @@ impl World {
     pub(super) fn crash(&mut self, id: NodeId) -> Verdict {
         self.running(id)?;
         self.server(id)?.crash();
-        self.witnessing.crash(id);
+        self.witness_state.crash(id);
         self.reads.remove(&id);
         self.checker.note_crash(id);
-        self.told.remove(&id);
+        self.printed.remove(&id);
         Ok(())
     }
 
@@ -51,7 +51,7 @@ impl World {
         }
         self.server(id)?.restart();
         self.set_options(id);
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     /// Sets the options of a running node, as after each start.
@@ -74,7 +74,7 @@ impl World {
             entries, commands, ..
         } = &server.disk;
         let snapshot_index = entries.prev_position().index;
-        self.has_snapshot_of_script |= snapshot_index > LogIndex::ZERO;
+        self.has_injected_snapshot |= snapshot_index > LogIndex::ZERO;
         self.checker.note_crash(id);
         self.checker.begin_after(snapshot_index);
         self.checker
@@ -83,18 +83,18 @@ impl World {
         self.servers.insert(id, server);
         self.set_options(id);
         self.update_printed(id);
-        self.follow_input(id)
+        self.after_input(id)
     }
 
-    /// Gives a node an input that has an answer.
-    pub(super) fn ask<T: ToString>(
+    /// Calls a method of a node, and prints its result.
+    pub(super) fn request<T: ToString>(
         &mut self,
         id: NodeId,
         input: impl FnOnce(&mut Node) -> T,
     ) -> Verdict {
         let answer = input(self.node(id)?).to_string();
         self.answer(id, answer);
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     pub(super) fn propose(&mut self, id: NodeId, count: u64) -> Verdict {
@@ -117,7 +117,7 @@ impl World {
             [position] => self.answer(id, position.to_string()),
             [first, .., last] => self.answer(id, format!("{first}..{last}")),
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     pub(super) fn read(&mut self, id: NodeId) -> Verdict {
@@ -133,7 +133,7 @@ impl World {
         });
         self.reads.entry(id).or_default().extend(read);
         self.answer(id, answer);
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     pub(super) fn print_reads(&mut self, id: NodeId) -> Verdict {
@@ -155,12 +155,13 @@ impl World {
         let Snapshot {
             position, config, ..
         } = server.newest_snapshot();
-        let answer = match position.index == server.state.applied {
-            true => format!("{position} {config}"),
-            false => "refused".to_string(),
+        let answer = if position.index == server.state.applied {
+            format!("{position} {config}")
+        } else {
+            "refused".to_string()
         };
         self.answer(id, answer);
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     pub(super) fn inject(&mut self, to: NodeId, message: &Message) -> Verdict {
@@ -168,8 +169,8 @@ impl World {
         let mut commands = Vec::new();
         if let Message::AppendEntriesCall { entries, .. } = message {
             let all = entries.iter_with_positions();
-            let commanding = all.filter(|(_, entry)| *entry == LogEntry::Command);
-            commands.extend(commanding.map(|(position, _)| command_at(position)));
+            let command_entries = all.filter(|(_, entry)| *entry == LogEntry::Command);
+            commands.extend(command_entries.map(|(position, _)| command_at(position)));
         }
         let payload = Payload::Raft(message.clone(), commands);
         self.arrive(Flying {
@@ -187,7 +188,7 @@ impl World {
         config: &ClusterConfig,
     ) -> Verdict {
         self.node(to)?;
-        self.has_snapshot_of_script = true;
+        self.has_injected_snapshot = true;
         let payload = Payload::Snapshot(snapshot_at(position, config));
         self.arrive(Flying {
             number: 0,
@@ -198,33 +199,35 @@ impl World {
     }
 
     /// A message or snapshot arrives.
-    pub(super) fn arrive(&mut self, flying: Flying) -> Verdict {
-        let to = flying.to;
-        let (is_to_witness, is_from_witness) = (self.is_witness(to), self.is_witness(flying.from));
+    pub(super) fn arrive(&mut self, packet: Flying) -> Verdict {
+        let to = packet.to;
+        let is_to_witness = self.is_witness(to);
+        let is_from_witness = self.is_witness(packet.from);
         let Some(server) = self.servers.get_mut(&to).filter(|s| s.node.is_some()) else {
-            let recorded = Recorded::at_the_end(Did::Drop, &flying);
+            let recorded = Recorded::at_receiver(Did::Drop, &packet);
             self.recorded.push(recorded);
-            self.events.push(Event::Unheard(flying));
+            self.events.push(Event::Unheard(packet));
             return Ok(());
         };
-        let recorded = Recorded::at_the_end(Did::Receive, &flying);
+        let recorded = Recorded::at_receiver(Did::Receive, &packet);
         self.recorded.push(recorded);
-        self.events.push(Event::Message(flying.clone()));
-        match flying.payload {
+        self.events.push(Event::Message(packet.clone()));
+        match packet.payload {
             payload if is_to_witness => return self.arrive_at_witness(to, payload),
             Payload::Raft(reply, _) if is_from_witness => {
                 return self.arrive_from_witness(to, reply);
             }
             Payload::Raft(message, commands) => server.receive(message, &commands),
             Payload::Snapshot(snapshot) => {
-                let (position, config) = (snapshot.position, snapshot.config.clone());
+                let position = snapshot.position;
+                let config = snapshot.config.clone();
                 server.receive_snapshot(snapshot);
                 let stored = server.newest_snapshot();
-                let is_taken = stored.position == position && stored.config == config;
-                self.answer(to, is_taken.to_string());
+                let is_installed = stored.position == position && stored.config == config;
+                self.answer(to, is_installed.to_string());
             }
         }
-        self.follow_input(to)
+        self.after_input(to)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::write::Report;
 type Parsed<T> = Result<T, String>;
 
 /// The maximum count in a line, which keeps the output readable.
-const MAX_COMMANDS: u64 = 1_000;
+const MAX_COUNT: u64 = 1_000;
 
 /// The facts that [`fact`] reads.
 const FACTS: &str = "leader, follower, candidate, pre-candidate, down, t3, vote 1, commit 4, last 1/3, config {1,2}, \
@@ -24,12 +24,13 @@ const FACTS: &str = "leader, follower, candidate, pre-candidate, down, t3, vote 
 impl Verb {
     /// Reads a line.
     pub(super) fn parse(text: &str) -> Parsed<Self> {
-        match text.contains(['\0', char::REPLACEMENT_CHARACTER]) {
-            true => Err("the text was read in a wrong encoding: save the file as UTF-8".into()),
-            false => whole(text, verb).map_err(|what| match example(text) {
+        if text.contains(['\0', char::REPLACEMENT_CHARACTER]) {
+            Err("the text was read in a wrong encoding: save the file as UTF-8".into())
+        } else {
+            whole(text, verb).map_err(|what| match example(text) {
                 Some(example) => format!("{what}; for example: {example}"),
                 None => what,
-            }),
+            })
         }
     }
 }
@@ -75,7 +76,7 @@ fn verb(line: &mut Parser<'_>) -> Parsed<Verb> {
         "flaw" => Verb::Flaw(ids(line)?, spaced(line, flaw)?),
         "options" => Verb::Options(ids(line)?, options(line)?),
         "pending" => Verb::Pending(id(line)?),
-        "show" => Verb::Show(optional(line, some_ids)?.unwrap_or(Ids::All)),
+        "show" => Verb::Show(optional(line, id_list)?.unwrap_or(Ids::All)),
         "count" => Verb::Count(links_or_all(line)?),
         "expect" => Verb::Expect(ids(line)?, facts(line)?),
         word => return Err(unknown_verb(word)),
@@ -100,9 +101,10 @@ fn optional<'a, T>(
     line: &mut Parser<'a>,
     parse: impl FnOnce(&mut Parser<'a>) -> Parsed<T>,
 ) -> Parsed<Option<T>> {
-    match line.is_at_end() {
-        true => Ok(None),
-        false => spaced(line, parse).map(Some),
+    if line.is_at_end() {
+        Ok(None)
+    } else {
+        spaced(line, parse).map(Some)
     }
 }
 
@@ -111,10 +113,10 @@ fn id(line: &mut Parser<'_>) -> Parsed<NodeId> {
 }
 
 fn ids(line: &mut Parser<'_>) -> Parsed<Ids> {
-    spaced(line, some_ids)
+    spaced(line, id_list)
 }
 
-fn some_ids(line: &mut Parser<'_>) -> Parsed<Ids> {
+fn id_list(line: &mut Parser<'_>) -> Parsed<Ids> {
     if line.takes("*") {
         return Ok(Ids::All);
     }
@@ -191,18 +193,18 @@ fn timeouts(line: &mut Parser<'_>) -> Parsed<u8> {
 fn count(line: &mut Parser<'_>) -> Parsed<u64> {
     let start = *line;
     match line.number()? {
-        count if count <= MAX_COMMANDS => Ok(count),
+        count if count <= MAX_COUNT => Ok(count),
         _ => start.fail("a number up to 1000"),
     }
 }
 
 fn links(line: &mut Parser<'_>) -> Parsed<Links> {
-    let from = some_ids(line)?;
+    let from = id_list(line)?;
     let both_ways = line.takes("<->");
     if !both_ways {
         line.expect("->")?;
     }
-    let to = some_ids(line)?;
+    let to = id_list(line)?;
     Ok(Links {
         from,
         to,
@@ -228,7 +230,7 @@ fn which(line: &mut Parser<'_>) -> Parsed<Which> {
         let start = *line;
         return match count(line)? {
             0 => start.fail("a number from 1"),
-            place => Ok(Which::Nth(as_size(place))),
+            ordinal => Ok(Which::Nth(as_size(ordinal))),
         };
     }
     if !line.takes("#") {
@@ -256,16 +258,18 @@ fn hard_state(line: &mut Parser<'_>) -> Parsed<(Term, Option<NodeId>)> {
 }
 
 fn report(line: &mut Parser<'_>) -> Parsed<Report> {
-    match line.takes("t") {
-        true => hard_state(line).map(|(term, vote)| Report::HardState(term, vote)),
-        false => line.position().map(Report::Log),
+    if line.takes("t") {
+        hard_state(line).map(|(term, vote)| Report::HardState(term, vote))
+    } else {
+        line.position().map(Report::Log)
     }
 }
 
 fn id_or_none(line: &mut Parser<'_>) -> Parsed<Option<NodeId>> {
-    match line.takes("-") {
-        true => Ok(None),
-        false => line.id().map(Some),
+    if line.takes("-") {
+        Ok(None)
+    } else {
+        line.id().map(Some)
     }
 }
 

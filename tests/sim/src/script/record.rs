@@ -7,14 +7,14 @@ use alloc::vec::Vec;
 
 use raftbare::{ClusterConfig, NodeId};
 
-use super::mail::Flying;
+use super::network::Flying;
 use super::recorded::{Did, Recorded};
 use super::verb::{Ids, Verb};
 use super::world::World;
 use super::{Failure, Script};
 
 /// The time between two lines of a script without timestamps, in microseconds.
-const PACE_US: u64 = 20_000;
+const LINE_INTERVAL_US: u64 = 20_000;
 
 impl World {
     /// Takes what the nodes did in the last step.
@@ -23,10 +23,10 @@ impl World {
     }
 
     /// Records that these messages are duplicated or lost.
-    pub(super) fn record_on_the_way(&mut self, did: Did, flying: &[Flying]) {
-        let recorded = flying
+    pub(super) fn record_at_sender(&mut self, did: Did, packets: &[Flying]) {
+        let recorded = packets
             .iter()
-            .map(|it| Recorded::on_the_way(did, it.from, it.to, &it.payload));
+            .map(|it| Recorded::at_sender(did, it.from, it.to, &it.payload));
         self.recorded.extend(recorded);
     }
 
@@ -81,7 +81,7 @@ impl Script {
     /// Times are those of the comments `#: at MICROSECONDS`. Without these comments, the lines are 20 ms apart.
     pub fn record(&self) -> Result<String, Failure> {
         let mut world = World::default();
-        let mut told = BTreeMap::new();
+        let mut last_states = BTreeMap::new();
         let mut text = String::new();
         let times = self.lines().iter().map(|line| time_of(&line.text));
         let has_times = times.clone().any(|time| time.is_some());
@@ -90,7 +90,7 @@ impl Script {
             at_us = time.unwrap_or(at_us);
             if let Some(verb) = &line.verb {
                 let verdict = world.step(verb);
-                text += &record_step(&mut world, at_us, &mut told);
+                text += &record_step(&mut world, at_us, &mut last_states);
                 world.take_events();
                 verdict.map_err(|violation| Failure {
                     line: line.number,
@@ -99,7 +99,7 @@ impl Script {
                 })?;
             }
             if !has_times && (line.verb.is_some() || line.text.starts_with("#:")) {
-                at_us += PACE_US;
+                at_us += LINE_INTERVAL_US;
             }
         }
         Ok(text)
@@ -112,41 +112,45 @@ fn time_of(line: &str) -> Option<u64> {
 }
 
 /// Records the lines of one step. The last line of each node that has changed shows its new state.
-fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String>) -> String {
+fn record_step(
+    world: &mut World,
+    at_us: u64,
+    last_states: &mut BTreeMap<NodeId, String>,
+) -> String {
     let recorded = world.take_recorded();
     let mut changed = BTreeMap::new();
     for server in world.servers() {
         let Some(node) = &server.node else {
-            told.remove(&server.id);
+            last_states.remove(&server.id);
             continue;
         };
-        let mut now = format!(r#","now":"{node}""#);
+        let mut state = format!(r#","now":"{node}""#);
         if world.is_witness(server.id) {
-            now += r#","witness":true"#;
+            state += r#","witness":true"#;
         }
         if let Some(leader) = world.alone(server.id) {
-            now += &format!(r#","alone":{leader}"#);
+            state += &format!(r#","alone":{leader}"#);
         }
-        if told.get(&server.id) != Some(&now) {
-            changed.insert(server.id, now);
+        if last_states.get(&server.id) != Some(&state) {
+            changed.insert(server.id, state);
         }
     }
     let mut lines = Vec::new();
     for event in recorded.iter().rev() {
-        let now = changed.remove(&event.node);
-        lines.push(event.line(at_us, now.as_deref()));
-        told.extend(now.map(|now| (event.node, now)));
+        let state = changed.remove(&event.node);
+        lines.push(event.line(at_us, state.as_deref()));
+        last_states.extend(state.map(|state| (event.node, state)));
     }
     let mut text: String = lines.into_iter().rev().collect();
-    for (node, now) in changed {
+    for (node, state) in changed {
         let event = Recorded {
             node,
             did: Did::Note,
             to: None,
             text: String::new(),
         };
-        text += &event.line(at_us, Some(&now));
-        told.insert(node, now);
+        text += &event.line(at_us, Some(&state));
+        last_states.insert(node, state);
     }
     text
 }

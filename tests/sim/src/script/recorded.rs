@@ -6,7 +6,7 @@ use core::fmt::{Display, Formatter, Result as FmtResult};
 
 use raftbare::NodeId;
 
-use super::mail::Flying;
+use super::network::Flying;
 use crate::server::Payload;
 
 /// The kinds of recorded events.
@@ -60,7 +60,7 @@ pub struct Recorded {
 
 impl Recorded {
     /// An event at the sender: the message is sent, or lost in flight.
-    pub(super) fn on_the_way(did: Did, from: NodeId, to: NodeId, payload: &Payload) -> Self {
+    pub(super) fn at_sender(did: Did, from: NodeId, to: NodeId, payload: &Payload) -> Self {
         Self {
             node: from,
             did,
@@ -70,12 +70,12 @@ impl Recorded {
     }
 
     /// An event at the receiver: the message arrives, or is lost because the node is down.
-    pub(super) fn at_the_end(did: Did, flying: &Flying) -> Self {
+    pub(super) fn at_receiver(did: Did, packet: &Flying) -> Self {
         Self {
-            node: flying.to,
+            node: packet.to,
             did,
             to: None,
-            text: message(&flying.payload),
+            text: message(&packet.payload),
         }
     }
 

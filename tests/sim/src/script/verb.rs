@@ -11,7 +11,7 @@ use raftbare::{
 use crate::flaw::Flaw;
 use crate::write::Report;
 
-/// A line of a script. The table in [`script`](crate::script) says what each does.
+/// A command: one line of a script. The table in [`script`](crate::script) says what each does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verb {
     /// `start`
@@ -44,7 +44,7 @@ pub enum Verb {
     Snapshot(NodeId),
     /// `deliver`
     Deliver(Messages),
-    /// `settle`
+    /// `settle`: runs until the network is quiescent.
     Settle(Links),
     /// `lose`
     Lose(Messages),
@@ -58,7 +58,7 @@ pub enum Verb {
     Truncate(usize, Messages),
     /// `cut`
     Cut(Links),
-    /// `mend`
+    /// `mend`: heals a partition.
     Mend(Links),
     /// `inject` with a message.
     Inject(NodeId, Message),
@@ -70,13 +70,13 @@ pub enum Verb {
     Take(NodeId, usize),
     /// `auto`
     Auto(Ids),
-    /// `tear`
+    /// `tear`: a torn write.
     Tear(NodeId, usize),
     /// `write`
     Write(Ids, usize),
     /// `report`, of the latest writes or with this report.
     Report(Ids, Option<Report>),
-    /// `flaw`
+    /// `flaw`: injects a bug.
     Flaw(Ids, Option<Flaw>),
     /// `options`
     Options(Ids, NodeOptions),
@@ -151,7 +151,7 @@ pub struct Messages {
 pub enum Which {
     /// All.
     All,
-    /// The message at this place: 1 is the oldest.
+    /// The message at this position in the queue: 1 is the oldest.
     Nth(usize),
     /// The messages with this sequence number.
     Number(MessageSeqNo),
@@ -168,7 +168,7 @@ pub struct Stored {
     pub log: Log,
 }
 
-/// An expected property of a node.
+/// An assertion about a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fact {
     /// It is crashed.

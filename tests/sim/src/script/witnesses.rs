@@ -16,18 +16,22 @@ impl World {
     /// Returns whether this node was started as a witness. Its log has no entries, and ends at its one position.
     #[must_use]
     pub fn is_witness(&self, id: NodeId) -> bool {
-        self.witnessing.witnesses.contains_key(&id)
+        self.witness_state.witnesses.contains_key(&id)
     }
 
     /// Returns the leader that has the grant of this witness.
     #[must_use]
     pub fn alone(&self, witness: NodeId) -> Option<NodeId> {
-        self.witnessing.alone.get(&witness).copied().flatten()
+        self.witness_state
+            .grant_holders
+            .get(&witness)
+            .copied()
+            .flatten()
     }
 
     pub(super) fn start_witness(&mut self, id: NodeId) -> Verdict {
         self.start(id)?;
-        self.witnessing.add(id);
+        self.witness_state.add(id);
         self.restart_witness(id)
     }
 
@@ -41,18 +45,18 @@ impl World {
             alone,
         };
         let witness = Witness::restart(id, record);
-        self.witnessing.witnesses.insert(id, Some(witness));
-        self.input_of_witness(id, |_| ())?;
-        self.follow_drain(id, 0)
+        self.witness_state.witnesses.insert(id, Some(witness));
+        self.drive_witness(id, |_| ())?;
+        self.drain_and_print(id, 0)
     }
 
     /// Gives a running witness an input, and checks its node.
-    fn input_of_witness<T>(
+    fn drive_witness<T>(
         &mut self,
         id: NodeId,
         input: impl FnOnce(&mut Witness) -> T,
     ) -> Result<T, Violation> {
-        let witness = self.witnessing.witnesses.get_mut(&id);
+        let witness = self.witness_state.witnesses.get_mut(&id);
         let (Some(Some(witness)), Some(server)) = (witness, self.servers.get_mut(&id)) else {
             return refuse(format!("node {id} is down"));
         };
@@ -65,13 +69,13 @@ impl World {
     /// Fires the timer of a server or witness.
     pub(super) fn fire_timer(&mut self, id: NodeId) -> Verdict {
         if self.is_witness(id) {
-            return self.input_of_witness(id, Witness::handle_timeout);
+            return self.drive_witness(id, Witness::handle_timeout);
         }
         self.node(id)?.handle_election_timeout();
         if let Some(node) = self.servers.get(&id).and_then(|it| it.node.as_ref()) {
-            self.witnessing.view(id).note_timeout(node);
+            self.witness_state.view(id).note_timeout(node);
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     /// A witness stores its record, and then replies. Both take no time.
@@ -80,13 +84,14 @@ impl World {
             return Ok(());
         };
         let sender = message.from();
-        let answer = self.input_of_witness(id, |it| it.handle_message(message))?;
+        let answer = self.drive_witness(id, |it| it.handle_message(message))?;
         if let (Some(record), Some(server)) = (answer.record, self.servers.get_mut(&id)) {
             let disk = &mut server.disk;
-            (disk.current_term, disk.voted_for) = (record.current_term, record.voted_for);
+            disk.current_term = record.current_term;
+            disk.voted_for = record.voted_for;
             disk.snapshot.position = record.last_position;
             disk.entries = LogEntries::new(record.last_position);
-            self.witnessing.alone.insert(id, record.alone);
+            self.witness_state.grant_holders.insert(id, record.alone);
             self.events.push(Event::WitnessStored(id, record));
             self.checker.check_disk(id, &server.durable())?;
         }
@@ -99,15 +104,15 @@ impl World {
         if !executed.is_empty() {
             self.events.push(Event::Executed(id, executed));
         }
-        self.follow_drain(id, 0)
+        self.drain_and_print(id, 0)
     }
 
     /// The message of a witness arrives at a server.
     pub(super) fn arrive_from_witness(&mut self, id: NodeId, reply: Message) -> Verdict {
         if let Some(node) = self.servers.get_mut(&id).and_then(|it| it.node.as_mut()) {
-            self.witnessing.view(id).handle_reply(node, reply);
+            self.witness_state.view(id).handle_reply(node, reply);
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     /// A witness that has stored a grant replies with the highest index. Returns that reply with the stored index instead.
@@ -133,7 +138,7 @@ impl World {
             && let Some(node) = &mut server.node
             && node.actions().is_empty()
             && node.current_term() == server.disk.current_term
-            && let Some((to, call)) = self.witnessing.view(id).next_call(node)
+            && let Some((to, call)) = self.witness_state.view(id).next_call(node)
         {
             executed.push(Action::SendMessage(to, call.clone()));
             self.send(id, to, Payload::Raft(call, Vec::new()))?;

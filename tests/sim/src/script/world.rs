@@ -1,4 +1,4 @@
-//! The world of a script: servers, a network, and the checker.
+//! The simulated cluster of a script: servers, a network, and the checker.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -8,16 +8,16 @@ use alloc::vec::Vec;
 use raftbare::{LogIndex, LogPosition, Node, NodeId, NodeOptions, Role, Term};
 
 use super::event::Event;
-use super::mail::{Flying, Mail};
+use super::network::{Flying, Network};
 use super::recorded::{Did, Recorded};
 use super::verb::{Ids, Links, Messages, Verb, Which};
-use super::witnessing::Witnessing;
+use super::witness_state::WitnessState;
 use crate::checker::Checker;
 use crate::integration::{Integration, Read};
 use crate::server::Server;
 use crate::violation::{Verdict, Violation};
 
-/// Servers and a network that do only what a script says.
+/// A simulated cluster whose servers and network do only what a script says.
 #[derive(Debug, Default, Clone)]
 pub struct World {
     pub(super) servers: BTreeMap<NodeId, Server>,
@@ -25,22 +25,22 @@ pub struct World {
     manual: BTreeSet<NodeId>,
     /// The options of nodes, which are set again after each restart.
     pub(super) options: BTreeMap<NodeId, NodeOptions>,
-    pub(super) witnessing: Witnessing,
-    pub(super) mail: Mail,
+    pub(super) witness_state: WitnessState,
+    pub(super) network: Network,
     pub(super) checker: Checker,
     /// The reads of each node since its last restart, oldest first.
     pub(super) reads: BTreeMap<NodeId, Vec<Read>>,
     /// The proposals whose status is still checked.
     pub(super) proposed: Vec<LogPosition>,
     /// The last printed state of each node.
-    pub(super) told: BTreeMap<NodeId, (Role, Term, LogIndex)>,
+    pub(super) printed: BTreeMap<NodeId, (Role, Term, LogIndex)>,
     pub(super) events: Vec<Event>,
     /// The recorded events of this step.
     pub(super) recorded: Vec<Recorded>,
-    /// The promises that the flaws of servers have violated.
-    pub(super) noted: BTreeSet<&'static str>,
+    /// The properties that injected bugs have violated. Each is printed once.
+    pub(super) tolerated: BTreeSet<&'static str>,
     /// Whether the script has supplied a snapshot. The state that its commands would have produced is unknown.
-    pub(super) has_snapshot_of_script: bool,
+    pub(super) has_injected_snapshot: bool,
 }
 
 /// Fails a verb that cannot be executed.
@@ -52,7 +52,7 @@ pub(super) fn refuse<T>(what: String) -> Result<T, Violation> {
 }
 
 impl World {
-    /// The maximum number of deliveries in one `settle`.
+    /// The maximum number of deliveries in one `settle`, so that an endless exchange of messages fails the script.
     const MAX_ARRIVALS: usize = 10_000;
 
     /// The servers that were ever started, and the [witnesses](Self::is_witness).
@@ -63,19 +63,19 @@ impl World {
     /// The messages and snapshots in flight, oldest first.
     #[must_use]
     pub fn in_flight(&self) -> &[Flying] {
-        &self.mail.flight
+        &self.network.in_flight
     }
 
     /// The messages and snapshots that are held, oldest first.
     #[must_use]
     pub fn held(&self) -> &[Flying] {
-        &self.mail.held
+        &self.network.held
     }
 
     /// Returns whether a link drops all new messages.
     #[must_use]
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.mail.is_cut(from, to)
+        self.network.is_cut(from, to)
     }
 
     /// Takes the events since the last call.
@@ -97,15 +97,17 @@ impl World {
             Verb::Timeout(ids) => self.each(ids, Self::fire_timer),
             Verb::Create(id, voters) => {
                 let voters: Vec<_> = voters.iter().copied().collect();
-                self.ask(*id, |node| node.create_cluster(&voters))
+                self.request(*id, |node| node.create_cluster(&voters))
             }
             Verb::Propose(id, count) => self.propose(*id, *count),
-            Verb::Config(id, config) => self.ask(*id, |node| node.propose_config(config.clone())),
-            Verb::Heartbeat(id) => self.ask(*id, Node::heartbeat),
-            Verb::Transfer(id, Some(target)) => {
-                self.ask(*id, |node| node.transfer_leadership(*target))
+            Verb::Config(id, config) => {
+                self.request(*id, |node| node.propose_config(config.clone()))
             }
-            Verb::Transfer(id, None) => self.ask(*id, Node::abort_transfer),
+            Verb::Heartbeat(id) => self.request(*id, Node::heartbeat),
+            Verb::Transfer(id, Some(target)) => {
+                self.request(*id, |node| node.transfer_leadership(*target))
+            }
+            Verb::Transfer(id, None) => self.request(*id, Node::abort_transfer),
             Verb::Read(id) => self.read(*id),
             Verb::Reads(id) => self.print_reads(*id),
             Verb::Status(id, position) => {
@@ -124,11 +126,11 @@ impl World {
             }),
             Verb::Auto(ids) => self.each(ids, |world, id| {
                 world.manual.remove(&id);
-                world.follow_drain(id, usize::MAX)
+                world.drain_and_print(id, usize::MAX)
             }),
             Verb::Take(id, count) => {
                 self.node(*id)?;
-                self.follow_drain(*id, *count)
+                self.drain_and_print(*id, *count)
             }
             Verb::Tear(id, count) => self.tear(*id, *count),
             Verb::Write(ids, count) => self.each(ids, |world, id| world.write(id, *count)),
@@ -153,46 +155,46 @@ impl World {
 
     /// Executes the verbs that affect only messages.
     fn step_network(&mut self, verb: &Verb) -> Verdict {
-        let moved = match verb {
+        let affected = match verb {
             Verb::Deliver(messages) => {
-                let taken = self.mail.take(messages);
-                return taken.into_iter().try_for_each(|flying| self.arrive(flying));
+                let taken = self.network.take(messages);
+                return taken.into_iter().try_for_each(|packet| self.arrive(packet));
             }
             Verb::Lose(messages) => {
-                let lost = self.mail.take(messages);
-                self.record_on_the_way(Did::Drop, &lost);
+                let lost = self.network.take(messages);
+                self.record_at_sender(Did::Drop, &lost);
                 lost
             }
             Verb::Hold(messages) => {
-                let taken = self.mail.take(messages);
-                self.mail.held.extend_from_slice(&taken);
+                let taken = self.network.take(messages);
+                self.network.held.extend_from_slice(&taken);
                 taken
             }
-            Verb::Release(messages) => self.mail.release(messages),
+            Verb::Release(messages) => self.network.release(messages),
             Verb::Duplicate(messages) => {
-                let copies = self.mail.duplicate(messages);
-                self.record_on_the_way(Did::Send, &copies);
+                let copies = self.network.duplicate(messages);
+                self.record_at_sender(Did::Send, &copies);
                 copies
             }
-            Verb::Truncate(count, messages) => self.mail.truncate(*count, messages),
+            Verb::Truncate(count, messages) => self.network.truncate(*count, messages),
             Verb::Cut(links) => {
                 self.cut(links);
                 return Ok(());
             }
             Verb::Mend(links) => {
-                self.mail.mend(links);
+                self.network.heal(links);
                 return Ok(());
             }
             Verb::Count(links) => {
-                let counts = self.mail.count(links);
-                let told = counts.into_iter();
-                let told = told.map(|((from, to), sent)| Event::Sent(from, to, sent));
-                self.events.extend(told);
+                let counts = self.network.count(links);
+                for ((from, to), sent) in counts {
+                    self.events.push(Event::Sent(from, to, sent));
+                }
                 return Ok(());
             }
             _ => return Ok(()),
         };
-        self.events.extend(moved.into_iter().map(Event::Message));
+        self.events.extend(affected.into_iter().map(Event::Message));
         Ok(())
     }
 
@@ -224,9 +226,10 @@ impl World {
     }
 
     pub(super) fn refuse_witness(&self, id: NodeId) -> Verdict {
-        match self.is_witness(id) {
-            true => refuse(format!("node {id} is a witness: name a server")),
-            false => Ok(()),
+        if self.is_witness(id) {
+            refuse(format!("node {id} is a witness: name a server"))
+        } else {
+            Ok(())
         }
     }
 
@@ -274,10 +277,10 @@ impl World {
             which: Which::Nth(1),
         };
         for _ in 0..Self::MAX_ARRIVALS {
-            let Some(flying) = self.mail.take(&next).pop() else {
+            let Some(packet) = self.network.take(&next).pop() else {
                 return Ok(());
             };
-            self.arrive(flying)?;
+            self.arrive(packet)?;
         }
         Err(Violation {
             property: "Quiet",
@@ -289,12 +292,13 @@ impl World {
     }
 
     fn cut(&mut self, links: &Links) {
-        let (some, others) = (self.ids(&links.from), self.ids(&links.to));
-        for &one in &some {
-            for &other in &others {
-                self.mail.cut(one, other);
+        let senders = self.ids(&links.from);
+        let receivers = self.ids(&links.to);
+        for &from in &senders {
+            for &to in &receivers {
+                self.network.cut(from, to);
                 if links.both_ways {
-                    self.mail.cut(other, one);
+                    self.network.cut(to, from);
                 }
             }
         }
@@ -310,17 +314,17 @@ impl World {
     }
 
     /// After every input: checks the node, executes its actions, and prints changes.
-    pub(super) fn follow_input(&mut self, id: NodeId) -> Verdict {
+    pub(super) fn after_input(&mut self, id: NodeId) -> Verdict {
         self.check(id)?;
         let limit = if self.manual.contains(&id) {
             0
         } else {
             usize::MAX
         };
-        self.follow_drain(id, limit)
+        self.drain_and_print(id, limit)
     }
 
-    pub(super) fn follow_drain(&mut self, id: NodeId, limit: usize) -> Verdict {
+    pub(super) fn drain_and_print(&mut self, id: NodeId, limit: usize) -> Verdict {
         self.drain(id, limit)?;
         if self.update_printed(id)
             && let Some(node) = &self.server(id)?.node
@@ -349,6 +353,7 @@ impl World {
             return false;
         };
         let state = (node.role(), node.current_term(), node.commit_index());
-        self.told.insert(id, state) != Some(state)
+        let previous = self.printed.insert(id, state);
+        previous != Some(state)
     }
 }

@@ -15,23 +15,23 @@ impl World {
     /// The disk of a node makes `count` of the pending writes, without reporting them.
     pub(super) fn write(&mut self, id: NodeId, count: usize) -> Verdict {
         self.require_async_storage(id)?;
-        let mut made = Vec::new();
-        let verdict = self.write_some(id, count, &mut made);
-        self.events.push(Event::Wrote(id, made));
+        let mut completed = Vec::new();
+        let verdict = self.write_some(id, count, &mut completed);
+        self.events.push(Event::Wrote(id, completed));
         verdict?;
-        self.follow_input(id)
+        self.after_input(id)
     }
 
-    fn write_some(&mut self, id: NodeId, count: usize, made: &mut Vec<Write>) -> Verdict {
-        let wrong = |what| Violation {
+    fn write_some(&mut self, id: NodeId, count: usize, completed: &mut Vec<Write>) -> Verdict {
+        let violation = |what| Violation {
             property: "What is written fits",
             detail: format!("{id}: {what}"),
         };
         for _ in 0..count {
-            let Some(write) = self.server(id)?.write_next().map_err(wrong)? else {
+            let Some(write) = self.server(id)?.write_next().map_err(violation)? else {
                 break;
             };
-            made.push(write);
+            completed.push(write);
             if let Some(server) = self.servers.get(&id) {
                 self.checker.check_disk(id, &server.durable())?;
             }
@@ -49,14 +49,15 @@ impl World {
         };
         reports.iter().for_each(|&report| server.report(report));
         self.events.push(Event::Reported(id, reports));
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     fn require_async_storage(&mut self, id: NodeId) -> Verdict {
         self.node(id)?;
-        match self.server(id)?.has_async_storage() {
-            true => Ok(()),
-            false => refuse(format!("node {id} has no asynchronous storage")),
+        if self.server(id)?.has_async_storage() {
+            Ok(())
+        } else {
+            refuse(format!("node {id} has no asynchronous storage"))
         }
     }
 }

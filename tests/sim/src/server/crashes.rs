@@ -5,9 +5,9 @@ use super::Server;
 use crate::write::Write;
 
 impl Server {
-    /// Crashes after `count` of the pending writes. If the next one is an append, `within` of its entries are stored as
+    /// Crashes after `count` of the pending writes. If the next one is an append, `torn_after` of its entries are stored as
     /// well.
-    pub fn crash_within_writes(&mut self, count: usize, within: Option<usize>) {
+    pub fn crash_within_writes(&mut self, count: usize, torn_after: Option<usize>) {
         for _ in 0..count {
             let Some(write) = self.writes.queue.pop_front() else {
                 break;
@@ -15,7 +15,7 @@ impl Server {
             // A write that does not match the stored data is dropped, as on a failed disk.
             let _ = write.make(&mut self.disk);
         }
-        if let Some(keep) = within {
+        if let Some(keep) = torn_after {
             let _ = self.tear_write(keep);
         }
         self.crash();
@@ -23,16 +23,16 @@ impl Server {
 
     /// Returns all points at which [a crash](Self::crash_within_writes) can interrupt the pending writes.
     pub fn crash_points(&self) -> impl Iterator<Item = (usize, Option<usize>)> {
-        let within = |write: Option<&Write>| match write {
+        let entry_count = |write: Option<&Write>| match write {
             Some(Write::Append(entries, _)) => entries.len(),
             _ => 0,
         };
         let queue = &self.writes.queue;
         (0..=queue.len()).flat_map(move |count| {
-            let parts = (0..within(queue.get(count))).map(Some);
+            let torn_lengths = (0..entry_count(queue.get(count))).map(Some);
             [None]
                 .into_iter()
-                .chain(parts)
+                .chain(torn_lengths)
                 .map(move |part| (count, part))
         })
     }
@@ -57,7 +57,8 @@ impl Server {
         let Some(Write::Append(entries, commands)) = self.writes.queue.front() else {
             return Err("the write that waits first is no append");
         };
-        let (mut entries, commands) = (entries.clone(), commands.clone());
+        let mut entries = entries.clone();
+        let commands = commands.clone();
         entries.truncate(keep);
         Write::Append(entries, commands).make(&mut self.disk)
     }

@@ -175,13 +175,13 @@ impl Server {
                 self.disk.voted_for = node.voted_for();
                 Effect::Stored
             }
-            Action::BroadcastMessage(message) => self.wrap(message, Effect::Broadcast),
+            Action::BroadcastMessage(message) => self.attach_commands(message, Effect::Broadcast),
             Action::AppendLogEntries(entries) => {
                 self.appending = Some(entries.clone());
                 Effect::Append(entries)
             }
             Action::SendMessage(to, message) => {
-                self.wrap(message, |payload| Effect::Send(to, payload))
+                self.attach_commands(message, |payload| Effect::Send(to, payload))
             }
             Action::InstallSnapshot(to) => {
                 let snapshot = self.disk.snapshot.clone();
@@ -199,7 +199,7 @@ impl Server {
     }
 
     /// Attaches the commands of its entries to an outgoing message.
-    fn wrap(
+    fn attach_commands(
         &mut self,
         message: Message,
         effect: impl FnOnce(Box<Payload>) -> Effect<Box<Payload>>,

@@ -115,12 +115,16 @@ impl Server {
             Write::Snapshot(other) => other.position.index < snapshot.position.index,
             _ => true,
         };
-        let (position, config) = (snapshot.position, snapshot.config.clone());
-        let is_wanted = position.index > self.disk.snapshot.position.index
-            && self.writes.queue.iter().all(is_newest)
-            && (self.node.clone())
-                .is_some_and(|mut node| node.handle_snapshot_installed(position, config));
-        if is_wanted {
+        let position = snapshot.position;
+        let config = snapshot.config.clone();
+        if position.index <= self.disk.snapshot.position.index
+            || !self.writes.queue.iter().all(is_newest)
+        {
+            return;
+        }
+        // A dry run on a copy: the node must not learn of the snapshot before it is durable.
+        let copy = self.node.clone();
+        if copy.is_some_and(|mut node| node.handle_snapshot_installed(position, config)) {
             self.begin(Write::Snapshot(snapshot));
         }
     }
@@ -137,7 +141,8 @@ impl Server {
     }
 
     fn begin(&mut self, write: Write) {
-        let (early, flaw) = (write.report(), self.writes.flaw);
+        let early = write.report();
+        let flaw = self.writes.flaw;
         self.writes.queue.push_back(write);
         match (early, flaw) {
             (Some(report @ Report::Log(_)), Some(AsyncStorageFlaw::LogReportedEarly))
@@ -189,7 +194,8 @@ impl Server {
         let (Write::Append(entries, _), Some(node)) = (write, &self.node) else {
             return false;
         };
-        let (prev, snapshot) = (entries.prev_position(), self.disk.snapshot.position);
+        let prev = entries.prev_position();
+        let snapshot = self.disk.snapshot.position;
         let is_replaced = snapshot != LogPosition::ZERO && self.disk.entries.is_empty();
         is_replaced
             && prev.index >= snapshot.index
@@ -204,7 +210,8 @@ impl Server {
     ///
     /// If a write does not fit the stored data.
     pub fn write_and_report(&mut self, count: usize) -> Result<(), &'static str> {
-        let (mut hard_state, mut log) = (None, None);
+        let mut hard_state = None;
+        let mut log = None;
         for _ in 0..count {
             match self.write_next()?.and_then(|write| write.report()) {
                 Some(report @ Report::HardState(..)) => hard_state = Some(report),

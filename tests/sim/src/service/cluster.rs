@@ -18,6 +18,7 @@ mod copy;
 mod disk;
 mod divergence;
 mod network;
+mod panics;
 mod process;
 mod witness;
 
@@ -27,7 +28,7 @@ pub(super) use copy::digest;
 pub use copy::{ReadCopy, bytes_of, snapshot_of};
 pub use disk::Disk;
 pub use network::{Link, Network, Packet};
-pub(super) use process::panic_message;
+pub(super) use panics::panic_message;
 pub use process::{Process, Thread};
 pub use witness::{Board, SEAT, WITNESS};
 
@@ -127,14 +128,16 @@ impl<M: RawMachine + Default> Cluster<M> {
 
     /// Returns the newest term that has a running leader, and that leader.
     pub fn leadership(&self) -> Option<(u64, u64)> {
-        let nodes = self.processes().map(|it| it.1.engine.replica().node());
+        let nodes = self
+            .processes()
+            .map(|(_, process)| process.engine.replica().node());
         let leaders = nodes.filter(|it| it.role().is_leader());
         (leaders.map(|it| (it.current_term().get(), it.id().get()))).max()
     }
 
     /// Returns the running leader of the newest term.
     pub fn leader(&self) -> Option<u64> {
-        self.leadership().map(|it| it.1)
+        self.leadership().map(|(_, id)| id)
     }
 
     /// See [`Process::problems`].
@@ -147,7 +150,8 @@ impl<M: RawMachine + Default> Cluster<M> {
         if id == WITNESS {
             self.board.start(self.now_ms);
         } else if self.running(id).is_none() {
-            let (seed, now_ms) = (self.random.next_u64(), self.now_ms);
+            let seed = self.random.next_u64();
+            let now_ms = self.now_ms;
             let host = self.host(id);
             BINARY.set(host.config.binary);
             host.process = Some(Process::start(id, &host.config, &host.disk, seed, now_ms));
@@ -196,7 +200,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         self.network.send(packet, self.now_ms, &mut self.random);
     }
 
-    /// Lets time pass. In each millisecond, each node does all that is due.
+    /// Advances the time. In each millisecond, each node does all that is due.
     pub fn pass(&mut self, ms: u64) {
         for _ in 0..ms {
             for id in self.tick() {
@@ -219,14 +223,17 @@ impl<M: RawMachine + Default> Cluster<M> {
         while let Some((to, reply)) = self.board.next_reply(self.now_ms) {
             self.send(WITNESS, to, reply);
         }
-        let running = self.hosts.iter_mut().filter_map(|(&id, host)| {
-            (host.process.as_mut()?).tick(&host.config, self.now_ms, &mut self.random);
-            Some(id)
-        });
-        running.collect()
+        let mut running = Vec::new();
+        for (&id, host) in &mut self.hosts {
+            if let Some(process) = &mut host.process {
+                process.tick(&host.config, self.now_ms, &mut self.random);
+                running.push(id);
+            }
+        }
+        running
     }
 
-    /// Gives a server one turn, if a turn is due. Returns whether the server had a turn.
+    /// Runs a turn, which is one iteration of a server's event loop, if a turn is due. Returns whether the server had a turn.
     pub fn turn(&mut self, id: u64) -> bool {
         let host = &self.hosts[&id];
         let Some(process) = (host.process.as_ref()).filter(|it| it.is_due(&host.config)) else {
@@ -238,8 +245,10 @@ impl<M: RawMachine + Default> Cluster<M> {
         let host = self.hosts.get_mut(&id).expect("it exists");
         let process = host.process.as_mut().expect("it runs");
         BINARY.set(host.config.binary);
-        if let Some((index, snapshot)) = donated {
-            self.adoptions += usize::from(process.adopt(index, &snapshot));
+        if let Some((index, snapshot)) = donated
+            && process.adopt(index, &snapshot)
+        {
+            self.adoptions += 1;
         }
         let turn = process.turn(&host.config, &mut host.disk, witness_ms, &mut self.random);
         host.leader_changes.extend(turn.leader_change);
@@ -248,8 +257,9 @@ impl<M: RawMachine + Default> Cluster<M> {
         }
         self.stops.extend(turn.stop.map(|stop| (id, stop)));
         self.loaded_snapshots += turn.loaded_snapshots;
-        let answers = turn.answers.into_iter();
-        self.answers.extend(answers.map(|it| ((id, it.0), it.1)));
+        for (request, answer) in turn.answers {
+            self.answers.insert((id, request), answer);
+        }
         let stored_end = host.disk.last_position.unwrap_or(LogPosition::ZERO);
         for (to, bytes) in turn.packets {
             match to.get() {
@@ -279,10 +289,15 @@ impl<M: RawMachine + Default> Cluster<M> {
     /// takes no time.
     fn donated_state(&self, process: &Process<M>) -> Option<(u64, Vec<u8>)> {
         let engine = &process.engine;
-        let donor = &engine
-            .donors()
-            .filter(|id| (process.check()).is_none_or(|it| it.donors(engine).any(|it| it == *id)))
-            .find_map(|it| self.donor(it.get(), engine.replica().node().id().get()))?
+        let own_id = engine.replica().node().id().get();
+        let is_trusted = |id: &NodeId| {
+            process
+                .check()
+                .is_none_or(|check| check.donors(engine).any(|donor| donor == *id))
+        };
+        let mut candidates = engine.donors().filter(is_trusted);
+        let donor = &candidates
+            .find_map(|id| self.donor(id.get(), own_id))?
             .engine;
         let fits = donor.is_current() && engine.can_adopt(donor.applied());
         BINARY.set(self.hosts[&donor.replica().node().id().get()].config.binary);

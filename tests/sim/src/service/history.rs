@@ -81,7 +81,7 @@ impl<'a, M: StateMachine> History<'a, M> {
 
     /// Returns the number of sessions that have written and are no longer in the state.
     pub(super) fn expired_sessions(&self) -> usize {
-        let opened: BTreeSet<_> = self.writes.keys().map(|it| it.0).collect();
+        let opened: BTreeSet<_> = self.writes.keys().map(|&(session, _)| session).collect();
         let metadata = self.reference.rows(0).expect("sessions can be encoded");
         opened.len().saturating_sub(metadata.sessions.len())
     }
@@ -90,10 +90,8 @@ impl<'a, M: StateMachine> History<'a, M> {
     pub(super) fn commit(&mut self, payload: Option<&[u8]>) -> Result<(), String> {
         let index = self.digests.len() as u64;
         if let Some(payload) = payload {
-            let (wakes_at, version) = (
-                self.reference.machine().wakes_at(),
-                self.reference.version(),
-            );
+            let wakes_at = self.reference.machine().wakes_at();
+            let version = self.reference.version();
             let written = self.reference.apply(index, payload);
             let written = written.map_err(|error| format!("command {index}: {error}"))?;
             self.log.push((index, payload.to_vec()));
@@ -111,26 +109,24 @@ impl<'a, M: StateMachine> History<'a, M> {
                 && let Some(answer) = written.answer
             {
                 let write_id = (written.session, written.number);
-                let first = self
+                let (first_index, first_answer) = self
                     .writes
                     .entry(write_id)
                     .or_insert((index, answer.clone()));
-                if first.1 != answer {
+                if *first_answer != answer {
                     return Err(format!(
-                        "the write at {} was applied again at {index}",
-                        first.0
+                        "the write at {first_index} was applied again at {index}"
                     ));
                 }
             }
             let mut context = Context::default();
-            (context.index, context.time_ms) = (index, self.reference.time_ms());
+            context.index = index;
+            context.time_ms = self.reference.time_ms();
             context.version = self.reference.version();
             context.unix_time_ms = M::CALENDAR_TIME_SINCE.map(|_| test_calendar(context.time_ms));
             if has_run && !(self.always)(self.reference.machine(), &context) {
-                let (command, state) = (
-                    command_text::<M>(payload),
-                    describe(self.reference.machine()),
-                );
+                let command = command_text::<M>(payload);
+                let state = describe(self.reference.machine());
                 return Err(format!(
                     "a condition of `always` is false after command {index}, {command}. The state is {state}"
                 ));
@@ -164,8 +160,9 @@ impl<'a, M: StateMachine> History<'a, M> {
     /// Explains a divergence: a node has these bytes as its state at index `end`. Replays the log on two states, one of
     /// which restarts after each command, to find the first command that matters.
     fn explain(&self, bytes: &[u8], end: u64) -> String {
-        let (mut one, mut other) = (Replicated::<M>::default(), Replicated::<M>::default());
-        let sentence = |index, payload: &[u8], what: Option<String>| {
+        let mut running = Replicated::<M>::default();
+        let mut restarted = Replicated::<M>::default();
+        let report = |index, payload: &[u8], what: Option<String>| {
             let what =
                 what.unwrap_or_else(|| "an answer or the state changes from run to run".into());
             let command = command_text::<M>(payload);
@@ -176,34 +173,38 @@ impl<'a, M: StateMachine> History<'a, M> {
             )
         };
         let mut last = (end, &[][..]);
-        for (index, payload) in self.log.iter().take_while(|it| it.0 <= end) {
+        for (index, payload) in self.log.iter().take_while(|(index, _)| *index <= end) {
             last = (*index, payload);
             let answer = |state: &mut Replicated<M>| {
-                read_answer::<M>(&state.apply(*index, payload).ok()??.answer?).ok()
+                let written = state.apply(*index, payload).ok().flatten()?;
+                read_answer::<M>(&written.answer?).ok()
             };
-            let answers = answer(&mut one).zip(answer(&mut other));
-            let state = bytes_of(&one);
-            if state != bytes_of(&other) || other.load(&state).is_err() {
-                let what = contrast("state", one.machine(), other.machine());
-                return sentence(
+            let answers = answer(&mut running).zip(answer(&mut restarted));
+            let state = bytes_of(&running);
+            if state != bytes_of(&restarted) || restarted.load(&state).is_err() {
+                let what = contrast("state", running.machine(), restarted.machine());
+                return report(
                     *index,
                     payload,
-                    what.or_else(|| answers.and_then(|it| contrast("answer", &it.0, &it.1))),
+                    what.or_else(|| {
+                        answers.and_then(|(left, right)| contrast("answer", &left, &right))
+                    }),
                 );
             }
         }
-        // Each load gives a `HashMap` a random order, and with few keys that order is often the same as in `one`.
+        // Each load gives a `HashMap` a random order, and with few keys that order is often the same as in `running`.
         let what = (0..64).find_map(|_| {
-            other.load(bytes).ok()?;
-            contrast("state", one.machine(), other.machine())
+            restarted.load(bytes).ok()?;
+            contrast("state", running.machine(), restarted.machine())
         });
-        sentence(last.0, last.1, what)
+        let (index, payload) = last;
+        report(index, payload, what)
     }
 
     /// Returns the last commands as text: those up to a divergence, or else those at the end of the log.
     pub(super) fn last_commands(&self) -> impl Iterator<Item = (u64, String)> {
         let end = self.diverged_at.get().unwrap_or(u64::MAX);
-        let len = self.log.partition_point(|it| it.0 <= end);
+        let len = self.log.partition_point(|&(index, _)| index <= end);
         let last = self.log[len.saturating_sub(20)..len].iter();
         last.map(|(index, payload)| (*index, command_text::<M>(payload)))
     }

@@ -34,7 +34,9 @@ impl<M: StateMachine> core::fmt::Debug for World<'_, M> {
 }
 
 impl<'a, M: StateMachine> World<'a, M> {
+    /// How long faults are injected and clients send requests.
     const FAULTS_MS: u64 = 15_000;
+    /// The timeout of a request.
     const TIMEOUT_MS: u64 = 8_000;
     /// Short enough for sessions to expire within a run. Like a server's limit, it outlasts every retry of a write, even
     /// with drifting clocks and late packets.
@@ -55,7 +57,8 @@ impl<'a, M: StateMachine> World<'a, M> {
             ..Config::default()
         };
         let mut cluster = Cluster::new(seed, config);
-        let (random, options) = (&mut cluster.random, &mut cluster.config.options);
+        let random = &mut cluster.random;
+        let options = &mut cluster.config.options;
         options.timeout_ms = Self::TIMEOUT_MS;
         options.driver.replica.snapshot_after = random.between(10, 200);
         options.driver.replica.keep_bytes = random.below(5_000) as usize;
@@ -64,8 +67,10 @@ impl<'a, M: StateMachine> World<'a, M> {
         network.delay_ms = (1, 5);
         network.loss_per_mille = [0, 10, 100][random.below(3) as usize];
         network.late_per_mille = network.loss_per_mille;
-        for id in 1..=[1, 3, 3, 3, 5][random.below(5) as usize] {
-            let (random, mut config) = (&mut cluster.random, cluster.config.clone());
+        let nodes = [1, 3, 3, 3, 5][random.below(5) as usize];
+        for id in 1..=nodes {
+            let random = &mut cluster.random;
+            let mut config = cluster.config.clone();
             config.disk_ms = match random.below(4) {
                 0 => 100,
                 _ => random.between(1, 10),
@@ -98,7 +103,8 @@ impl<'a, M: StateMachine> World<'a, M> {
         self.cluster.start(id);
         let process = self.cluster.process(id);
         let limits = process.control().maintenance_mut().session_expiry_mut();
-        (limits.max_sessions, limits.idle_ms) = (0, Self::SESSION_MS);
+        limits.max_sessions = 0;
+        limits.idle_ms = Self::SESSION_MS;
         // Discarding its cached answers renews a session, so only some leaders do that.
         if id.is_multiple_of(2) {
             limits.max_answer_bytes = 0;
@@ -154,17 +160,21 @@ impl<'a, M: StateMachine> World<'a, M> {
         while self.now_ms() < Self::FAULTS_MS {
             self.inject_fault();
             if self.cluster.random.chance(50) {
-                self.act_as_client();
+                self.send_client_request();
             }
-            self.pass()?;
+            self.tick()?;
         }
         let network = &mut self.cluster.network;
         network.cuts.clear();
-        (network.loss_per_mille, network.late_per_mille) = (0, 0);
+        network.loss_per_mille = 0;
+        network.late_per_mille = 0;
         self.ids().for_each(|id| self.start(id));
         for _ in 0..Self::RECOVERY_MS {
-            self.pass()?;
-            let mut applied = self.cluster.processes().map(|it| it.1.engine.applied());
+            self.tick()?;
+            let mut applied = self
+                .cluster
+                .processes()
+                .map(|(_, process)| process.engine.applied());
             if self.requests.is_empty() && applied.all(|it| it == self.history.end()) {
                 return Ok(());
             }
@@ -179,18 +189,18 @@ impl<'a, M: StateMachine> World<'a, M> {
         self.cluster.random.between(1, *self.ids().end())
     }
 
-    fn act_as_client(&mut self) {
+    fn send_client_request(&mut self) {
         let id = self.random_node();
         if self.cluster.running(id).is_none() {
             return;
         }
         let random = &mut self.cluster.random;
         let command = random.chance(750).then(|| (self.next_command)(random));
-        let begun = self.cluster.call(id, |engine, now_ms| match &command {
+        let started = self.cluster.call(id, |engine, now_ms| match &command {
             Some(command) => engine.write_command(command, now_ms),
             None => engine.read(now_ms),
         });
-        if let Ok(request) = begun {
+        if let Ok(request) = started {
             let write_id = self.cluster.engine(id).session_and_seq(request);
             let after = self.history.seen();
             self.requests
@@ -200,10 +210,11 @@ impl<'a, M: StateMachine> World<'a, M> {
 
     fn inject_fault(&mut self) {
         let id = self.random_node();
+        // This runs each millisecond, so the width of an arm is its mean number of events in four seconds.
         match self.cluster.random.below(4_000) {
             0..2 => {
                 self.cluster.crash(id);
-                self.requests.retain(|key, _| key.0 != id);
+                self.requests.retain(|&(node, _), _| node != id);
             }
             2 => {
                 self.cluster.network.cuts =
@@ -216,7 +227,7 @@ impl<'a, M: StateMachine> World<'a, M> {
     }
 
     /// Lets a millisecond pass, with at most one turn for each node.
-    fn pass(&mut self) -> Result<(), String> {
+    fn tick(&mut self) -> Result<(), String> {
         for id in self.cluster.tick() {
             if self.cluster.turn(id) {
                 self.check(id)?;
@@ -227,20 +238,22 @@ impl<'a, M: StateMachine> World<'a, M> {
 
     /// Checks a node after its turn, before compaction can remove the entries that it has applied.
     fn check(&mut self, id: u64) -> Result<(), String> {
-        let (hosts, random) = (&mut self.cluster.hosts, &mut self.cluster.random);
+        let hosts = &mut self.cluster.hosts;
+        let random = &mut self.cluster.random;
         let Some(process) = hosts.get_mut(&id).and_then(|it| it.process.as_mut()) else {
             return Err(format!(
                 "node {id} has stopped: {}",
                 self.cluster.stops[&id]
             ));
         };
-        let (engine, history) = (&process.engine, &mut self.history);
+        let engine = &process.engine;
+        let history = &mut self.history;
         if let Some(problem) = engine.stall().and_then(|_| engine.problems().next()) {
             return Err(format!("node {id} applies no commands: {problem}"));
         }
 
         // The log is the order of all events. The first node that applies an entry defines it.
-        let applied = (process.panic.as_ref()).map_or(engine.applied(), |it| it.0 - 1);
+        let applied = (process.panic.as_ref()).map_or(engine.applied(), |(index, _)| index - 1);
         while history.end() < applied {
             history.commit(payload(engine, history.end() + 1))?;
         }
@@ -255,7 +268,8 @@ impl<'a, M: StateMachine> World<'a, M> {
         if engine.is_rebuilding() {
             return Ok(());
         }
-        if self.checked.insert(id, applied).unwrap_or(0) != applied {
+        let last_checked = self.checked.insert(id, applied).unwrap_or(0);
+        if last_checked != applied {
             history.check_state(engine.replicated(), applied)?;
         }
         for (key, response) in core::mem::take(&mut self.cluster.answers) {
@@ -279,7 +293,8 @@ impl<'a, M: StateMachine> World<'a, M> {
 
 /// Returns the command at this index of the log. `None`: the entry is not a command.
 fn payload<M: StateMachine>(engine: &Engine<M, Vec<u8>>, index: u64) -> Option<&[u8]> {
-    let (replica, index) = (engine.replica(), LogIndex::new(index));
+    let replica = engine.replica();
+    let index = LogIndex::new(index);
     let term = replica.node().log().entries().get_term(index)?;
     (replica.payload(LogPosition { term, index })).map(Vec::as_slice)
 }

@@ -8,6 +8,11 @@ use super::{Event, Simulation};
 use crate::checker::Verdict;
 use crate::integration::Integration;
 
+/// The number of reads that are tracked at a server. The limit bounds the cost of a check, which polls all of them.
+const MAX_PENDING_READS: usize = 8;
+/// The number of newest proposals from which each check samples one.
+const MAX_PROPOSED: usize = 64;
+
 impl<I: Integration> Simulation<I> {
     pub(super) fn schedule_next_client(&mut self) {
         if self.options.client_every_us > 0 {
@@ -17,14 +22,14 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// A client proposes commands or begins a read, at a server that considers itself the leader.
-    pub(super) fn act_as_client(&mut self) -> Verdict {
+    pub(super) fn send_client_request(&mut self) -> Verdict {
         self.schedule_next_client();
-        let awake = self
+        let unpaused = self
             .servers
             .iter()
             .zip(&self.machines)
             .filter(|(_, machine)| machine.paused_until <= self.now);
-        let leaders: Vec<NodeId> = awake
+        let leaders: Vec<NodeId> = unpaused
             .filter_map(|(server, _)| server.node())
             .filter(|node| node.role().is_leader())
             .map(Node::id)
@@ -39,7 +44,7 @@ impl<I: Integration> Simulation<I> {
         if is_read {
             let reads = &mut self.machines[Self::index_of(id)].reads;
             if let Some(read) = server.begin_read(bound)
-                && reads.len() < 8
+                && reads.len() < MAX_PENDING_READS
             {
                 reads.push(read);
             }
@@ -53,9 +58,9 @@ impl<I: Integration> Simulation<I> {
                 self.next_command += 1;
                 self.proposed.push(position);
             }
-            let too_many = self.proposed.len().saturating_sub(64);
+            let too_many = self.proposed.len().saturating_sub(MAX_PROPOSED);
             self.proposed.drain(..too_many);
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 }

@@ -36,21 +36,24 @@ impl<I: Integration> Simulation<I> {
     pub fn pending(&self) -> Vec<Pending<'_, I::Packet>> {
         let mut waiting: Vec<_> = self.events.iter().map(|Reverse(event)| event).collect();
         waiting.sort_unstable();
-        let is_due = |scheduled: &&Scheduled<I::Packet>| match scheduled.event {
+        let is_current = |scheduled: &&Scheduled<I::Packet>| match scheduled.event {
             Event::Timeout { server, timer } => {
                 self.machines[Self::index_of(server)].timer == timer
             }
             _ => true,
         };
-        let told = waiting.into_iter().filter(is_due).map(|scheduled| Pending {
-            number: scheduled.number,
-            at_us: scheduled.at,
-            server: scheduled.event.server(),
-            packet: scheduled.event.packet(),
-            is_timer: matches!(scheduled.event, Event::Timeout { .. }),
-            text: scheduled.event.describe::<I>(),
-        });
-        told.collect()
+        let pending = waiting
+            .into_iter()
+            .filter(is_current)
+            .map(|scheduled| Pending {
+                number: scheduled.number,
+                at_us: scheduled.at,
+                server: scheduled.event.server(),
+                packet: scheduled.event.packet(),
+                is_timer: matches!(scheduled.event, Event::Timeout { .. }),
+                text: scheduled.event.describe::<I>(),
+            });
+        pending.collect()
     }
 
     /// Cancels a pending event. Returns whether there is an event with this number.
@@ -60,15 +63,12 @@ impl<I: Integration> Simulation<I> {
 
     /// Delays a pending event. Returns whether there is an event with this number.
     pub fn put_off(&mut self, number: u64, by_us: u64) -> bool {
-        let taken = self.take_pending(number);
-        let is_there = taken.is_some();
-        self.events.extend(taken.map(|scheduled| {
-            Reverse(Scheduled {
-                at: scheduled.at.saturating_add(by_us),
-                ..scheduled
-            })
-        }));
-        is_there
+        let Some(mut scheduled) = self.take_pending(number) else {
+            return false;
+        };
+        scheduled.at = scheduled.at.saturating_add(by_us);
+        self.events.push(Reverse(scheduled));
+        true
     }
 
     /// Duplicates a pending packet, with a delay. Returns whether there is a packet with this number.
@@ -90,11 +90,9 @@ impl<I: Integration> Simulation<I> {
 
     fn take_pending(&mut self, number: u64) -> Option<Scheduled<I::Packet>> {
         let all = core::mem::take(&mut self.events).into_vec();
-        let (taken, rest) = all
+        let (mut taken, rest): (Vec<_>, Vec<_>) = all
             .into_iter()
             .partition(|Reverse(scheduled)| scheduled.number == number);
-        let mut taken: Vec<Reverse<Scheduled<I::Packet>>> = taken;
-        let rest: Vec<_> = rest;
         self.events = rest.into();
         taken.pop().map(|Reverse(scheduled)| scheduled)
     }
@@ -124,14 +122,14 @@ impl<I: Integration> Simulation<I> {
             self.next_command += 1;
             self.proposed.push(position);
         }
-        (position, self.follow_input(id))
+        (position, self.after_input(id))
     }
 
     /// Asks a server to transfer its leadership. Returns whether it starts to.
     pub fn transfer_from(&mut self, id: NodeId, to: NodeId) -> Result<bool, Violation> {
-        let is_begun = self.server_mut(id).transfer_leadership(Some(to));
-        self.follow_input(id)?;
-        Ok(is_begun)
+        let is_started = self.server_mut(id).transfer_leadership(Some(to));
+        self.after_input(id)?;
+        Ok(is_started)
     }
 
     /// Drops all packets from one server to another from now on.
@@ -139,7 +137,7 @@ impl<I: Integration> Simulation<I> {
         self.network.cut(from, to);
     }
 
-    /// Repairs all links.
+    /// Heals all partitions.
     pub fn mend_links(&mut self) {
         self.network.heal();
     }

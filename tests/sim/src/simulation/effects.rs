@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use raftbare::{Message, Node, NodeId, Role};
 
+use super::machine::Machine;
 use super::{Event, Simulation};
 use crate::checker::{Checker, Verdict};
 use crate::integration::{Content, DiskWork, Effect, Integration};
@@ -11,17 +12,17 @@ use crate::options::Options;
 
 impl<I: Integration> Simulation<I> {
     /// After every input: checks the server, and executes all or some of its actions.
-    pub(super) fn follow_input(&mut self, id: NodeId) -> Verdict {
+    pub(super) fn after_input(&mut self, id: NodeId) -> Verdict {
         self.check(id)?;
         let busy_until = self.machines[Self::index_of(id)].busy_until;
         if busy_until > self.now {
             self.schedule(busy_until - self.now, Event::Drain { server: id });
             Ok(())
         } else if self.random.chance(self.options.partial_drain) {
-            let some = self.random.below(5) as usize;
+            let limit = self.random.below(5) as usize;
             let delay = self.random.below(20_000);
             self.schedule(delay, Event::Drain { server: id });
-            self.drain(id, some)
+            self.drain(id, limit)
         } else {
             self.drain(id, usize::MAX)
         }
@@ -35,16 +36,16 @@ impl<I: Integration> Simulation<I> {
                 return self.check(id);
             }
             let Some(effect) = self.next_effect(id) else {
-                self.rest(id)?;
+                self.handle_idle(id)?;
                 break;
             };
-            self.follow(id, effect)?;
+            self.execute_effect(id, effect)?;
         }
         self.check(id)
     }
 
     /// Handles a server without further effects: everything is stored, or its disk is busy or has failed.
-    fn rest(&mut self, id: NodeId) -> Verdict {
+    fn handle_idle(&mut self, id: NodeId) -> Verdict {
         if self.server_mut(id).has_ended() {
             self.crash(id);
             return Ok(());
@@ -72,7 +73,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Executes one effect. Only the integration executes the underlying actions.
-    fn follow(&mut self, id: NodeId, effect: Effect<I::Packet>) -> Verdict {
+    fn execute_effect(&mut self, id: NodeId, effect: Effect<I::Packet>) -> Verdict {
         let server = &self.servers[Self::index_of(id)];
         match effect {
             Effect::SetTimer => {
@@ -87,7 +88,7 @@ impl<I: Integration> Simulation<I> {
                     return Ok(());
                 }
                 self.next_effect(id)
-                    .map_or(Ok(()), |effect| self.follow(id, effect))
+                    .map_or(Ok(()), |effect| self.execute_effect(id, effect))
             }
             Effect::Stored => self.checker.check_disk(id, &server.durable()),
             Effect::Done => Ok(()),
@@ -100,18 +101,22 @@ impl<I: Integration> Simulation<I> {
     fn set_timer(&mut self, id: NodeId) {
         let role = self.server_mut(id).node().map(Node::role);
         if role == Some(Role::Candidate) {
-            self.lag_by_chance(id);
+            self.maybe_lag(id);
         }
         let machine = &mut self.machines[Self::index_of(id)];
         machine.timer += 1;
-        let (timer, rate) = (machine.timer, machine.clock_rate);
+        let timer = machine.timer;
+        let rate = machine.clock_rate;
         let shortest = Options::ELECTION_TIMEOUT_US;
         let timeout = match role {
             Some(Role::Leader) => Options::HEARTBEAT_US,
             Some(Role::Candidate) => self.random.between(shortest / 2, shortest),
             Some(Role::Follower) | None => self.random.between(shortest, 2 * shortest),
         };
-        self.schedule(timeout * 1_000 / rate, Event::Timeout { server: id, timer });
+        self.schedule(
+            timeout * Machine::NOMINAL_CLOCK_RATE / rate,
+            Event::Timeout { server: id, timer },
+        );
     }
 
     fn broadcast(&mut self, from: NodeId, packet: I::Packet) -> Verdict {
@@ -159,7 +164,7 @@ impl<I: Integration> Simulation<I> {
         if self.defers_transfer(from, to, &packet) {
             return;
         }
-        self.repeat_late(to, &packet);
+        self.duplicate_late(to, &packet);
         if self.random.chance(duplication) {
             self.deliver(from, to, packet.clone());
         }
@@ -187,11 +192,12 @@ impl<I: Integration> Simulation<I> {
         self.schedule(delay, Event::Arrival { to, packet });
     }
 
-    fn delay(&mut self, most_us: u64, straggling: u64) -> u64 {
-        let delay = self.random.between(most_us / 4, most_us);
-        match self.random.chance(straggling) {
-            true => delay * self.random.between(1, 100),
-            false => delay,
+    fn delay(&mut self, max_us: u64, straggling: u64) -> u64 {
+        let delay = self.random.between(max_us / 4, max_us);
+        if self.random.chance(straggling) {
+            delay * self.random.between(1, 100)
+        } else {
+            delay
         }
     }
 }

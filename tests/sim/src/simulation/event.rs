@@ -27,10 +27,10 @@ pub(super) enum Event<P> {
     Client,
     /// A random fault occurs.
     Fault,
-    /// A fault hits this server or its leader at a delicate moment.
-    AimedFault { server: NodeId },
-    /// The runtime of a server takes a random liberty.
-    Liberty,
+    /// A fault hits this server or its leader right after a trigger.
+    TargetedFault { server: NodeId },
+    /// The runtime of a server does something legal but unusual.
+    Perturbation,
     /// The transfer of a snapshot begins, long after the action that asked for it.
     Transfer { from: NodeId, to: NodeId },
 }
@@ -53,8 +53,8 @@ impl<P> Event<P> {
             Self::Reset { server, .. } => format!("{server} fails again"),
             Self::Client => "a client".into(),
             Self::Fault => "a fault".into(),
-            Self::AimedFault { server } => format!("a fault aimed at {server}"),
-            Self::Liberty => "a liberty".into(),
+            Self::TargetedFault { server } => format!("a fault aimed at {server}"),
+            Self::Perturbation => "a liberty".into(),
             Self::Transfer { from, to } => format!("{from} sends its newest snapshot to {to}"),
         }
     }

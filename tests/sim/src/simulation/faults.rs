@@ -18,7 +18,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Injects a random fault or operation.
-    pub(super) fn act_as_fault(&mut self) -> Verdict {
+    pub(super) fn inject_fault(&mut self) -> Verdict {
         if self.options.fault_every_us == 0 {
             return Ok(());
         }
@@ -28,21 +28,22 @@ impl<I: Integration> Simulation<I> {
         let Some(&id) = self.random.pick(&ids) else {
             return Ok(());
         };
-        // Without transfers, draw no random number.
+        // A kind of fault that is off draws no random number, so that saved seeds keep their runs.
         if self.options.transfers > 0 && self.random.chance(self.options.transfers) {
             return self.transfer_leadership();
         }
-        // Without lasting faults, draw no random number.
         let lasting = self.hardware.lasting_faults;
         if lasting > 0 && self.random.chance(lasting) {
-            return self.begin_lasting_fault(id);
+            return self.begin_long_fault(id);
         }
         match self.random.below(20) {
             0..=3 => self.crash(id),
             4 => ids.iter().for_each(|&id| self.crash(id)),
             5..=7 => self.network.cut_by_chance(&ids, &mut self.random),
             8..=10 => self.network.heal(),
+            // Clock drift, from half to twice the nominal rate.
             11 => self.machines[Self::index_of(id)].clock_rate = self.random.between(500, 2_000),
+            // A pause that can outlast several election timeouts.
             12 => {
                 self.machines[Self::index_of(id)].paused_until =
                     self.now + self.random.below(2_000_000);
@@ -52,7 +53,7 @@ impl<I: Integration> Simulation<I> {
             _ => {
                 // A spurious timeout.
                 self.server_mut(id).handle_timeout();
-                return self.follow_input(id);
+                return self.after_input(id);
             }
         }
         self.check(id)
@@ -65,7 +66,7 @@ impl<I: Integration> Simulation<I> {
         if server.node().is_some() {
             server.take_snapshot();
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     /// Asks a leader to transfer leadership to a random server, suitable or not, or aborts a transfer.
@@ -78,9 +79,11 @@ impl<I: Integration> Simulation<I> {
         let ids = self.ids();
         let target = self.random.pick(&ids).copied();
         let target = target.filter(|_| self.random.chance(800));
-        let is_begun = self.server_mut(id).transfer_leadership(target) && target.is_some();
-        self.counts.transfers += u64::from(is_begun);
-        self.follow_input(id)
+        let is_accepted = self.server_mut(id).transfer_leadership(target);
+        if is_accepted && target.is_some() {
+            self.counts.transfers += 1;
+        }
+        self.after_input(id)
     }
 
     /// Proposes a new configuration at a leader.
@@ -97,19 +100,20 @@ impl<I: Integration> Simulation<I> {
         if !self.server_mut(id).propose_config(next).is_invalid() {
             self.counts.config_changes += 1;
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     fn next_config(&mut self, config: &ClusterConfig) -> ClusterConfig {
         let mut next = config.clone();
-        let others = self.options.servers;
-        let mut chosen = |likely: u64| -> BTreeSet<NodeId> {
-            (1..=others)
+        let servers = self.options.servers;
+        let mut random_subset = |per_mille: u64| -> BTreeSet<NodeId> {
+            (1..=servers)
                 .map(NodeId::new)
-                .filter(|_| self.random.chance(likely))
+                .filter(|_| self.random.chance(per_mille))
                 .collect()
         };
-        let (voters, non_voters) = (chosen(600), chosen(300));
+        let voters = random_subset(600);
+        let non_voters = random_subset(300);
         if self.random.chance(700) {
             next.new_voters = voters;
         }

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use raftbare::{LogIndex, Node, NodeId};
 
 use super::Simulation;
+use super::machine::Machine;
 use crate::integration::Integration;
 use crate::options::Options;
 use crate::violation::{Verdict, Violation};
@@ -29,15 +30,15 @@ impl<I: Integration> Simulation<I> {
     /// Lets no further fault begin. Clients continue.
     pub(super) fn stop_new_faults(&mut self) {
         self.options = Options::calm(self.options.servers, self.options.voters);
-        self.liberties = None;
-        self.aim = None;
+        self.perturbations = None;
+        self.targeting = None;
         self.schedule_next_client();
     }
 
     /// Ends the faults of one server, and restarts it if it is down.
     pub(super) fn heal_server(&mut self, id: NodeId) -> Verdict {
         let machine = &mut self.machines[Self::index_of(id)];
-        machine.clock_rate = 1_000;
+        machine.clock_rate = Machine::NOMINAL_CLOCK_RATE;
         machine.paused_until = self.now;
         machine.slow_disk_until = self.now;
         machine.resets_until = self.now;
@@ -58,8 +59,9 @@ impl<I: Integration> Simulation<I> {
         let chosen = voters
             .iter()
             .flat_map(|&absent| voters.iter().map(move |&bridge| (absent, bridge)));
-        let mut chosen = chosen
-            .filter(|&(absent, bridge)| absent != bridge && self.can_do_without(absent, bridge));
+        let mut chosen = chosen.filter(|&(absent, bridge)| {
+            absent != bridge && self.has_quorum_without(absent, bridge)
+        });
         let Some((absent, bridge)) = chosen.next() else {
             return Ok(false);
         };
@@ -72,7 +74,7 @@ impl<I: Integration> Simulation<I> {
 
     /// Whether every configuration that is in force somewhere has its majorities without `absent`, and counts
     /// `absent` and `bridge` among its voters.
-    fn can_do_without(&self, absent: NodeId, bridge: NodeId) -> bool {
+    fn has_quorum_without(&self, absent: NodeId, bridge: NodeId) -> bool {
         let mut configs = self.nodes().flat_map(|node| {
             let committed = node.log().get_position_and_config(node.commit_index());
             committed
@@ -85,13 +87,14 @@ impl<I: Integration> Simulation<I> {
             voters.is_empty() || present > voters.len() / 2
         };
         configs.all(|config| {
-            let of_both =
+            let has_both =
                 |voters: &BTreeSet<NodeId>| voters.contains(&absent) && voters.contains(&bridge);
-            let is_nobodys = config.unique_nodes().next().is_none();
-            is_nobodys
-                || has_majority(&config.voters)
+            // A server that has not joined the cluster has no configuration.
+            let is_empty = config.unique_nodes().next().is_none();
+            is_empty
+                || (has_majority(&config.voters)
                     && has_majority(&config.new_voters)
-                    && of_both(&config.voters)
+                    && has_both(&config.voters))
         })
     }
 
@@ -109,7 +112,7 @@ impl<I: Integration> Simulation<I> {
         self.run_until(limit_us, |this| this.checker.commit_index() >= goal)
     }
 
-    /// Runs until a leader has committed a new command, and all servers of its configuration have applied its whole log.
+    /// Checks liveness: runs until a leader has committed a new command, and all its members have applied its whole log.
     /// Call this after [`heal`](Self::heal). Fails if that takes longer than `limit_us` plus the time that lagging servers
     /// need to catch up.
     pub fn run_until_live(&mut self, limit_us: u64) -> Verdict {
@@ -117,9 +120,10 @@ impl<I: Integration> Simulation<I> {
         let catch_up_us = self.max_lag().saturating_mul(I::CATCH_UP_US);
         self.run_until(limit_us.saturating_add(catch_up_us), |this| {
             if this.checker.commit_index() >= goal {
+                // Stop the clients, so that the log stops growing and all members can reach its end.
                 this.options.client_every_us = 0;
             }
-            this.options.client_every_us == 0 && this.is_settled()
+            this.options.client_every_us == 0 && this.has_converged()
         })
     }
 
@@ -163,7 +167,7 @@ impl<I: Integration> Simulation<I> {
     }
 
     /// Whether one leader's log is committed and applied on all members.
-    fn is_settled(&self) -> bool {
+    fn has_converged(&self) -> bool {
         let Some(leader) = self
             .nodes()
             .filter(|node| node.role().is_leader())

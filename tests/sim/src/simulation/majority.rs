@@ -37,7 +37,7 @@ impl<I: Integration> Simulation<I> {
     pub fn check_majority_commits(&mut self, limit_us: u64) -> Verdict {
         self.heal_majority()?;
         if self.random.chance(500) {
-            self.switch_off_others()?;
+            self.crash_others()?;
         }
         let verdict = self.run_until_majority_commits(limit_us);
         if !verdict
@@ -57,7 +57,7 @@ impl<I: Integration> Simulation<I> {
                 | Exception::DisruptiveNode
                 | Exception::WritesOutpaceSnapshot,
             ) => {
-                self.switch_off_others()?;
+                self.crash_others()?;
                 self.run_until_majority_commits(limit_us)
             }
             Some(_) => Ok(()),
@@ -160,7 +160,7 @@ impl<I: Integration> Simulation<I> {
         }
     }
 
-    fn switch_off_others(&mut self) -> Verdict {
+    fn crash_others(&mut self) -> Verdict {
         for id in self.ids() {
             if self.is_outside(id) {
                 self.machines[Self::index_of(id)].resets_until = self.now;

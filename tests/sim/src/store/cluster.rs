@@ -1,4 +1,4 @@
-//! [`Cluster`]: three replicas that a scenario moves by hand. One of them has the user's store.
+//! [`Cluster`]: three replicas that a scenario drives step by step. One of them has the user's store.
 
 use alloc::format;
 use alloc::string::String;
@@ -10,7 +10,7 @@ use raftbare::replica::{Output, Payload, Refusal, Replica, ReplicaOptions};
 use raftbare::{NodeId, NodeOptions};
 
 use super::model::snapshot_bytes;
-use super::subject::Subject;
+use super::subject::StoreUnderTest;
 use crate::random::Random;
 
 /// The node with the user's store. The other two never restart, so they need no store.
@@ -21,6 +21,9 @@ pub(super) const NODES: [NodeId; 3] = [TESTED, SECOND, THIRD];
 
 /// The most entries that one message carries.
 pub(super) const CALL_ENTRIES: usize = 4;
+
+/// A snapshot has 30 to 50 bytes, so each has a first, a middle and a last chunk.
+pub(super) const CHUNK_BYTES: usize = 12;
 
 /// An error is a sentence about the user's store.
 pub(super) type Outcome = Result<(), String>;
@@ -36,7 +39,7 @@ pub(super) enum Restarts {
 /// The tested node can restart at any write. So a step such as an election can miss its goal, which is no error: the
 /// runs with a later restart reach it.
 pub(super) struct Cluster<'c, 'a, 'f, S, P, E> {
-    subject: &'c mut Subject<'a, 'f, S, P, E>,
+    subject: &'c mut StoreUnderTest<'a, 'f, S, P, E>,
     restarts: Restarts,
     replicas: [Replica<P>; 3],
     in_flight: Vec<Packet>,
@@ -59,11 +62,12 @@ fn options(id: NodeId) -> ReplicaOptions {
     options.node = NodeOptions::default();
     options.max_call_entries = CALL_ENTRIES;
     options.max_calls_in_flight = 1;
+    // The user's commands can have any length.
     options.max_call_bytes = 1 << 30;
     // A node that lags needs the snapshot, and stores each chunk in a batch of its own.
     options.keep_bytes = 0;
-    options.chunk_bytes = 12;
-    options.max_snapshot_bytes_in_flight = 12;
+    options.chunk_bytes = CHUNK_BYTES;
+    options.max_snapshot_bytes_in_flight = CHUNK_BYTES;
     if id == TESTED {
         // The store may be a small flash memory.
         options.max_log = 24;
@@ -78,7 +82,7 @@ fn slot(id: NodeId) -> usize {
 impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
     /// Plays a scenario on a new store, with these restarts, and another at the end.
     pub(super) fn run(
-        subject: &'c mut Subject<'a, 'f, S, P, E>,
+        subject: &'c mut StoreUnderTest<'a, 'f, S, P, E>,
         restarts: Restarts,
         play: impl FnOnce(&mut Self) -> Outcome,
     ) -> Outcome {
@@ -163,9 +167,10 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
 
     /// Takes a snapshot or sets a marker, and does not store the batch that names it yet.
     pub(super) fn take_snapshot(&mut self, id: NodeId) -> Outcome {
-        match id == TESTED && self.subject.is_on_disk() {
-            true => self.set_marker(),
-            false => self.copy_state(id),
+        if id == TESTED && self.subject.is_on_disk() {
+            self.set_marker()
+        } else {
+            self.copy_state(id)
         }
     }
 

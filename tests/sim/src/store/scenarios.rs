@@ -1,13 +1,13 @@
 //! The scenarios that give a store each kind of batch.
 //!
-//! Scripts reach the rare cases. They are short, because each is repeated for each of its writes. Random steps add long lives,
+//! Scripts reach the rare cases. They are short, because each is repeated for each of its writes. Random steps add long histories,
 //! and other orders of the same events.
 
 use core::fmt::Display;
 
 use raftbare::replica::Payload;
 
-use super::cluster::{CALL_ENTRIES, Cluster, NODES, Outcome, SECOND, TESTED, THIRD};
+use super::cluster::{CALL_ENTRIES, CHUNK_BYTES, Cluster, NODES, Outcome, SECOND, TESTED, THIRD};
 use crate::random::Random;
 
 pub(super) struct Scenario<S, P, E> {
@@ -57,11 +57,11 @@ pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 11] {
         },
         Scenario {
             name: "vote-beside-middle-chunk",
-            play: |cluster| vote_beside_chunk(cluster, 12),
+            play: |cluster| vote_beside_chunk(cluster, CHUNK_BYTES as u64),
         },
         Scenario {
             name: "vote-beside-last-chunk",
-            play: |cluster| vote_beside_chunk(cluster, 24),
+            play: |cluster| vote_beside_chunk(cluster, 2 * CHUNK_BYTES as u64),
         },
     ]
 }

@@ -1,4 +1,4 @@
-//! [`Subject`]: the user's store under test, beside the model that it must match.
+//! [`StoreUnderTest`]: the user's store under test, beside the model that it must match.
 
 use alloc::format;
 use alloc::string::String;
@@ -13,7 +13,7 @@ use super::functions::{StoreFunctions, SyncState};
 use super::model::{Model, snapshot_bytes};
 
 /// One store of the user. Each error is a sentence for [`StoreFailure`].
-pub(super) struct Subject<'a, 'f, S, P, E> {
+pub(super) struct StoreUnderTest<'a, 'f, S, P, E> {
     functions: &'a mut StoreFunctions<'f, S, P, E>,
     /// `Some` if the state is on disk.
     sync_state: Option<SyncState<S, E>>,
@@ -30,7 +30,7 @@ pub(super) struct Subject<'a, 'f, S, P, E> {
     has_saved_empty_batch: bool,
 }
 
-impl<'a, 'f, S, P: Payload, E: Display> Subject<'a, 'f, S, P, E> {
+impl<'a, 'f, S, P: Payload, E: Display> StoreUnderTest<'a, 'f, S, P, E> {
     pub(super) fn new(
         functions: &'a mut StoreFunctions<'f, S, P, E>,
         sync_state: Option<SyncState<S, E>>,

@@ -70,7 +70,8 @@ impl Config {
     /// As on servers, a leader waits for slow disks.
     #[must_use]
     pub fn with_stable_leadership() -> Self {
-        let (mut this, silent_timeouts) = (Self::default(), 60);
+        let mut this = Self::default();
+        let silent_timeouts = 60;
         let node = &mut this.options.driver.replica.node;
         node.stable_leadership = Some(StableLeadership { silent_timeouts });
         this

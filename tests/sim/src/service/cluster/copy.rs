@@ -21,13 +21,18 @@ impl<M: RawMachine> ReadCopy<M> {
     const CHECKSUM_MS: u64 = 1_024;
 
     /// Applies the commands that the engine has applied. Returns the checksums that are due, if they are wanted.
-    pub(super) fn follow(&mut self, engine: &Engine<M, Vec<u8>>, sums: bool) -> Vec<Checksum> {
-        let (mut checksums, mut time_ms) = (Vec::new(), self.state.time_ms());
+    pub(super) fn catch_up(
+        &mut self,
+        engine: &Engine<M, Vec<u8>>,
+        has_checksums: bool,
+    ) -> Vec<Checksum> {
+        let mut checksums = Vec::new();
+        let mut time_ms = self.state.time_ms();
         if let Some(replay) = engine.replay(self.index) {
             self.index = replay.end();
             let replayed = replay.run(&mut self.state, |state, index| {
                 let before_ms = core::mem::replace(&mut time_ms, state.time_ms());
-                if sums && before_ms / Self::CHECKSUM_MS != time_ms / Self::CHECKSUM_MS {
+                if has_checksums && before_ms / Self::CHECKSUM_MS != time_ms / Self::CHECKSUM_MS {
                     let value = digest(&bytes_of(state)) as u32;
                     checksums.push(Checksum { index, value });
                 }

@@ -33,7 +33,9 @@ impl Disk {
             self.incoming.extend_from_slice(chunk.bytes());
         }
         if let Some(snapshot) = batch.snapshot() {
-            let local = self.local.take_if(|it| it.0 == snapshot.position());
+            let local = self
+                .local
+                .take_if(|(position, _)| *position == snapshot.position());
             self.snapshot = match local {
                 Some((_, bytes)) => bytes,
                 None => core::mem::take(&mut self.incoming),

@@ -8,6 +8,7 @@ use raftbare_service::engine::{Checksum, ConsistencyCheck, Replicated, ResyncErr
 
 use super::{BINARY, Cluster, Config, Disk, Process, bytes_of, digest, snapshot_of};
 
+/// As on servers, writes count as ended after this long.
 const IDLE_MS: u64 = 1_000;
 
 impl<M: RawMachine + Default> Process<M> {
@@ -46,12 +47,18 @@ impl<M: RawMachine + Default> Process<M> {
         };
         let check = control.consistency_check_mut();
         if config.has_checksums && check.poll_idle(&self.engine, IDLE_MS, self.now_ms) {
-            let (index, value) = (copy.index, digest(&bytes_of(&copy.state)) as u32);
+            let index = copy.index;
+            let value = digest(&bytes_of(&copy.state)) as u32;
             check.record_idle(&self.engine, Checksum { index, value });
         }
-        disk.diverged_at = check.diverged_at().map(|it| disk.diverged_at.unwrap_or(it));
+        // While the node has diverged, the disk keeps the first index at which that was found.
+        if check.diverged_at().is_none() || disk.diverged_at.is_none() {
+            disk.diverged_at = check.diverged_at();
+        }
         disk.is_copied = check.has_unconfirmed_copy();
-        self.resync_result = check.take_resync_result().or(self.resync_result);
+        if let Some(result) = check.take_resync_result() {
+            self.resync_result = Some(result);
+        }
     }
 }
 
@@ -72,15 +79,16 @@ impl<M: RawMachine + Default> Cluster<M> {
         let host = self.hosts.get_mut(&id)?;
         BINARY.set(host.config.binary);
         let process = host.process.as_mut()?;
-        let (engine, mut state) = (&mut process.engine, Replicated::default());
+        let engine = &mut process.engine;
+        let mut state = Replicated::default();
         let check = process.control.as_mut()?.consistency_check_mut();
         match donated {
+            // The donor is ahead: try again when this node's log has caught up.
             Some((index, _)) if index > engine.replica().applied().get() => {}
             Some((index, bytes)) if engine.can_resync_at(index) && state.load(&bytes).is_ok() => {
                 process.copy.as_mut()?.load(index, &bytes);
-                host.disk
-                    .set_aside
-                    .push(bytes_of(&engine.continue_at(index, state)));
+                let replaced = engine.continue_at(index, state);
+                host.disk.set_aside.push(bytes_of(&replaced));
                 check.on_resynced(engine, false);
             }
             _ => {

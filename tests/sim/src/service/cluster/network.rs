@@ -67,6 +67,8 @@ impl Default for Network {
 impl Network {
     /// 115,200 baud, with ten bits for a byte.
     const SERIAL_BYTES_PER_SECOND: u64 = 11_520;
+    const MAX_LATE_MS: u64 = 500;
+    const PROGRESS_INTERVAL_MS: u64 = 50;
 
     pub fn link(&mut self, from: u64, to: u64) -> &mut Link {
         let serial = is_serial(from, to).then_some(Self::SERIAL_BYTES_PER_SECOND);
@@ -77,7 +79,9 @@ impl Network {
     }
 
     pub(super) fn send(&mut self, mut packet: Packet, now_ms: u64, random: &mut Random) {
-        let (from, to, len) = (packet.from, packet.to, packet.bytes.len());
+        let from = packet.from;
+        let to = packet.to;
+        let len = packet.bytes.len();
         if len == 0 || self.cuts.contains(&(from, to)) || (self.drops)(&packet) {
             return;
         }
@@ -95,8 +99,13 @@ impl Network {
         let duplicate = (random.chance(self.late_per_mille / 5)).then(|| packet.clone());
         for mut packet in duplicate.into_iter().chain([packet]) {
             let is_late = random.chance(self.late_per_mille);
-            let most_ms = if is_late { 500 } else { self.delay_ms.1 };
-            packet.arrives_ms = leaves_ms + random.between(self.delay_ms.0, most_ms);
+            let (min_ms, usual_max_ms) = self.delay_ms;
+            let max_ms = if is_late {
+                Self::MAX_LATE_MS
+            } else {
+                usual_max_ms
+            };
+            packet.arrives_ms = leaves_ms + random.between(min_ms, max_ms);
             self.packets.push(packet);
         }
     }
@@ -106,8 +115,11 @@ impl Network {
     pub(super) fn arrivals(&mut self, now_ms: u64) -> Vec<(u64, u64, Vec<u8>)> {
         let arrived = self.packets.extract_if(.., |it| it.arrives_ms <= now_ms);
         let mut arrivals: Vec<_> = arrived.map(|it| (it.from, it.to, it.bytes)).collect();
-        if self.reports_progress && now_ms.is_multiple_of(50) {
-            let busy = self.links.iter().filter(|it| it.1.free_us > now_ms * 1_000);
+        if self.reports_progress && now_ms.is_multiple_of(Self::PROGRESS_INTERVAL_MS) {
+            let busy = self
+                .links
+                .iter()
+                .filter(|(_, link)| link.free_us > now_ms * 1_000);
             arrivals.extend(busy.map(|(&(from, to), _)| (from, to, Vec::new())));
         }
         arrivals

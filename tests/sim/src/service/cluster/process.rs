@@ -2,9 +2,6 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::any::Any;
-use core::cell::Cell;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
@@ -20,6 +17,7 @@ use raftbare_service::witness::{Frame, Reader};
 use super::config::Config;
 use super::copy::{ReadCopy, bytes_of, snapshot_of};
 use super::disk::Disk;
+use super::panics::{PANIC, guard};
 use super::witness::{SEAT, WITNESS};
 use crate::random::Random;
 
@@ -173,7 +171,10 @@ impl<M: RawMachine + Default> Process<M> {
             Thread::Busy => (false, true),
         };
         self.is_scheduled = runs;
-        self.started_ms += u64::from(self.thread == Thread::Suspended);
+        if self.thread == Thread::Suspended {
+            // A later start keeps the clock where it is.
+            self.started_ms += 1;
+        }
         self.now_ms = (now_ms - self.started_ms) * config.clock_rate / 1_000 + self.skew_ms;
         self.times.process_ms += u64::from(others_run);
         self.times.queued_ms += u64::from(matches!(self.thread, Thread::Queued(_)) && !runs);
@@ -223,9 +224,11 @@ impl<M: RawMachine + Default> Process<M> {
             return turn;
         }
         self.run_engine(config, witness_ms, &mut turn);
-        self.panic = PANIC.take().or(self.panic.take());
+        if let Some(panic) = PANIC.take() {
+            self.panic = Some(panic);
+        }
         if let Some(copy) = &mut self.copy {
-            for checksum in copy.follow(&self.engine, config.has_checksums) {
+            for checksum in copy.catch_up(&self.engine, config.has_checksums) {
                 let control = self.control.as_mut().expect("checksums need a server");
                 control
                     .consistency_check_mut()
@@ -323,12 +326,11 @@ impl<M: RawMachine + Default> Process<M> {
                     assert_eq!(copy.index, new.position().index.get());
                     self.copied_snapshot = Some((copy.index, bytes_of(&copy.state)));
                     let bytes = snapshot_of(&copy.state);
-                    match self
-                        .engine
-                        .accept_snapshot(version_in_snapshot(&bytes).unwrap_or(0))
-                    {
-                        true => Job::Save(new, bytes),
-                        false => Job::SaveCopy(new),
+                    let version = version_in_snapshot(&bytes).unwrap_or(0);
+                    if self.engine.accept_snapshot(version) {
+                        Job::Save(new, bytes)
+                    } else {
+                        Job::SaveCopy(new)
                     }
                 }
                 job => job,
@@ -359,7 +361,8 @@ impl<M: RawMachine + Default> Process<M> {
                     Done::Stored(batch)
                 }
                 Job::SendChunk(to, chunk) => {
-                    let (start, mut packet) = (chunk.offset() as usize, Vec::new());
+                    let start = chunk.offset() as usize;
+                    let mut packet = Vec::new();
                     // A job that overtakes this job can replace the snapshot. The receiver detects that.
                     match disk.snapshot.get(start..start + chunk.len()) {
                         Some(part) => {
@@ -411,21 +414,4 @@ fn control_plane<M: RawMachine>(
         check.expect_copy(0);
     }
     control
-}
-
-std::thread_local! {
-    /// A guard is a function pointer, so it has no other way to report.
-    static PANIC: Cell<Option<(u64, String)>> = const { Cell::new(None) };
-}
-
-fn guard(index: u64, apply: &mut dyn FnMut()) {
-    if let Err(panic) = catch_unwind(AssertUnwindSafe(apply)) {
-        PANIC.set(Some((index, panic_message(&*panic).into())));
-    }
-}
-
-pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
-    text.unwrap_or("no message")
 }

@@ -9,12 +9,14 @@ use raftbare_service::witness::{Engine, Frame, Reader, Record, Sealed, Seat, Ste
 
 /// The node ID of the witness.
 pub const WITNESS: u64 = 9;
+/// The identity of the witness: its cluster ID, node ID and store ID.
 pub const SEAT: Seat = Seat {
     cluster: 0x1111_2222_3333_4444,
     id: WITNESS,
     store: 0x5555_6666_7777_8888,
 };
 
+/// The host of the witness.
 #[derive(Debug)]
 pub struct Board {
     /// `None` without power.
@@ -34,8 +36,16 @@ pub struct Board {
     readers: BTreeMap<u64, Reader>,
     /// The frames that wait for the flash, with their senders.
     waiting: VecDeque<(u64, Sealed)>,
-    /// The write in progress: when it ends, the server that gets the response, and the engine's step.
-    writing: Option<(u64, u64, Step)>,
+    writing: Option<PendingWrite>,
+}
+
+/// A step of the engine whose reply waits for the flash.
+#[derive(Debug)]
+struct PendingWrite {
+    end_ms: u64,
+    /// The server that gets the reply.
+    server: u64,
+    step: Step,
 }
 
 impl Board {
@@ -67,8 +77,10 @@ impl Board {
 
     /// The power fails, before or after the end of the present write. The reply is lost.
     pub(super) fn stop(&mut self, completes_write: bool) {
-        if let Some((.., step)) = self.writing.take().filter(|_| completes_write) {
-            self.store(&step);
+        if let Some(write) = self.writing.take()
+            && completes_write
+        {
+            self.store(&write.step);
         }
         self.engine = None;
         self.readers.clear();
@@ -77,7 +89,8 @@ impl Board {
 
     pub(super) fn start(&mut self, now_ms: u64) {
         if self.engine.is_none() {
-            (self.engine, self.started_ms) = (Some(Engine::restart(Some(self.record()))), now_ms);
+            self.engine = Some(Engine::restart(Some(self.record())));
+            self.started_ms = now_ms;
         }
     }
 
@@ -95,9 +108,14 @@ impl Board {
             let (server, frame) = self.waiting.pop_front()?;
             let step = (self.engine.as_mut()?).receive(frame, now_ms - self.started_ms);
             let end_ms = now_ms + step.record.map_or(0, |_| self.flash_ms);
-            self.writing = Some((end_ms, server, step));
+            self.writing = Some(PendingWrite {
+                end_ms,
+                server,
+                step,
+            });
         }
-        let (_, server, step) = self.writing.take_if(|it| it.0 <= now_ms)?;
+        let PendingWrite { server, step, .. } =
+            self.writing.take_if(|write| write.end_ms <= now_ms)?;
         if self.is_flash_full && step.record.is_some() {
             self.stop(false);
             return None;

@@ -1,4 +1,4 @@
-//! [`Witnessing`]: the memory of a script's witnesses, and of the servers about them.
+//! [`WitnessState`]: the memory of a script's witnesses, and of the servers about them.
 
 use alloc::collections::BTreeMap;
 
@@ -7,16 +7,16 @@ use raftbare::witness::{Witness, Witnesses};
 
 /// The witnesses. Each is also among the servers of the world, with a copy of its node, and its record as the disk.
 #[derive(Debug, Default, Clone)]
-pub(super) struct Witnessing {
+pub(super) struct WitnessState {
     /// Each witness that was ever started; `None` while it is down.
     pub(super) witnesses: BTreeMap<NodeId, Option<Witness>>,
     /// For each witness, the leader that has its grant.
-    pub(super) alone: BTreeMap<NodeId, Option<NodeId>>,
+    pub(super) grant_holders: BTreeMap<NodeId, Option<NodeId>>,
     /// The view that each running server has of them.
     views: BTreeMap<NodeId, Witnesses>,
 }
 
-impl Witnessing {
+impl WitnessState {
     pub(super) fn view(&mut self, server: NodeId) -> &mut Witnesses {
         self.views.entry(server).or_insert_with(|| {
             let mut view = Witnesses::default();

@@ -1,4 +1,6 @@
-//! Everything that the documentation of [`Node`] allows a runtime, and that a usual runtime rarely does.
+//! Perturbations: what the documentation of [`Node`] allows a runtime, but a usual runtime rarely does.
+//!
+//! The public API calls them liberties.
 
 use alloc::collections::BTreeMap;
 
@@ -9,24 +11,24 @@ use crate::checker::Verdict;
 use crate::integration::{Content, Integration};
 use crate::random::Random;
 
-/// How often one run takes each liberty. Probabilities are per mille, and times in microseconds.
+/// How often one run applies each perturbation. Probabilities are per mille, and times in microseconds.
 #[derive(Debug, Clone)]
-pub(super) struct Liberties<P> {
-    /// The mean time between two [`Liberty`]s.
+pub(super) struct Perturbations<P> {
+    /// The mean time between two [`Perturbation`]s.
     every_us: u64,
-    /// The weight of each of [`Liberty::ALL`]. A run omits some, so that the others meet more often.
-    weights: [u64; Liberty::ALL.len()],
+    /// The weight of each of [`Perturbation::ALL`]. A run omits some, so that the others meet more often.
+    weights: [u64; Perturbation::ALL.len()],
     /// The longest time for which anything is late.
-    longest_us: u64,
+    max_delay_us: u64,
     /// The probability that a packet arrives once more, much later. The copy can be repeated too.
-    repeats: u64,
+    late_duplicates: u64,
     /// The probability that a transfer of a snapshot begins late.
     late_transfers: u64,
     /// The probability that the state after an entry reaches a server as a snapshot.
     stray_snapshots: u64,
-    /// The probability that a link delivers its last message again in an [echo](Liberty::Echo).
-    echoes: u64,
-    /// The probability that a new candidate [lags](Liberty::Lag). Otherwise that role is too short for much to happen.
+    /// The probability that a link delivers its last message again in a [redelivery](Perturbation::Redelivery).
+    redeliveries: u64,
+    /// The probability that a new candidate [lags](Perturbation::Lag). Otherwise that role is too short for much to happen.
     lagging_candidates: u64,
     /// Until when each link delivers nothing, by sender and receiver.
     held_links: BTreeMap<(NodeId, NodeId), u64>,
@@ -36,7 +38,7 @@ pub(super) struct Liberties<P> {
 
 /// Something that happens to a random server.
 #[derive(Debug, Clone, Copy)]
-enum Liberty {
+enum Perturbation {
     /// Its timer and some links to it are held, each for a time of its own.
     Lag,
     /// It gets inputs, but executes no actions for a long time.
@@ -46,7 +48,7 @@ enum Liberty {
     /// It sends its state to some other servers as a snapshot, whatever their roles and terms.
     Snapshots,
     /// Some links to it deliver their last message again. This also follows each snapshot, which changes what they mean.
-    Echo,
+    Redelivery,
     /// It is asked for a heartbeat, whatever its role.
     Heartbeat,
     /// Its node gets other options.
@@ -57,7 +59,7 @@ enum Liberty {
     Membership,
 }
 
-impl Liberty {
+impl Perturbation {
     const ALL: [Self; 9] = [
         Self::Lag,
         Self::Busy,
@@ -67,36 +69,40 @@ impl Liberty {
         Self::NodeOptions,
         Self::Compaction,
         Self::Membership,
-        Self::Echo,
+        Self::Redelivery,
     ];
 }
 
-impl<P> Liberties<P> {
+impl<P> Perturbations<P> {
     fn draw(random: &mut Random) -> Self {
-        let mut some = |most: u64| match random.chance(750) {
-            true => random.between(1, most),
-            false => 0,
+        let mut rate_or_zero = |max: u64| {
+            if random.chance(750) {
+                random.between(1, max)
+            } else {
+                0
+            }
         };
         Self {
-            weights: Liberty::ALL.map(|_| some(10)),
-            repeats: some(200),
-            late_transfers: some(1_000),
-            stray_snapshots: some(1_000),
-            echoes: some(1_000),
-            lagging_candidates: some(600),
+            weights: Perturbation::ALL.map(|_| rate_or_zero(10)),
+            late_duplicates: rate_or_zero(200),
+            late_transfers: rate_or_zero(1_000),
+            stray_snapshots: rate_or_zero(1_000),
+            redeliveries: rate_or_zero(1_000),
+            lagging_candidates: rate_or_zero(600),
+            // A power of two from 2 to 128 ms.
             every_us: 128_000 >> random.below(7),
-            longest_us: random.between(200_000, 2_000_000),
+            max_delay_us: random.between(200_000, 2_000_000),
             held_links: BTreeMap::new(),
             last_messages: BTreeMap::new(),
         }
     }
 
-    fn pick(&self, random: &mut Random) -> Option<Liberty> {
+    fn pick(&self, random: &mut Random) -> Option<Perturbation> {
         let mut rest = random.below(self.weights.iter().sum());
-        for (liberty, weight) in Liberty::ALL.into_iter().zip(self.weights) {
+        for (perturbation, weight) in Perturbation::ALL.into_iter().zip(self.weights) {
             match rest.checked_sub(weight) {
                 Some(less) => rest = less,
-                None => return Some(liberty),
+                None => return Some(perturbation),
             }
         }
         None
@@ -104,13 +110,13 @@ impl<P> Liberties<P> {
 
     /// Returns a delay of any order of magnitude, so that it can end within a round trip, or several terms later.
     fn delay(&self, random: &mut Random) -> u64 {
-        random.below(self.longest_us) >> random.below(14)
+        random.below(self.max_delay_us) >> random.below(14)
     }
 }
 
 impl<I: Integration> Simulation<I> {
     /// From now until [`heal`](Self::heal), also does what the documentation of [`Node`] allows a runtime, but a usual
-    /// runtime rarely does. The seed selects a mixture of these liberties:
+    /// runtime rarely does. The seed selects a mixture of these perturbations:
     ///
     /// - A transfer of a snapshot begins late, also after its sender's term, and then carries the sender's newest state.
     /// - A snapshot of any committed index reaches any server, in any role and term.
@@ -118,58 +124,58 @@ impl<I: Integration> Simulation<I> {
     /// - The timer of a server and single links to it stand still, or several timers fire at once.
     /// - A server gets inputs for several election timeouts before it executes its actions.
     /// - [`Node::heartbeat`] and [`Node::set_options`] are called at any time.
-    /// - The servers take [liberties of their own](Integration::take_liberties).
+    /// - The servers add [perturbations of their own](Integration::take_liberties).
     ///
     /// The first two need [`Integration::snapshot`]. If the options include snapshots and membership changes, those
     /// become more frequent.
     pub fn take_liberties(&mut self) {
-        if self.liberties.is_some() {
+        if self.perturbations.is_some() {
             return;
         }
-        self.liberties = Some(Liberties::draw(&mut self.random));
+        self.perturbations = Some(Perturbations::draw(&mut self.random));
         self.servers.iter_mut().for_each(I::take_liberties);
-        self.schedule(0, Event::Liberty);
+        self.schedule(0, Event::Perturbation);
     }
 
-    /// Takes a random liberty.
-    pub(super) fn act_with_liberty(&mut self) -> Verdict {
-        let Some(liberties) = &self.liberties else {
+    /// Applies a random perturbation, and schedules the next.
+    pub(super) fn perturb(&mut self) -> Verdict {
+        let Some(perturbations) = &self.perturbations else {
             return Ok(());
         };
-        let liberty = liberties.pick(&mut self.random);
-        let longest_us = liberties.longest_us;
-        let next_us = self.random.between(1, 2 * liberties.every_us);
-        self.schedule(next_us, Event::Liberty);
+        let perturbation = perturbations.pick(&mut self.random);
+        let max_delay_us = perturbations.max_delay_us;
+        let next_us = self.random.between(1, 2 * perturbations.every_us);
+        self.schedule(next_us, Event::Perturbation);
         let id = self.random_id();
-        match liberty {
-            Some(Liberty::Lag) => self.lag(id, longest_us),
-            Some(Liberty::Busy) => {
-                let time_us = self.random.below(longest_us);
+        match perturbation {
+            Some(Perturbation::Lag) => self.lag(id, max_delay_us),
+            Some(Perturbation::Busy) => {
+                let time_us = self.random.below(max_delay_us);
                 self.machines[Self::index_of(id)].busy_until = self.now + time_us;
             }
-            Some(Liberty::Timeouts) => {
+            Some(Perturbation::Timeouts) => {
                 for other in self.ids() {
                     if other == id || self.random.chance(300) {
                         self.server_mut(other).handle_timeout();
-                        self.follow_input(other)?;
+                        self.after_input(other)?;
                     }
                 }
             }
-            Some(Liberty::Snapshots) if self.options.snapshots => {
+            Some(Perturbation::Snapshots) if self.options.snapshots => {
                 for to in self.ids() {
                     if self.random.chance(500) {
                         self.transfer_snapshot(id, to);
                     }
                 }
             }
-            Some(Liberty::Echo) => self.echo(id),
-            Some(Liberty::Heartbeat) => {
+            Some(Perturbation::Redelivery) => self.redeliver(id),
+            Some(Perturbation::Heartbeat) => {
                 self.server_mut(id).node_mut().map(Node::heartbeat);
-                return self.follow_input(id);
+                return self.after_input(id);
             }
-            Some(Liberty::NodeOptions) => self.change_node_options(id),
-            Some(Liberty::Compaction) if self.options.snapshots => return self.compact(id),
-            Some(Liberty::Membership) if self.options.membership => {
+            Some(Perturbation::NodeOptions) => self.change_node_options(id),
+            Some(Perturbation::Compaction) if self.options.snapshots => return self.compact(id),
+            Some(Perturbation::Membership) if self.options.membership => {
                 return self.resize_cluster();
             }
             _ => {}
@@ -181,36 +187,36 @@ impl<I: Integration> Simulation<I> {
         NodeId::new(self.random.between(1, self.options.servers))
     }
 
-    fn lag(&mut self, id: NodeId, longest_us: u64) {
+    fn lag(&mut self, id: NodeId, max_delay_us: u64) {
         let ids = self.ids();
-        let Some(liberties) = &mut self.liberties else {
+        let Some(perturbations) = &mut self.perturbations else {
             return;
         };
         self.machines[Self::index_of(id)].timer_held_until =
-            self.now + self.random.below(longest_us);
+            self.now + self.random.below(max_delay_us);
         for from in ids {
             if self.random.chance(500) {
-                let until = self.now + self.random.below(longest_us);
-                liberties.held_links.insert((from, id), until);
+                let until = self.now + self.random.below(max_delay_us);
+                perturbations.held_links.insert((from, id), until);
             }
         }
     }
 
     /// A server has become a candidate.
-    pub(super) fn lag_by_chance(&mut self, id: NodeId) {
-        if let Some(liberties) = &self.liberties
-            && self.random.chance(liberties.lagging_candidates)
+    pub(super) fn maybe_lag(&mut self, id: NodeId) {
+        if let Some(perturbations) = &self.perturbations
+            && self.random.chance(perturbations.lagging_candidates)
         {
-            self.lag(id, liberties.longest_us);
+            self.lag(id, perturbations.max_delay_us);
         }
     }
 
     /// Some links to a server deliver their last message again.
-    pub(super) fn echo(&mut self, to: NodeId) {
+    pub(super) fn redeliver(&mut self, to: NodeId) {
         for from in self.ids() {
-            if let Some(liberties) = &self.liberties
-                && let Some(packet) = liberties.last_messages.get(&(from, to))
-                && self.random.chance(liberties.echoes)
+            if let Some(perturbations) = &self.perturbations
+                && let Some(packet) = perturbations.last_messages.get(&(from, to))
+                && self.random.chance(perturbations.redeliveries)
             {
                 let packet = packet.clone();
                 self.schedule(0, Event::Arrival { to, packet });
@@ -224,7 +230,8 @@ impl<I: Integration> Simulation<I> {
         let Some(leader) = leaders.max_by_key(|node| node.current_term()) else {
             return Ok(());
         };
-        let (id, mut config) = (leader.id(), leader.config().clone());
+        let id = leader.id();
+        let mut config = leader.config().clone();
         let share = self.random.between(200, 800);
         let all = self.ids().into_iter();
         let voters = all.filter(|&other| other == id || self.random.chance(share));
@@ -233,7 +240,7 @@ impl<I: Integration> Simulation<I> {
         if !self.server_mut(id).propose_config(config).is_invalid() {
             self.counts.config_changes += 1;
         }
-        self.follow_input(id)
+        self.after_input(id)
     }
 
     fn change_node_options(&mut self, id: NodeId) {
@@ -260,45 +267,45 @@ impl<I: Integration> Simulation<I> {
 
     /// Returns whether this packet is a snapshot whose transfer begins later instead.
     pub(super) fn defers_transfer(&mut self, from: NodeId, to: NodeId, packet: &I::Packet) -> bool {
-        let Some(liberties) = &self.liberties else {
+        let Some(perturbations) = &self.perturbations else {
             return false;
         };
         let is_deferred = matches!(I::content(packet), Content::Snapshot(_))
-            && self.random.chance(liberties.late_transfers)
+            && self.random.chance(perturbations.late_transfers)
             && self.servers[Self::index_of(from)].snapshot().is_some();
         if is_deferred {
-            let delay = liberties.delay(&mut self.random);
+            let delay = perturbations.delay(&mut self.random);
             self.schedule(delay, Event::Transfer { from, to });
         }
         is_deferred
     }
 
     /// A server has applied an entry. The state of a leader then goes to random servers as a snapshot, also to itself.
-    pub(super) fn scatter_snapshot(&mut self, id: NodeId) {
+    pub(super) fn send_stray_snapshots(&mut self, id: NodeId) {
         let server = &self.servers[Self::index_of(id)];
-        if self.liberties.is_none()
+        if self.perturbations.is_none()
             || !self.options.snapshots
             || !server.node().is_some_and(|node| node.role().is_leader())
         {
             return;
         }
         for to in self.ids() {
-            if let Some(liberties) = &self.liberties
-                && self.random.chance(liberties.stray_snapshots)
+            if let Some(perturbations) = &self.perturbations
+                && self.random.chance(perturbations.stray_snapshots)
                 && let Some(packet) = self.servers[Self::index_of(id)].snapshot()
             {
-                let delay = liberties.delay(&mut self.random);
+                let delay = perturbations.delay(&mut self.random);
                 self.schedule(delay, Event::Arrival { to, packet });
             }
         }
     }
 
     /// Schedules late copies of a packet.
-    pub(super) fn repeat_late(&mut self, to: NodeId, packet: &I::Packet) {
-        while let Some(liberties) = &self.liberties
-            && self.random.chance(liberties.repeats)
+    pub(super) fn duplicate_late(&mut self, to: NodeId, packet: &I::Packet) {
+        while let Some(perturbations) = &self.perturbations
+            && self.random.chance(perturbations.late_duplicates)
         {
-            let delay = liberties.delay(&mut self.random);
+            let delay = perturbations.delay(&mut self.random);
             let packet = packet.clone();
             self.schedule(delay, Event::Arrival { to, packet });
         }
@@ -306,19 +313,20 @@ impl<I: Integration> Simulation<I> {
 
     /// Returns whether this packet is a message on a held link, and arrives later instead.
     pub(super) fn defers_arrival(&mut self, to: NodeId, packet: &I::Packet) -> bool {
-        let Some(liberties) = &mut self.liberties else {
+        let Some(perturbations) = &mut self.perturbations else {
             return false;
         };
         let Content::Message(message) = I::content(packet) else {
             return false;
         };
         let link = (message.from(), to);
-        let held_until = liberties.held_links.get(&link).copied().unwrap_or(0);
-        let (is_held, packet) = (held_until > self.now, packet.clone());
+        let held_until = perturbations.held_links.get(&link).copied().unwrap_or(0);
+        let is_held = held_until > self.now;
+        let packet = packet.clone();
         if is_held {
             self.schedule(held_until - self.now, Event::Arrival { to, packet });
         } else {
-            liberties.last_messages.insert(link, packet);
+            perturbations.last_messages.insert(link, packet);
         }
         is_held
     }

@@ -36,7 +36,7 @@ impl Checker {
                 vote_granted: true, ..
             } => {
                 self.check_one_vote(term, from, to)?;
-                self.check_logs_of_vote(term, from, to)
+                self.check_election_restriction(term, from, to)
             }
             _ => Ok(()),
         }
@@ -52,14 +52,14 @@ impl Checker {
     }
 
     /// Compares the log that the candidate has named with the log of the voter at the time of its decision.
-    fn check_logs_of_vote(&self, term: Term, voter: NodeId, candidate: NodeId) -> Verdict {
-        let vote = self.seen.get(&voter).and_then(|seen| seen.vote);
-        let vote = vote.filter(|it| (it.0, it.1) == (term, candidate));
+    fn check_election_restriction(&self, term: Term, voter: NodeId, candidate: NodeId) -> Verdict {
+        let vote = self.observed.get(&voter).and_then(|observed| observed.vote);
+        let vote = vote.filter(|vote| vote.term == term && vote.candidate == candidate);
         match (vote, self.candidates.get(&(term, candidate))) {
             // A follower also records the leader of its term as its vote, without comparing the logs.
             _ if self.leaders.get(&term) == Some(&candidate) => Ok(()),
-            (Some((_, _, own)), Some(&last)) => {
-                rules::election_restriction(term, (voter, own), (candidate, last))
+            (Some(vote), Some(&last)) => {
+                rules::election_restriction(term, (voter, vote.log_end), (candidate, last))
             }
             _ => Ok(()),
         }

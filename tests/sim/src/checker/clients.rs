@@ -17,12 +17,13 @@ impl Checker {
     /// A message contains a command with an entry: it must be the one that was proposed there.
     pub fn check_carried(&self, from: NodeId, position: LogPosition, command: u64) -> Verdict {
         let proposed = self.proposed.get(&position).copied();
-        match proposed == Some(command) {
-            true => Ok(()),
-            false => violation(
+        if proposed == Some(command) {
+            Ok(())
+        } else {
+            violation(
                 "A command is sent as proposed",
                 format!("{from} sends {command} at {position}, {proposed:?} was proposed"),
-            ),
+            )
         }
     }
 
@@ -30,7 +31,7 @@ impl Checker {
     pub fn check_event(&self, id: NodeId, event: Event) -> Verdict {
         match event {
             Event::ConfigCommitted(position)
-                if position.index.get() > self.begun_after
+                if position.index.get() > self.base_index
                     && self.committed_at(position.index).map(|it| it.position)
                         != Some(position) =>
             {
@@ -45,7 +46,7 @@ impl Checker {
     pub fn check_answer(&self, id: NodeId, answer: Answer) -> Verdict {
         let committed = |index| self.committed_at(index).map(|known| known.position);
         match answer {
-            Answer::Applied(index, _) if index.get() <= self.begun_after => Ok(()),
+            Answer::Applied(index, _) if index.get() <= self.base_index => Ok(()),
             Answer::Applied(index, command) => {
                 let position = committed(index);
                 let stored = position.and_then(|at| self.stored.get(&(at.index, at.term)));

@@ -1,11 +1,11 @@
-//! How replicas and their disks behave in a simulation.
+//! The settings of replicas and their disks in a simulation.
 
 use raftbare::replica::ReplicaOptions;
 
 use crate::random::{Random, mix};
 
-/// The limits of the replicas of a cluster, and the behavior of their disks and runtimes. Probabilities are in parts per
-/// thousand, and times in microseconds.
+/// The settings of a cluster's replicas: their limits, and the fault model of their disks and runtimes. Probabilities are
+/// per mille, and times in microseconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Manner {
     /// The limits. They are small, so that a simulation reaches them.
@@ -35,7 +35,7 @@ pub struct Manner {
 
 impl Manner {
     /// Ends all faults. Slow disks stay slow.
-    pub(super) fn calm_down(&mut self) {
+    pub(super) fn disable_faults(&mut self) {
         self.failure = 0;
         self.partial_outputs = 0;
         self.damage = 0;

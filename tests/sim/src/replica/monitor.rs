@@ -10,17 +10,17 @@ use raftbare::{LogIndex, LogPosition, Message, MessageSeqNo, NodeId, Term};
 use super::clients::RawViolation;
 use super::transfers::Transfers;
 
-/// Data that was sent to followers since the last restart of the server.
+/// What the checks remember about a replica since its last restart.
 #[derive(Debug, Default)]
-pub(super) struct Watch {
+pub(super) struct Monitor {
     calls: BTreeMap<NodeId, Calls>,
     pub(super) transfers: Transfers,
     /// Whether the last batch has omitted a pending append.
-    pub(super) left_out: bool,
+    pub(super) has_deferred_append: bool,
     /// The commands that were applied and may still be kept.
     pub(super) applied: BTreeMap<LogPosition, u64>,
     /// A counter for the checks that run only periodically.
-    pub(super) occasions: u64,
+    pub(super) log_checks: u64,
     /// The start of the log and the position of the snapshot at the last check of all payloads.
     pub(super) starts: Option<[LogPosition; 2]>,
 }
@@ -36,7 +36,7 @@ struct Calls {
     /// The highest index that was sent.
     end: LogIndex,
     /// Whether the follower has replied to the last call, and has accepted none of its entries.
-    is_refused: bool,
+    is_rejected: bool,
 }
 
 impl Calls {
@@ -46,12 +46,12 @@ impl Calls {
             unanswered: 0,
             last: None,
             end: LogIndex::ZERO,
-            is_refused: false,
+            is_rejected: false,
         }
     }
 }
 
-impl Watch {
+impl Monitor {
     /// An envelope has arrived. Returns whether it shows, not for the first time, that a follower has not taken the
     /// entries of the last call, and they were not sent again meanwhile.
     pub(super) fn record_arrival(&mut self, message: &Message) -> bool {
@@ -64,10 +64,12 @@ impl Watch {
         };
         let calls = self.calls_of(header.from, header.term);
         calls.unanswered = 0;
-        let is_refused = calls
+        let is_rejected = calls
             .last
-            .is_some_and(|(number, start)| header.seqno >= number && last_position.index == start);
-        core::mem::replace(&mut calls.is_refused, is_refused) && is_refused
+            .is_some_and(|(seqno, start)| header.seqno >= seqno && last_position.index == start);
+        let is_repeated = calls.is_rejected && is_rejected;
+        calls.is_rejected = is_rejected;
+        is_repeated
     }
 
     /// Forgets the nodes that are not members. A node that returns is a new follower.
@@ -121,7 +123,7 @@ impl Watch {
         calls.unanswered += 1;
         calls.last = Some((header.seqno, entries.prev_position().index));
         calls.end = calls.end.max(entries.last_position().index);
-        calls.is_refused = false;
+        calls.is_rejected = false;
         // One call beyond the limit is allowed: the response to a reply.
         if calls.unanswered > options.max_calls_in_flight + 1 {
             let detail = format!(

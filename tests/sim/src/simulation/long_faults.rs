@@ -8,7 +8,7 @@ use crate::integration::Integration;
 
 impl<I: Integration> Simulation<I> {
     /// For some time, this server has a slow disk, or fails again after each restart.
-    pub(super) fn begin_lasting_fault(&mut self, id: NodeId) -> Verdict {
+    pub(super) fn begin_long_fault(&mut self, id: NodeId) -> Verdict {
         let until = self.now + self.random.between(1_000_000, 60_000_000);
         let has_slow_disk = self.random.chance(500);
         let machine = &mut self.machines[Self::index_of(id)];
@@ -22,9 +22,10 @@ impl<I: Integration> Simulation<I> {
 
     /// Returns how long the disk needs for a step that normally takes `time_us`.
     pub(super) fn disk_time(&mut self, id: NodeId, time_us: u64) -> u64 {
-        match self.machines[Self::index_of(id)].slow_disk_until > self.now {
-            true => self.random.between(50_000, 400_000),
-            false => time_us,
+        if self.machines[Self::index_of(id)].slow_disk_until > self.now {
+            self.random.between(50_000, 400_000)
+        } else {
+            time_us
         }
     }
 
@@ -42,9 +43,10 @@ impl<I: Integration> Simulation<I> {
     /// A server in a reset loop fails, unless it has failed since this was scheduled, or the loop has ended.
     pub(super) fn reset(&mut self, id: NodeId, crashes: u64) -> Verdict {
         let machine = &self.machines[Self::index_of(id)];
-        match machine.crashes == crashes && machine.resets_until > self.now {
-            true => self.crash_server(id),
-            false => Ok(()),
+        if machine.crashes == crashes && machine.resets_until > self.now {
+            self.crash_server(id)
+        } else {
+            Ok(())
         }
     }
 }

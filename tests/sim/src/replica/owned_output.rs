@@ -10,7 +10,7 @@ use crate::state::State;
 
 /// An [`Output`] that borrows nothing.
 #[derive(Debug)]
-pub(super) enum Given {
+pub(super) enum OwnedOutput {
     SetTimer,
     /// The bytes of an envelope, and its message if it has one.
     Send(NodeId, Vec<u8>, Option<Message>),
@@ -26,10 +26,10 @@ pub(super) enum Given {
     ReadReady(ReadTicket),
     ReadLost(ReadTicket),
     /// All outputs up to this index were returned.
-    Through(LogIndex),
+    AppliedThrough(LogIndex),
 }
 
-impl Given {
+impl OwnedOutput {
     pub(super) fn from_output<P: Command>(output: Output<'_, P>) -> Self {
         match output {
             Output::SetTimer(_) => Self::SetTimer,

@@ -9,7 +9,7 @@ use raftbare::{LogEntry, Message, NodeId};
 use super::verb::{Links, Messages, Which};
 use crate::server::Payload;
 
-/// A message or a snapshot in flight.
+/// A packet in flight: a message or a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Flying {
     /// The ID of this message among all that were ever in flight, from 1. A duplicate has its own ID, and an injected
@@ -28,7 +28,8 @@ impl Display for Flying {
         match &self.payload {
             Payload::Raft(message, _) => write!(f, "{} < {message}", self.to),
             Payload::Snapshot(snapshot) => {
-                let (position, config) = (snapshot.position, &snapshot.config);
+                let position = snapshot.position;
+                let config = &snapshot.config;
                 write!(f, "{} < snapshot {position} {config}", self.to)
             }
         }
@@ -87,28 +88,28 @@ impl Display for Sent {
     }
 }
 
-/// The network.
+/// A network that delivers packets only when the script says so.
 #[derive(Debug, Default, Clone)]
-pub(super) struct Mail {
+pub(super) struct Network {
     /// In flight, oldest first.
-    pub(super) flight: Vec<Flying>,
+    pub(super) in_flight: Vec<Flying>,
     /// Held, oldest first.
     pub(super) held: Vec<Flying>,
     cut: BTreeSet<(NodeId, NodeId)>,
-    /// The number of the newest message.
-    newest: u64,
+    /// The ID of the newest message.
+    last_id: u64,
     sent: BTreeMap<(NodeId, NodeId), Sent>,
 }
 
-impl Mail {
+impl Network {
     /// Counts a message, and sends it unless the link is cut.
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, payload: Payload) {
         let link = (from, to);
         self.sent.entry(link).or_default().record(&payload);
         if !self.cut.contains(&link) {
-            self.newest += 1;
-            self.flight.push(Flying {
-                number: self.newest,
+            self.last_id += 1;
+            self.in_flight.push(Flying {
+                number: self.last_id,
                 from,
                 to,
                 payload,
@@ -125,45 +126,45 @@ impl Mail {
         self.cut.insert((from, to));
     }
 
-    pub(super) fn mend(&mut self, links: &Links) {
+    pub(super) fn heal(&mut self, links: &Links) {
         self.cut.retain(|&(from, to)| !links.contains(from, to));
     }
 
     /// Takes these messages out of flight.
     pub(super) fn take(&mut self, messages: &Messages) -> Vec<Flying> {
-        take_out(&mut self.flight, messages)
+        remove_selected(&mut self.in_flight, messages)
     }
 
     /// Puts held messages back into flight. Returns them.
     pub(super) fn release(&mut self, messages: &Messages) -> Vec<Flying> {
-        let released = take_out(&mut self.held, messages);
-        self.flight.extend_from_slice(&released);
+        let released = remove_selected(&mut self.held, messages);
+        self.in_flight.extend_from_slice(&released);
         released
     }
 
     /// Duplicates messages in flight, and returns them.
     pub(super) fn duplicate(&mut self, messages: &Messages) -> Vec<Flying> {
-        let mut copies = take_out(&mut self.flight.clone(), messages);
+        let mut copies = remove_selected(&mut self.in_flight.clone(), messages);
         for copy in &mut copies {
-            self.newest += 1;
-            copy.number = self.newest;
+            self.last_id += 1;
+            copy.number = self.last_id;
         }
-        self.flight.extend_from_slice(&copies);
+        self.in_flight.extend_from_slice(&copies);
         copies
     }
 
     /// Truncates the entries of calls in flight, with their commands. Returns the truncated calls.
     pub(super) fn truncate(&mut self, count: usize, messages: &Messages) -> Vec<Flying> {
         let mut cut = Vec::new();
-        for index in picked(&self.flight, messages) {
-            let flying = &mut self.flight[index];
+        for index in selected(&self.in_flight, messages) {
+            let packet = &mut self.in_flight[index];
             if let Payload::Raft(Message::AppendEntriesCall { entries, .. }, commands) =
-                &mut flying.payload
+                &mut packet.payload
             {
                 entries.truncate(count);
                 let is_command = |entry: &LogEntry| *entry == LogEntry::Command;
                 commands.truncate(entries.iter().filter(is_command).count());
-                cut.push(flying.clone());
+                cut.push(packet.clone());
             }
         }
         cut
@@ -180,25 +181,25 @@ impl Mail {
 }
 
 /// The indexes of these messages in `list`.
-fn picked(list: &[Flying], messages: &Messages) -> Vec<usize> {
-    let is_picked = |flying: &Flying| {
-        let is_of_number = match (&flying.payload, messages.which) {
+fn selected(list: &[Flying], messages: &Messages) -> Vec<usize> {
+    let is_selected = |packet: &Flying| {
+        let has_seqno = match (&packet.payload, messages.which) {
             (_, Which::All | Which::Nth(_)) => true,
             (Payload::Raft(message, _), Which::Number(seqno)) => message.seqno() == seqno,
             (Payload::Snapshot(_), Which::Number(_)) => false,
         };
-        is_of_number && messages.links.contains(flying.from, flying.to)
+        has_seqno && messages.links.contains(packet.from, packet.to)
     };
-    let (skipped, most) = match messages.which {
-        Which::Nth(place) => (place - 1, 1),
+    let (skipped, limit) = match messages.which {
+        Which::Nth(ordinal) => (ordinal - 1, 1),
         Which::All | Which::Number(_) => (0, usize::MAX),
     };
-    let places = (0..list.len()).filter(|&index| is_picked(&list[index]));
-    places.skip(skipped).take(most).collect()
+    let indexes = (0..list.len()).filter(|&index| is_selected(&list[index]));
+    indexes.skip(skipped).take(limit).collect()
 }
 
-fn take_out(list: &mut Vec<Flying>, messages: &Messages) -> Vec<Flying> {
-    let mut taken: Vec<_> = picked(list, messages)
+fn remove_selected(list: &mut Vec<Flying>, messages: &Messages) -> Vec<Flying> {
+    let mut taken: Vec<_> = selected(list, messages)
         .into_iter()
         .rev()
         .map(|index| list.remove(index))
