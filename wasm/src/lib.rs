@@ -31,10 +31,12 @@
 
 extern crate alloc;
 
+#[cfg(feature = "wasm-bindgen")]
+mod arguments;
 #[cfg(any(feature = "wasm-bindgen", feature = "service"))]
 mod buffer;
 #[cfg(feature = "wasm-bindgen")]
-mod bytes;
+mod results;
 
 #[cfg(feature = "wasm-bindgen")]
 pub mod codes;

@@ -1,14 +1,15 @@
 //! [`RawNode`]: [`raftbare::Node`] for JavaScript.
 //!
-//! This module may import `buffer`, `bytes` and `codes`.
+//! This module may import `arguments`, `buffer`, `codes` and `results`.
 //!
 //! Bytes pass through a buffer of the node. JavaScript reserves space, writes an argument there and calls a method. If
 //! the method returns an address, the result is there until the next call. `false` means that the bytes are invalid and
 //! that nothing has changed. This should never happen, because TypeScript has checked them before.
 
+use crate::arguments::{LIMITS, decode_log, node_options};
 use crate::buffer::Buffer;
-use crate::bytes::{LIMITS, Put, decode_log, event, node_options, read_status, role};
 use crate::codes::CommitStatusCode;
+use crate::results::{Put, put_node_event, put_read_status, role_code};
 use alloc::vec::Vec;
 use raftbare::codec::{decode_config, decode_message};
 use raftbare::{ClusterConfig, LogIndex, LogPosition, Node, NodeId, ReadToken, Term};
@@ -65,16 +66,15 @@ impl RawNode {
     /// Replaces a new node by the result of [`Node::restart`], with the log in the buffer. The first `len` bytes are
     /// its configuration.
     pub fn restart(&mut self, current_term: u64, has_voted: bool, vote: u64, len: usize) -> bool {
-        let log = decode_log(self.buffer.argument(), len);
-        let is_log = log.is_some();
-        if let Some(log) = log {
-            let vote = has_voted.then_some(NodeId::new(vote));
-            self.node = Node::restart(self.node.id(), Term::new(current_term), vote, log);
-        }
-        is_log
+        let Some(log) = decode_log(self.buffer.argument(), len) else {
+            return false;
+        };
+        let vote = has_voted.then_some(NodeId::new(vote));
+        self.node = Node::restart(self.node.id(), Term::new(current_term), vote, log);
+        true
     }
 
-    /// [`Node::create_cluster`] with the voters of the configuration in the buffer, in which the position follows.
+    /// [`Node::create_cluster`] with the voters of the configuration in the buffer. The result is the position.
     #[wasm_bindgen(js_name = createCluster)]
     pub fn create_cluster(&mut self) -> *const u8 {
         let config = self.config_argument().unwrap_or_default();
@@ -82,14 +82,14 @@ impl RawNode {
         self.result(|node, result| result.position(node.create_cluster(&voters)))
     }
 
-    /// [`Node::propose_config`]; the position follows in the buffer.
+    /// [`Node::propose_config`]. The result is the position.
     #[wasm_bindgen(js_name = proposeConfig)]
     pub fn propose_config(&mut self) -> *const u8 {
         let config = self.config_argument().unwrap_or_default();
         self.result(|node, result| result.position(node.propose_config(config)))
     }
 
-    /// [`Node::propose_command`]; the position follows in the buffer.
+    /// [`Node::propose_command`]. The result is the position.
     #[wasm_bindgen(js_name = proposeCommand)]
     pub fn propose_command(&mut self) -> *const u8 {
         self.result(|node, result| result.position(node.propose_command()))
@@ -98,12 +98,11 @@ impl RawNode {
     /// [`Node::handle_message`].
     #[wasm_bindgen(js_name = handleMessage)]
     pub fn handle_message(&mut self) -> bool {
-        let message = decode_message(self.buffer.argument(), &LIMITS).ok();
-        let is_message = message.is_some();
-        if let Some(message) = message {
-            self.node.handle_message(message);
-        }
-        is_message
+        let Ok(message) = decode_message(self.buffer.argument(), &LIMITS) else {
+            return false;
+        };
+        self.node.handle_message(message);
+        true
     }
 
     /// [`Node::handle_election_timeout`].
@@ -163,7 +162,7 @@ impl RawNode {
     /// [`Node::next_event`].
     #[wasm_bindgen(js_name = nextEvent)]
     pub fn next_event(&mut self) -> *const u8 {
-        self.result(|node, result| event(node.next_event(), result))
+        self.result(|node, result| put_node_event(node.next_event(), result))
     }
 
     /// [`Node::heartbeat`].
@@ -200,7 +199,7 @@ impl RawNode {
     pub fn state(&mut self) -> *const u8 {
         self.result(|node, result| {
             result.number(node.id().get());
-            result.byte(role(node.role()));
+            result.byte(role_code(node.role()));
             result.number(node.current_term().get());
             result.optional(node.voted_for().map(NodeId::get));
             result.optional(node.leader_id().map(NodeId::get));
@@ -248,7 +247,7 @@ impl RawNode {
     /// [`Node::read_status`].
     #[wasm_bindgen(js_name = readStatus)]
     pub fn read_status(&mut self, read: &RawReadToken) -> *const u8 {
-        self.result(|node, result| read_status(node.read_status(read.token), result))
+        self.result(|node, result| put_read_status(node.read_status(read.token), result))
     }
 }
 

@@ -3,6 +3,8 @@
 //! JavaScript is the event loop: it passes in packets and requests, calls [`RawService::turn`], and executes the items
 //! that the turn returns. All times are in milliseconds since the node's start.
 //!
+//! `tests/released/javascript` runs the TypeScript of earlier releases on this module, so the exported methods keep their names.
+//!
 //! This module may import `buffer`, but neither `node` nor `simulator`, whose features are independent of it.
 
 use alloc::vec::Vec;
@@ -19,17 +21,20 @@ mod jobs;
 mod machine;
 mod member;
 mod membership;
+mod options;
 mod packet;
+mod requests;
+mod rows;
 mod single_voter;
-mod start;
 mod status;
 mod versions;
 
 use disk::Payload;
 use items::{Outcome, StartCode};
 use machine::Machine;
-use member::{Member, outcome};
-use start::{Rows, StartError, StartMode};
+use member::Member;
+use requests::outcome;
+use rows::{Rows, StartError, StartMode};
 
 /// A node of the service. Until [`start`](Self::start) has succeeded, the methods of a running node do nothing.
 ///
@@ -75,7 +80,7 @@ impl RawService {
             _ if is_alone => StartMode::Alone,
             _ => StartMode::Dynamic,
         };
-        let code = match Member::start(id as u64, rows, (seed, store), mode, version) {
+        let code = match Member::start(id as u64, rows, seed, store, mode, version) {
             Ok(member) => {
                 self.member = Some(member);
                 StartCode::Started
@@ -214,7 +219,7 @@ impl RawService {
     ) -> f64 {
         match self.member.as_mut().map(|it| it.request(begin)) {
             Some(Ok(id)) => id as f64,
-            Some(Err(error)) => -(outcome(&error) as u8 as f64),
+            Some(Err(error)) => -f64::from(outcome(&error) as u8),
             None => -f64::from(Outcome::TimedOut as u8),
         }
     }

@@ -1,6 +1,6 @@
 //! Thin JavaScript bindings for the simulator and the checker of [`raftbare_sim`].
 //!
-//! This module may import `buffer`, `bytes`, `codes` and [`node`](crate::node), but not `service`.
+//! This module may import `arguments`, `buffer`, `codes`, `results` and [`node`](crate::node), but not `service`.
 
 mod checker;
 pub mod codes;
@@ -8,11 +8,11 @@ mod event;
 mod notation;
 mod options;
 mod script;
+mod simulation;
 mod wire;
-mod world;
 
 pub use checker::RawChecker;
 pub use notation::RawNotation;
 pub use raftbare_sim::trace;
 pub use script::RawScriptWorld;
-pub use world::RawSimulation;
+pub use simulation::RawSimulation;

@@ -8,7 +8,7 @@ import { ActionKind } from "./wasm/codes.js";
 
 /**
  * Reads a result of the module: values in the codec's format, with fixed-width integers between them. See
- * `wasm/src/bytes.rs`.
+ * `wasm/src/results.rs`.
  */
 export class Wire extends Reader {
   constructor(binding: Binding, address: number) {

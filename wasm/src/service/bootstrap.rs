@@ -12,10 +12,18 @@ pub(super) struct Bootstrap {
     id: u64,
     /// The IDs of the initial cluster, ascending.
     first_nodes: Vec<u64>,
-    /// The last hello of each peer: the peer's ID, the time of arrival, and what the hello said.
-    peers: Vec<(u64, u64, PeerState)>,
+    /// At most one for each peer.
+    hellos: Vec<LastHello>,
     /// When the peers must be probed again.
     next_probe_ms: u64,
+}
+
+/// The last handshake message of a peer.
+#[derive(Debug)]
+struct LastHello {
+    from: u64,
+    received_ms: u64,
+    state: PeerState,
 }
 
 /// What a peer's hello says about it.
@@ -38,7 +46,7 @@ impl Bootstrap {
         Self {
             id,
             first_nodes,
-            peers: Vec::new(),
+            hellos: Vec::new(),
             next_probe_ms: 0,
         }
     }
@@ -47,7 +55,7 @@ impl Bootstrap {
         &self.first_nodes
     }
 
-    pub(super) fn others(&self) -> impl Iterator<Item = u64> {
+    pub(super) fn peer_ids(&self) -> impl Iterator<Item = u64> {
         let id = self.id;
         self.first_nodes.iter().copied().filter(move |it| *it != id)
     }
@@ -58,7 +66,7 @@ impl Bootstrap {
     }
 
     /// Returns whether the peers must be probed now, and if so, schedules the next probe.
-    pub(super) fn must_probe(&mut self, now_ms: u64) -> bool {
+    pub(super) fn poll_probe(&mut self, now_ms: u64) -> bool {
         let is_due = now_ms >= self.next_probe_ms;
         if is_due {
             self.next_probe_ms = now_ms.saturating_add(Self::PROBE_MS);
@@ -67,21 +75,24 @@ impl Bootstrap {
     }
 
     pub(super) fn on_hello(&mut self, from: u64, hello: &Hello, now_ms: u64) {
-        let peer_state = match hello {
+        let state = match hello {
             Hello { is_new: false, .. } => PeerState::Member,
             Hello { first_nodes, .. } if *first_nodes == self.first_nodes => PeerState::New,
             Hello { .. } => PeerState::OtherFirstNodes,
         };
-        self.peers.retain(|it| it.0 != from);
-        self.peers.push((from, now_ms, peer_state));
+        self.hellos.retain(|last| last.from != from);
+        self.hellos.push(LastHello {
+            from,
+            received_ms: now_ms,
+            state,
+        });
     }
 
     /// Returns what a peer's last hello said, unless that hello has expired.
     pub(super) fn peer_state(&self, id: u64, now_ms: u64) -> Option<PeerState> {
-        let found = self.peers.iter().find(|it| it.0 == id);
-        found
-            .filter(|it| now_ms.saturating_sub(it.1) <= Self::HELLO_TTL_MS)
-            .map(|it| it.2)
+        let last = self.hellos.iter().find(|last| last.from == id)?;
+        let age_ms = now_ms.saturating_sub(last.received_ms);
+        (age_ms <= Self::HELLO_TTL_MS).then_some(last.state)
     }
 
     /// Returns whether this node must bootstrap the cluster now.

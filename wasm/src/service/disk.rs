@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 use raftbare::LogPosition;
-use raftbare::replica::{Batch, Change};
+use raftbare::replica::{Batch, Change, STATE_KEY};
 
 use super::items::{Items, Kind};
 
@@ -22,11 +22,18 @@ pub(super) mod key {
     pub(crate) const SNAPSHOT: i64 = -1;
 }
 
+/// The indexes of the first and the last stored entry.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LogRange {
+    pub(super) first: u64,
+    pub(super) last: u64,
+}
+
 /// The module's view of a node's store, which changes in atomic steps.
 #[derive(Debug, Default)]
 pub(super) struct Disk {
-    /// The indexes of the first and the last stored entry. `None` if the log is empty.
-    log: Option<(u64, u64)>,
+    /// `None` if the log is empty.
+    log: Option<LogRange>,
     /// The stored snapshot.
     snapshot: Vec<u8>,
     /// The snapshot that is being stored.
@@ -38,7 +45,7 @@ pub(super) struct Disk {
 }
 
 impl Disk {
-    pub(super) fn new(log: Option<(u64, u64)>, snapshot: Vec<u8>) -> Self {
+    pub(super) fn new(log: Option<LogRange>, snapshot: Vec<u8>) -> Self {
         Self {
             log,
             snapshot,
@@ -63,8 +70,13 @@ impl Disk {
             self.incoming.extend_from_slice(chunk.bytes());
         }
         if let Some(snapshot) = batch.snapshot() {
-            let local = self.local.take_if(|it| it.0 == snapshot.position());
-            let bytes = local.map_or_else(|| mem::take(&mut self.incoming), |it| it.1);
+            let local = self
+                .local
+                .take_if(|(position, _)| *position == snapshot.position());
+            let bytes = match local {
+                Some((_, bytes)) => bytes,
+                None => mem::take(&mut self.incoming),
+            };
             put(items, key::SNAPSHOT, &bytes);
             self.next_snapshot = Some(bytes);
         }
@@ -75,9 +87,9 @@ impl Disk {
                     let mut bytes = Vec::new();
                     let _ = value.encode(&mut bytes); // Writing to a `Vec` cannot fail.
                     put(items, i64::try_from(key).unwrap_or(i64::MAX), &bytes);
-                    if key > 0 {
-                        let first = self.log.map_or(key, |it| it.0);
-                        self.log = Some((first, key));
+                    if key != STATE_KEY {
+                        let first = self.log.map_or(key, |log| log.first);
+                        self.log = Some(LogRange { first, last: key });
                     }
                 }
             }
@@ -93,10 +105,11 @@ impl Disk {
 
     /// Removes a prefix or a suffix of the log.
     fn remove(&mut self, from: u64, to: u64, items: &mut Vec<u8>) {
-        let Some((first, last)) = self.log else {
+        let Some(LogRange { first, last }) = self.log else {
             return;
         };
-        let (from, to) = (from.max(first), to.min(last));
+        let from = from.max(first);
+        let to = to.min(last);
         if from > to {
             return;
         }
@@ -105,8 +118,14 @@ impl Disk {
         items.number(to);
         self.log = match (from == first, to == last) {
             (true, true) => None,
-            (true, false) => Some((to.saturating_add(1), last)),
-            (false, _) => Some((first, from.saturating_sub(1))),
+            (true, false) => Some(LogRange {
+                first: to.saturating_add(1),
+                last,
+            }),
+            (false, _) => Some(LogRange {
+                first,
+                last: from.saturating_sub(1),
+            }),
         };
     }
 }

@@ -39,7 +39,7 @@ pub enum Kind {
     /// The node is shutting down, and the cluster no longer needs it.
     MayStop = 11,
     /// The cluster has finalized this version.
-    Agreed = 12,
+    Finalized = 12,
 }
 
 /// The outcome of a request.

@@ -1,7 +1,6 @@
 //! The jobs of a [`Member`]: changes for the store, and snapshots.
 
 use alloc::vec::Vec;
-use core::mem;
 
 use raftbare_service::engine::{Done, Job};
 
@@ -9,7 +8,7 @@ use super::disk::{key, put};
 use super::items::{Items, Kind};
 use super::member::Member;
 use super::packet::Content;
-use super::start::encode_identity;
+use super::rows::encode_identity;
 
 impl Member {
     /// How long the stored commit index may lag. Usually the next batch stores it earlier.
@@ -40,7 +39,7 @@ impl Member {
                     }
                 }
                 Job::Save(new, bytes) => {
-                    self.saving = Some((new, bytes));
+                    self.pending_snapshot = Some((new, bytes));
                     items.kind(Kind::Save);
                 }
                 Job::Load(snapshot) => {
@@ -58,7 +57,8 @@ impl Member {
     fn write(&mut self, has_batch: bool, changes: &[u8], items: &mut Vec<u8>) {
         items.kind(Kind::Store);
         items.number(u64::from(has_batch));
-        if mem::take(&mut self.is_new_store) {
+        if self.is_new_store {
+            self.is_new_store = false;
             put(items, key::IDENTITY, &encode_identity(self.id, self.store));
         }
         let applied = self.engine.applied();
@@ -77,7 +77,8 @@ impl Member {
             return;
         }
         let next_ms = now_ms.saturating_add(Self::COMMIT_FLUSH_MS);
-        if now_ms >= *self.commit_flush_ms.get_or_insert(next_ms) {
+        let due_ms = *self.commit_flush_ms.get_or_insert(next_ms);
+        if now_ms >= due_ms {
             self.write(false, &[], items);
         }
     }
@@ -92,7 +93,7 @@ impl Member {
 
     /// Completes the pending snapshot with the state from JavaScript.
     pub(super) fn save(&mut self, state: &[u8]) {
-        if let Some((mut new, mut bytes)) = self.saving.take() {
+        if let Some((mut new, mut bytes)) = self.pending_snapshot.take() {
             bytes.extend_from_slice(state);
             new.write(&bytes);
             self.disk.set_local(new.position(), bytes);

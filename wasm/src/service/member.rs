@@ -1,23 +1,21 @@
 //! [`Member`]: an engine with its store, its cluster and its requests.
 
 use alloc::collections::VecDeque;
-use alloc::string::String;
 use alloc::vec::Vec;
 
+use raftbare::NodeId;
 use raftbare::replica::{Batch, NewSnapshot};
-use raftbare::{NodeId, StableLeadership};
 use raftbare_service::driver::GracefulShutdown;
-use raftbare_service::engine::{
-    Engine, Error, Membership, NodeInfo, Options, Output, RequestId, membership_in_log,
-};
+use raftbare_service::engine::{Engine, Membership, Output, RequestId, membership_in_log};
 
 use super::bootstrap::Bootstrap;
 use super::disk::{Disk, Payload};
-use super::items::{Items, Kind, Outcome, Reason};
+use super::items::{Items, Kind, Reason};
 use super::machine::Machine;
+use super::options::engine_options;
 use super::packet::{Content, Hello, Packet};
+use super::rows::{Rows, StartError, StartMode};
 use super::single_voter::{campaign_if_alone, recover};
-use super::start::{Rows, StartError, StartMode};
 
 /// A running node.
 #[derive(Debug)]
@@ -30,7 +28,7 @@ pub(super) struct Member {
     /// The batch that JavaScript is storing.
     pub(super) batch: Option<Batch<Payload>>,
     /// The snapshot that waits for JavaScript to supply the state.
-    pub(super) saving: Option<(NewSnapshot, Vec<u8>)>,
+    pub(super) pending_snapshot: Option<(NewSnapshot, Vec<u8>)>,
     /// Whether the identity row has yet to be written.
     pub(super) is_new_store: bool,
     /// The commit index in the store.
@@ -49,53 +47,36 @@ pub(super) struct Member {
     shutdown: Option<GracefulShutdown>,
     /// Packets that leave in the next turn, each with its receiver.
     packets: Vec<(u64, Vec<u8>)>,
-    /// The requests in flight, each with the ID by which JavaScript knows it.
-    requests: VecDeque<(RequestId, u64)>,
-    next_request: u64,
+    /// The requests in flight.
+    pub(super) requests: VecDeque<Request>,
+    pub(super) last_javascript_id: u64,
     /// Whether a peer knows this node by another store ID. The node must then stop.
     is_refused: bool,
     /// Whether another cluster uses the same transport.
     pub(super) sees_other_cluster: bool,
-    /// See [`Rows::newer`]. The engine finds this version only when a leader says what is committed.
-    pub(super) newer: Option<u32>,
+    /// See [`Rows::newer_version`]. The engine finds this version only when a leader says what is committed.
+    pub(super) newer_version: Option<u32>,
 }
 
-/// The maximum length of a command, in bytes.
-const MAX_COMMAND: usize = 1 << 20;
+/// The IDs by which the engine and JavaScript know a request.
+#[derive(Debug)]
+pub(super) struct Request {
+    pub(super) engine_id: RequestId,
+    pub(super) javascript_id: u64,
+}
 
 /// How often a node that is shutting down checks whether it may stop.
 const SHUTDOWN_POLL_MS: u64 = 20;
 /// An election takes less time than this if a majority is up.
 const ELECTION_MS: u64 = 1_500;
 
-fn options(seed: u64, store: u64, is_dynamic: bool) -> Options {
-    let mut options = Options::new(seed);
-    options.set_max_command(MAX_COMMAND);
-    options.max_requests = 4_096;
-    // Dynamic members choose random IDs, so IDs need not be retired. A record of them would grow with each visitor.
-    options.retires_numbers = !is_dynamic;
-    options.about = (!is_dynamic).then_some(NodeInfo {
-        address: String::new(),
-        store,
-    });
-    // A page can be busy for a while, and a message to a tab in the background takes some milliseconds.
-    options.driver.heartbeat_ms = 100;
-    options.driver.election_ms = 500;
-    let replica = &mut options.driver.replica;
-    replica.snapshot_after = 1_000;
-    replica.keep_bytes = 1 << 20;
-    // A store that takes up to two seconds keeps its leader.
-    let silent_timeouts = 20;
-    replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
-    options
-}
-
 impl Member {
     /// Starts a node. If its store is empty, the store gets the ID `new_store_id`.
     pub(super) fn start(
         id: u64,
         mut rows: Rows,
-        (seed, new_store_id): (u64, u64),
+        seed: u64,
+        new_store_id: u64,
         mode: StartMode,
         version: u32,
     ) -> Result<Self, StartError> {
@@ -103,15 +84,15 @@ impl Member {
         let id = rows.owner().filter(|_| is_dynamic).unwrap_or(id);
         let stored_id = rows.store_id(id)?;
         let store = stored_id.unwrap_or(new_store_id);
-        let options = options(seed, store, is_dynamic);
+        let options = engine_options(seed, store, is_dynamic);
         let (replica, state) = rows.restore(id, &options.driver.replica, version)?;
         let log = replica.node().log();
         let is_new = log.latest_config().unique_nodes().next().is_none();
         let applied = rows.stored.applied.get().max(rows.applied);
-        let recovers = (mode == StartMode::Alone && !is_new).then(|| rows.stored.clone());
+        let recover_from = (mode == StartMode::Alone && !is_new).then(|| rows.stored.clone());
         let engine = Engine::restart_with(NodeId::new(id), state, options, rows.stored, 0);
         let mut engine = engine.map_err(|_| StartError::Damaged)?;
-        if let Some(stored) = recovers {
+        if let Some(stored) = recover_from {
             recover(engine.replica_mut(), stored).map_err(|_| StartError::Damaged)?;
         } else if is_dynamic {
             campaign_if_alone(engine.replica_mut(), mode == StartMode::Alone);
@@ -132,7 +113,7 @@ impl Member {
             initial_last_index: log.last_position().index.get(),
             disk: Disk::new(rows.log, rows.snapshot),
             batch: None,
-            saving: None,
+            pending_snapshot: None,
             is_new_store: stored_id.is_none(),
             stored_commit: applied,
             commit_flush_ms: None,
@@ -141,10 +122,10 @@ impl Member {
             shutdown: None,
             packets: Vec::new(),
             requests: VecDeque::new(),
-            next_request: 0,
+            last_javascript_id: 0,
             is_refused: false,
             sees_other_cluster: false,
-            newer: rows.newer,
+            newer_version: rows.newer_version,
         })
     }
 
@@ -160,9 +141,11 @@ impl Member {
         if let Content::Refused { store, cluster } = packet.content {
             if store == self.store {
                 let own = self.membership().cluster();
-                let is_same = own.is_none_or(|it| it == cluster);
-                self.is_refused |= is_same;
-                self.sees_other_cluster |= !is_same;
+                if own.is_none_or(|own| own == cluster) {
+                    self.is_refused = true;
+                } else {
+                    self.sees_other_cluster = true;
+                }
             }
             return;
         }
@@ -192,9 +175,10 @@ impl Member {
 
     /// Returns the newest known membership. Until the initial log is applied, that log is ahead of the state.
     fn membership(&self) -> &Membership {
-        match self.engine.applied() < self.initial_last_index {
-            true => &self.initial_membership,
-            false => self.engine.replicated().membership(),
+        if self.engine.applied() < self.initial_last_index {
+            &self.initial_membership
+        } else {
+            self.engine.replicated().membership()
         }
     }
 
@@ -235,9 +219,11 @@ impl Member {
                 .collect();
             self.engine.bootstrap(&voters);
             self.bootstrap = None;
-        } else if bootstrap.must_probe(now_ms) {
-            let others: Vec<_> = bootstrap.others().collect();
-            others.into_iter().for_each(|id| self.send_hello(id, true));
+        } else if bootstrap.poll_probe(now_ms) {
+            let peer_ids: Vec<_> = bootstrap.peer_ids().collect();
+            peer_ids
+                .into_iter()
+                .for_each(|id| self.send_hello(id, true));
         }
     }
 
@@ -250,8 +236,10 @@ impl Member {
         let replica = self.engine.replica_mut();
         let shutdown = self.shutdown.as_mut();
         let may_stop = shutdown.is_some_and(|it| it.hand_over(replica, now_ms));
-        let (from, store) = (self.id, self.store);
-        let (packets, mut responses) = (&mut self.packets, Vec::new());
+        let from = self.id;
+        let store = self.store;
+        let packets = &mut self.packets;
+        let mut responses = Vec::new();
         let outputs = self.engine.outputs(now_ms, |output| match output {
             Output::Send(to, packet) => {
                 let mut frame = Vec::new();
@@ -296,46 +284,6 @@ impl Member {
         items.kind(Kind::End);
     }
 
-    /// Writes the outcome of a request. Returns the index that must be applied before the request resolves.
-    fn put_response(
-        &mut self,
-        id: RequestId,
-        response: &Result<Vec<u8>, Error>,
-        items: &mut Vec<u8>,
-    ) -> u64 {
-        let Some(position) = self.requests.iter().position(|it| it.0 == id) else {
-            return 0;
-        };
-        let number = self.requests.remove(position).map_or(0, |it| it.1);
-        let (outcome, index) = match response {
-            Ok(bytes) => {
-                let index = bytes.as_slice().try_into().map(u64::from_le_bytes);
-                // A read has an empty response, and the state is already up to date.
-                (Outcome::Done, index.unwrap_or(self.engine.applied()))
-            }
-            Err(error) => (outcome(error), 0),
-        };
-        items.kind(Kind::Answer);
-        items.number(number);
-        items.number(outcome as u64);
-        items.number(index);
-        index
-    }
-
-    /// Starts a request. Returns the ID by which JavaScript knows it.
-    pub(super) fn request(
-        &mut self,
-        start_request: impl FnOnce(&mut Engine<Machine, Payload>) -> Result<RequestId, Error>,
-    ) -> Result<u64, Error> {
-        let id = match self.fault() {
-            Some(_) => Err(Error::Outdated),
-            None => start_request(&mut self.engine),
-        };
-        self.next_request = self.next_request.saturating_add(1);
-        self.requests.push_back((id?, self.next_request));
-        Ok(self.next_request)
-    }
-
     /// Starts a graceful shutdown, which transfers the leadership.
     pub(super) fn leave(&mut self, now_ms: u64) {
         self.shutdown
@@ -347,22 +295,10 @@ impl Member {
         let bootstrap = self.bootstrap.as_ref().map(Bootstrap::deadline);
         let shutdown = self.shutdown.as_ref();
         let shutdown = shutdown.map(|_| now_ms.saturating_add(SHUTDOWN_POLL_MS));
-        let others = [bootstrap, shutdown, self.commit_flush_ms]
+        let deadlines = [bootstrap, shutdown, self.commit_flush_ms]
             .into_iter()
             .flatten();
-        others.fold(self.engine.deadline(now_ms), u64::min)
-    }
-}
-
-/// Returns the outcome that JavaScript sees for an error.
-pub(super) fn outcome(error: &Error) -> Outcome {
-    match error {
-        Error::TooLong(_) => Outcome::TooLong,
-        Error::Busy => Outcome::Busy,
-        Error::NeedsVersion(_) => Outcome::NeedsVersion,
-        Error::Outdated => Outcome::Outdated,
-        Error::UnknownSession => Outcome::UnknownSession,
-        _ => Outcome::TimedOut,
+        deadlines.fold(self.engine.deadline(now_ms), u64::min)
     }
 }
 

@@ -15,37 +15,29 @@ impl Member {
     pub(super) fn view(&self, result: &mut Vec<u8>) {
         let replica = self.engine.replica();
         let node = replica.node();
-        let (config, last) = (node.config(), node.log().last_position());
+        let config = node.config();
+        let last = node.log().last_position();
         result.number(self.id);
-        // A JavaScript number holds 53 bits.
-        result.number(
-            self.engine
-                .replicated()
-                .membership()
-                .cluster()
-                .map_or(0, |it| it >> 11 | 1),
-        );
+        // A JavaScript number holds the upper 53 bits. The lowest of them is set, because 0 means that there is no ID.
+        let cluster_id = self.engine.replicated().membership().cluster();
+        result.number(cluster_id.map_or(0, |id| (id >> (u64::BITS - f64::MANTISSA_DIGITS)) | 1));
         result.number(last.term.get());
         result.number(last.index.get());
         result.number(node.commit_index().get());
-        result.number(
-            replica
-                .problems()
-                .any(|it| matches!(it, Problem::LostData))
-                .into(),
-        );
-        let old = self.engine.problems().filter_map(|it| match it {
+        let has_lost_data = replica.problems().any(|it| matches!(it, Problem::LostData));
+        result.number(has_lost_data.into());
+        let not_upgraded = self.engine.problems().filter_map(|it| match it {
             Problem::NotUpgraded { node, .. } => Some(node),
             _ => None,
         });
-        let old: Vec<_> = old.collect();
+        let not_upgraded: Vec<_> = not_upgraded.collect();
         result.number(config.unique_nodes().count() as u64);
         for id in config.unique_nodes() {
             result.number(id.get());
             result.number((!config.non_voters.contains(&id)).into());
             result.number(node.match_index(id).map_or(0, LogIndex::get));
             result.number(node.has_lost_tail(id).into());
-            result.number(old.contains(&id).into());
+            result.number(not_upgraded.contains(&id).into());
         }
     }
 

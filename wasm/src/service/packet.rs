@@ -5,6 +5,14 @@ use alloc::vec::Vec;
 /// The first byte of a packet. Other bytes on the same channel are ignored.
 const FORMAT: u8 = 0x72;
 
+// The byte after the header gives the kind of content. Released nodes send these values, so they cannot change.
+const FRAME: u8 = 0;
+const REFUSED: u8 = 8;
+/// Any kind with this bit is a hello, and has the two flags below.
+const HELLO: u8 = 1;
+const IS_REQUEST: u8 = 2;
+const IS_NEW: u8 = 4;
+
 /// A packet from node `from`, whose store has the ID `store`, to node `to`.
 #[derive(Debug)]
 pub(super) struct Packet<'a> {
@@ -47,15 +55,17 @@ impl Packet<'_> {
         }
         match &self.content {
             Content::Frame(frame) => {
-                bytes.push(0);
+                bytes.push(FRAME);
                 bytes.extend_from_slice(frame);
             }
             Content::Hello(hello) => {
-                bytes.push(1 | u8::from(hello.is_request) << 1 | u8::from(hello.is_new) << 2);
+                let request_flag = if hello.is_request { IS_REQUEST } else { 0 };
+                let new_flag = if hello.is_new { IS_NEW } else { 0 };
+                bytes.push(HELLO | request_flag | new_flag);
                 bytes.extend(hello.first_nodes.iter().flat_map(|id| id.to_le_bytes()));
             }
             Content::Refused { store, cluster } => {
-                bytes.push(8);
+                bytes.push(REFUSED);
                 bytes.extend(store.to_le_bytes());
                 bytes.extend(cluster.to_le_bytes());
             }
@@ -68,18 +78,20 @@ impl<'a> Packet<'a> {
     /// Decodes a packet. Returns `None` for any other bytes.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
         let mut rest = bytes.strip_prefix(&[FORMAT])?;
-        let (to, from, store) = (number(&mut rest)?, number(&mut rest)?, number(&mut rest)?);
+        let to = read_u64(&mut rest)?;
+        let from = read_u64(&mut rest)?;
+        let store = read_u64(&mut rest)?;
         let (kind, mut rest) = rest.split_first()?;
-        let content = match kind {
-            0 => Content::Frame(rest),
-            8 => Content::Refused {
-                store: number(&mut rest)?,
-                cluster: number(&mut rest)?,
+        let content = match *kind {
+            FRAME => Content::Frame(rest),
+            REFUSED => Content::Refused {
+                store: read_u64(&mut rest)?,
+                cluster: read_u64(&mut rest)?,
             },
-            flags if flags & 1 != 0 => Content::Hello(Hello {
-                is_request: flags & 2 != 0,
-                is_new: flags & 4 != 0,
-                first_nodes: core::iter::from_fn(|| number(&mut rest)).collect(),
+            flags if flags & HELLO != 0 => Content::Hello(Hello {
+                is_request: flags & IS_REQUEST != 0,
+                is_new: flags & IS_NEW != 0,
+                first_nodes: core::iter::from_fn(|| read_u64(&mut rest)).collect(),
             }),
             _ => return None,
         };
@@ -92,7 +104,7 @@ impl<'a> Packet<'a> {
     }
 }
 
-fn number(bytes: &mut &[u8]) -> Option<u64> {
+fn read_u64(bytes: &mut &[u8]) -> Option<u64> {
     let (number, rest) = bytes.split_first_chunk()?;
     *bytes = rest;
     Some(u64::from_le_bytes(*number))

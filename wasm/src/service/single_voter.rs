@@ -23,7 +23,7 @@ pub(super) fn recover(
     stored: Stored<Payload>,
 ) -> Result<(), StoredError> {
     let id = replica.node().id();
-    let others: Vec<_> = replica.node().peers().collect();
-    *replica = Replica::recover(id, replica.options().clone(), stored, &others)?;
+    let peer_ids: Vec<_> = replica.node().peers().collect();
+    *replica = Replica::recover(id, replica.options().clone(), stored, &peer_ids)?;
     Ok(())
 }

@@ -47,7 +47,7 @@ pub enum ProblemCode {
 
 impl ProblemCode {
     /// Returns whether JavaScript reports this problem itself when the membership is dynamic.
-    fn is_about_presence(self) -> bool {
+    fn is_reported_by_javascript(self) -> bool {
         matches!(
             self,
             Self::NoLeader | Self::MemberSilent | Self::MemberLostData | Self::LostData
@@ -83,9 +83,9 @@ impl Member {
                 .collect();
         }
         if self.is_dynamic {
-            problems.retain(|it| !it.0.is_about_presence());
+            problems.retain(|(code, _)| !code.is_reported_by_javascript());
         }
-        match self.newer {
+        match self.newer_version {
             Some(version) => problems.push((ProblemCode::Outdated, version.into())),
             None => problems.extend(self.engine.problems().map(problem_code)),
         }
@@ -109,7 +109,7 @@ impl Member {
             Some(PeerState::OtherFirstNodes) => Some((ProblemCode::OtherFirstNodes, id)),
             Some(PeerState::New | PeerState::Member) => None,
         };
-        bootstrap.others().filter_map(problem).collect()
+        bootstrap.peer_ids().filter_map(problem).collect()
     }
 }
 

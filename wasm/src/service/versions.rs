@@ -11,7 +11,7 @@ impl Member {
     /// Returns why apply is halted, if it is.
     pub(super) fn fault(&self) -> Option<Fault> {
         let stall = self.engine.stall().map(|it| it.fault);
-        self.newer.map(Fault::Newer).or(stall)
+        self.newer_version.map(Fault::Newer).or(stall)
     }
 
     /// Returns why this node must stop, with a version or 0. Only an application with `needsVersion` keeps running
@@ -28,7 +28,7 @@ impl Member {
     pub(super) fn put_version(&self, items: &mut Vec<u8>) {
         let version = self.engine.replicated().version();
         if version > 0 {
-            items.kind(Kind::Agreed);
+            items.kind(Kind::Finalized);
             items.number(version.into());
         }
     }

@@ -1,8 +1,8 @@
 //! [`RawChecker`]: checks Raft's guarantees on nodes that JavaScript runs.
 
-use super::wire::{PutSimulator, numbers, violation_of};
+use super::wire::{PutSimulator, numbers};
+use crate::arguments::{LIMITS, decode_log};
 use crate::buffer::Buffer;
-use crate::bytes::{LIMITS, decode_log};
 use crate::codes::CommitStatusCode;
 use crate::node::RawNode;
 use alloc::borrow::Cow;
@@ -90,7 +90,7 @@ impl RawChecker {
         }
         let id = node.node().id();
         let verdict = verdict.and_then(|()| self.checker.check_disk(id, &stored.durable()));
-        self.violation = violation_of(verdict);
+        self.violation = verdict.err();
     }
 
     /// [`Checker::check_sent`] of the message in the buffer.
@@ -100,11 +100,12 @@ impl RawChecker {
         let (Some(stored), Ok(message)) = (&self.stored, message) else {
             return;
         };
-        let (from, to) = (message.from(), NodeId::new(to));
+        let from = message.from();
+        let to = NodeId::new(to);
         let verdict = self
             .checker
             .check_sent(from, to, &stored.durable(), &message);
-        self.violation = violation_of(verdict);
+        self.violation = verdict.err();
     }
 
     /// [`Checker::check_stored`] of the entries in the buffer, whose commands are the integers behind them.
@@ -121,7 +122,7 @@ impl RawChecker {
         let verdict = self
             .checker
             .check_stored(&entries, |position| commands.get(&position.index).copied());
-        self.violation = violation_of(verdict);
+        self.violation = verdict.err();
     }
 
     /// [`Checker::check_applied`].
@@ -130,7 +131,7 @@ impl RawChecker {
         let applied = LogIndex::new(applied);
         let state = State { applied, digest };
         let verdict = self.checker.check_applied(NodeId::new(id), state);
-        self.violation = violation_of(verdict);
+        self.violation = verdict.err();
     }
 
     /// [`Checker::check_status`].
@@ -140,7 +141,7 @@ impl RawChecker {
             term: Term::new(term),
             index: LogIndex::new(index),
         };
-        self.violation = violation_of(self.checker.check_status(position, status.into()));
+        self.violation = self.checker.check_status(position, status.into()).err();
     }
 
     /// [`Checker::note_crash`].

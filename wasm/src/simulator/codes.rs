@@ -17,22 +17,24 @@ pub enum ScriptEventKind {
     Wrote,
     Reported,
     NodeEvent,
+    /// An injected bug has violated an obligation of a runtime, but no safety property yet.
     Noted,
     Answered,
     WitnessStored,
     Printed,
 }
 
-/// The effect of a verb on a message.
+/// What a command of a script does to a message. The variants are the public `type`s of such events.
 #[wasm_bindgen]
 #[derive(Debug, Clone, Copy)]
-pub enum Fate {
+pub enum MessageOutcome {
     Received,
     Lost,
     Held,
     Released,
     Duplicated,
     Truncated,
+    /// Dropped, because the receiver is down.
     Unheard,
 }
 

@@ -1,15 +1,15 @@
 //! Encodes the events of a script as values. The other side is `js/src/simulator/wire.ts`.
 
-use super::codes::{Fate, ReportKind, ScriptEventKind};
-use super::wire::{PutSimulator, put_flying};
-use crate::bytes::{Put, event as put_node_event};
+use super::codes::{MessageOutcome, ReportKind, ScriptEventKind};
+use super::wire::{PutSimulator, put_packet};
+use crate::results::{Put, put_node_event};
 use alloc::vec::Vec;
 use raftbare::{LogPosition, NodeId};
 use raftbare_sim::notation::parse_position;
 use raftbare_sim::script::{Event, Verb};
 use raftbare_sim::write::Report;
 
-impl Fate {
+impl MessageOutcome {
     pub(super) const fn of(verb: &Verb) -> Self {
         match verb {
             Verb::Lose(_) => Self::Lost,
@@ -23,21 +23,21 @@ impl Fate {
 }
 
 /// Writes an event. Events that only print known state share one code, and have no content.
-pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
+pub(super) fn put_event(result: &mut Vec<u8>, outcome: MessageOutcome, event: &Event) {
     let mut begin = |kind: ScriptEventKind, id: &NodeId| {
         result.byte(kind as u8);
         result.number(id.get());
     };
     match event {
-        Event::Message(flying) => {
+        Event::Message(packet) => {
             result.byte(ScriptEventKind::Message as u8);
-            result.byte(fate as u8);
-            put_flying(result, flying);
+            result.byte(outcome as u8);
+            put_packet(result, packet);
         }
-        Event::Unheard(flying) => {
+        Event::Unheard(packet) => {
             result.byte(ScriptEventKind::Message as u8);
-            result.byte(Fate::Unheard as u8);
-            put_flying(result, flying);
+            result.byte(MessageOutcome::Unheard as u8);
+            put_packet(result, packet);
         }
         Event::Executed(id, actions) => {
             begin(ScriptEventKind::Executed, id);

@@ -2,7 +2,7 @@
 
 use super::wire::{PutSimulator, text};
 use crate::buffer::Buffer;
-use crate::bytes::Put;
+use crate::results::Put;
 use alloc::string::String;
 use alloc::vec::Vec;
 use raftbare_sim::notation::{
@@ -18,6 +18,7 @@ pub struct RawNotation {
 }
 
 impl RawNotation {
+    /// Writes whether the text is valid, and then its value or the error message.
     fn parse<T>(
         &mut self,
         parse: impl FnOnce(&str) -> Result<T, String>,
@@ -26,11 +27,11 @@ impl RawNotation {
         let parsed = parse(&text(self.buffer.argument()));
         self.buffer.result(|result| match parsed {
             Ok(value) => {
-                result.byte(1);
+                result.byte(u8::from(true));
                 put(result, value);
             }
             Err(what) => {
-                result.byte(0);
+                result.byte(u8::from(false));
                 result.text(&what);
             }
         })

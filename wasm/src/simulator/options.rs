@@ -1,15 +1,16 @@
 //! The faults of a simulation and the options of its nodes, as integers in the order of `js/src/simulator/options.ts`.
 
 use super::wire::numbers;
-use crate::bytes::{Put, node_options, raw_node_options};
+use crate::arguments::{node_options, raw_node_options};
+use crate::results::Put;
 use alloc::vec::Vec;
 use raftbare::NodeOptions;
 use raftbare_sim::options::Options;
 
 /// Reads what [`put`] writes.
 pub(super) fn read(argument: &[u8]) -> (Options, NodeOptions) {
-    let mut given = numbers(argument);
-    let mut next = || given.next().unwrap_or_default();
+    let mut values = numbers(argument);
+    let mut next = || values.next().unwrap_or_default();
     let options = Options {
         servers: next(),
         voters: next(),
@@ -33,7 +34,7 @@ pub(super) fn read(argument: &[u8]) -> (Options, NodeOptions) {
     (options, nodes)
 }
 
-/// Appends the options of a world and of its nodes.
+/// Appends the options of a simulation and of its nodes.
 pub(super) fn put(options: &Options, nodes: &NodeOptions, result: &mut Vec<u8>) {
     for number in [
         options.servers,

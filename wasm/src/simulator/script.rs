@@ -1,11 +1,11 @@
 //! [`RawScriptWorld`]: a simulated cluster that a script drives step by step.
 
-use super::codes::{Fate, RecordedKind};
+use super::codes::{MessageOutcome, RecordedKind};
 use super::event::put_event;
-use super::wire::{PutSimulator, put_flying, text, violation_of};
+use super::wire::{PutSimulator, put_packet, text};
 use crate::buffer::Buffer;
-use crate::bytes::{Put, role};
 use crate::codes::CommitStatusCode;
+use crate::results::{Put, role_code};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use raftbare::{CommitStatus, LogIndex, LogPosition, NodeId, Term};
@@ -23,7 +23,8 @@ pub struct RawScriptWorld {
 }
 
 /// The result of playing lines of a script.
-struct Played {
+#[derive(Default)]
+struct ScriptResult {
     /// The syntax error, with its line.
     error: Option<(usize, String)>,
     /// The violation, with its line.
@@ -31,10 +32,10 @@ struct Played {
     events: Vec<String>,
     recorded: Vec<Recorded>,
     /// The events as values, each with what the verb does to messages.
-    details: Vec<(Fate, Event)>,
+    details: Vec<(MessageOutcome, Event)>,
 }
 
-impl Played {
+impl ScriptResult {
     fn put(self, result: &mut Vec<u8>) {
         result.byte(u8::from(self.error.is_some()));
         if let Some((line, what)) = self.error {
@@ -51,15 +52,15 @@ impl Played {
             result.optional(recorded.to.map(NodeId::get));
             result.text(&recorded.text);
         });
-        result.list(self.details, |result, (fate, event)| {
-            put_event(result, fate, &event);
+        result.list(self.details, |result, (outcome, event)| {
+            put_event(result, outcome, &event);
         });
     }
 }
 
 #[wasm_bindgen]
 impl RawScriptWorld {
-    /// A world without a server.
+    /// Creates a cluster without servers.
     #[wasm_bindgen(constructor)]
     #[must_use]
     pub fn new() -> Self {
@@ -82,29 +83,23 @@ impl RawScriptWorld {
 
     /// Plays the lines in the buffer, up to the first violation.
     pub fn step(&mut self) -> *const u8 {
-        let played = self.play_lines(&text(self.buffer.argument()));
-        self.buffer.result(|result| played.put(result))
+        let output = self.play_lines(&text(self.buffer.argument()));
+        self.buffer.result(|result| output.put(result))
     }
 
     /// Plays the script in the buffer, the bytes of a file, in a new cluster, and writes the output under each verb.
     pub fn play(&mut self) -> *const u8 {
         let script = read(self.buffer.argument()).and_then(|text| Script::parse(&text));
-        let mut played = Played {
-            error: None,
-            violation: None,
-            events: Vec::new(),
-            recorded: Vec::new(),
-            details: Vec::new(),
-        };
+        let mut output = ScriptResult::default();
         match script.map(|script| script.play()) {
-            Err(error) => played.error = Some((error.line, error.what)),
-            Ok(Ok(text)) => played.events.push(text),
+            Err(error) => output.error = Some((error.line, error.what)),
+            Ok(Ok(text)) => output.events.push(text),
             Ok(Err(failure)) => {
-                played.violation = Some((failure.line, failure.violation));
-                played.events.push(failure.text);
+                output.violation = Some((failure.line, failure.violation));
+                output.events.push(failure.text);
             }
         }
-        self.buffer.result(|result| played.put(result))
+        self.buffer.result(|result| output.put(result))
     }
 
     /// [`World::servers`].
@@ -115,24 +110,24 @@ impl RawScriptWorld {
     }
 
     /// [`World::in_flight`], then [`World::held`].
-    pub fn mail(&mut self) -> *const u8 {
+    pub fn packets(&mut self) -> *const u8 {
         self.buffer.result(|result| {
-            result.list(self.world.in_flight(), put_flying);
-            result.list(self.world.held(), put_flying);
+            result.list(self.world.in_flight(), put_packet);
+            result.list(self.world.held(), put_packet);
         })
     }
 
-    /// Returns a summary of each server, the numbers of the messages in flight and of the held messages, and the
-    /// messages in flight with a number above `after`.
+    /// Returns a summary of each server, the IDs of the messages in flight and of the held messages, and the
+    /// messages in flight with an ID above `after`.
     pub fn outline(&mut self, after: u64) -> *const u8 {
         let world = &self.world;
         self.buffer.result(|result| {
-            result.list(world.servers(), put_outline);
+            result.list(world.servers(), put_summary);
             for list in [world.in_flight(), world.held()] {
-                result.list(list, |result, flying| result.number(flying.number));
+                result.list(list, |result, packet| result.number(packet.number));
             }
             let new = world.in_flight().iter().filter(|it| it.number > after);
-            result.list(new, put_flying);
+            result.list(new, put_packet);
         })
     }
 
@@ -165,8 +160,9 @@ impl RawScriptWorld {
         self.world.is_witness(NodeId::new(id))
     }
 
-    /// [`World::alone`].
-    pub fn alone(&mut self, witness: u64) -> *const u8 {
+    /// [`World::alone`]: the leader that has the grant of this witness.
+    #[wasm_bindgen(js_name = grantHolder)]
+    pub fn grant_holder(&mut self, witness: u64) -> *const u8 {
         let leader = self.world.alone(NodeId::new(witness)).map(NodeId::get);
         self.buffer.result(|result| result.optional(leader))
     }
@@ -182,17 +178,17 @@ impl RawScriptWorld {
 /// Writes a server's ID and, if its node is running: role, pre-candidacy, term, vote, leader, commit index, the kind of
 /// the next action, whether storage is asynchronous, the number of pending writes, the excluded followers, the last log
 /// position, and the applied index.
-fn put_outline(result: &mut Vec<u8>, server: &Server) {
+fn put_summary(result: &mut Vec<u8>, server: &Server) {
     result.number(server.id.get());
     result.byte(u8::from(server.node.is_some()));
     let Some(node) = &server.node else { return };
-    result.byte(role(node.role()));
+    result.byte(role_code(node.role()));
     result.byte(u8::from(node.is_pre_candidate()));
     result.number(node.current_term().get());
     result.optional(node.voted_for().map(NodeId::get));
     result.optional(node.leader_id().map(NodeId::get));
     result.number(node.commit_index().get());
-    result.kind(server.next_action().as_ref());
+    result.action_kind(server.next_action().as_ref());
     result.byte(u8::from(server.has_async_storage()));
     result.number(server.waiting_writes().len() as u64);
     result.lost_tails(node);
@@ -201,37 +197,31 @@ fn put_outline(result: &mut Vec<u8>, server: &Server) {
 }
 
 impl RawScriptWorld {
-    fn play_lines(&mut self, text: &str) -> Played {
-        let mut played = Played {
-            error: None,
-            violation: None,
-            events: Vec::new(),
-            recorded: Vec::new(),
-            details: Vec::new(),
-        };
+    fn play_lines(&mut self, text: &str) -> ScriptResult {
+        let mut output = ScriptResult::default();
         let script = match Script::parse(text) {
             Ok(script) => script,
             Err(error) => {
-                played.error = Some((error.line, error.what));
-                return played;
+                output.error = Some((error.line, error.what));
+                return output;
             }
         };
         for line in script.lines() {
             let Some(verb) = &line.verb else { continue };
-            let violation = violation_of(self.world.step(verb));
+            let violation = self.world.step(verb).err();
             let events = self.world.take_events();
             let texts = events.iter().map(ToString::to_string);
-            played.events.extend(texts);
-            let fate = Fate::of(verb);
-            played
+            output.events.extend(texts);
+            let outcome = MessageOutcome::of(verb);
+            output
                 .details
-                .extend(events.into_iter().map(|event| (fate, event)));
-            played.recorded.extend(self.world.take_recorded());
+                .extend(events.into_iter().map(|event| (outcome, event)));
+            output.recorded.extend(self.world.take_recorded());
             if let Some(violation) = violation {
-                played.violation = Some((line.number, violation));
+                output.violation = Some((line.number, violation));
                 break;
             }
         }
-        played
+        output
     }
 }

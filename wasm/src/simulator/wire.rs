@@ -1,13 +1,13 @@
 //! Encodes the data of the simulator's classes. The other side is `js/src/simulator/wire.ts`.
 
 use super::codes::{PayloadKind, WriteKind};
-use crate::bytes::{Put, role};
 use crate::codes::ActionKind;
+use crate::results::{Put, role_code};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Display;
 use raftbare::{Action, Node, NodeId};
-use raftbare_sim::checker::{Verdict, Violation};
+use raftbare_sim::checker::Violation;
 use raftbare_sim::disk::Disk;
 use raftbare_sim::script::Flying;
 use raftbare_sim::server::{Payload, Server};
@@ -34,7 +34,7 @@ pub(super) trait PutSimulator: Put {
     /// The content of a message in flight.
     fn payload(&mut self, payload: &Payload);
     /// The kind of an action, as in [`Put::action`], or the end of the actions.
-    fn kind(&mut self, action: Option<&Action>);
+    fn action_kind(&mut self, action: Option<&Action>);
 }
 
 impl PutSimulator for Vec<u8> {
@@ -59,7 +59,7 @@ impl PutSimulator for Vec<u8> {
     }
 
     fn node(&mut self, node: &Node) {
-        self.byte(role(node.role()));
+        self.byte(role_code(node.role()));
         self.byte(u8::from(node.is_pre_candidate()));
         self.number(node.current_term().get());
         self.optional(node.voted_for().map(NodeId::get));
@@ -81,8 +81,8 @@ impl PutSimulator for Vec<u8> {
 
     fn lost_tails(&mut self, node: &Node) {
         let members = node.config().unique_nodes();
-        let refused = members.filter(|&id| node.has_lost_tail(id));
-        self.list(refused, |result, id| result.number(id.get()));
+        let excluded = members.filter(|&id| node.has_lost_tail(id));
+        self.list(excluded, |result, id| result.number(id.get()));
     }
 
     fn disk(&mut self, disk: &Disk) {
@@ -136,7 +136,7 @@ impl PutSimulator for Vec<u8> {
         }
     }
 
-    fn kind(&mut self, action: Option<&Action>) {
+    fn action_kind(&mut self, action: Option<&Action>) {
         let kind = match action {
             Some(Action::SetElectionTimeout) => ActionKind::SetElectionTimeout,
             Some(Action::SaveCurrentTerm) => ActionKind::SaveCurrentTerm,
@@ -151,11 +151,6 @@ impl PutSimulator for Vec<u8> {
     }
 }
 
-/// The violation, if there is one.
-pub(super) fn violation_of(verdict: Verdict) -> Option<Violation> {
-    verdict.err()
-}
-
 /// The text in an argument.
 pub(super) fn text(argument: &[u8]) -> String {
     String::from_utf8_lossy(argument).into_owned()
@@ -167,10 +162,10 @@ pub(super) fn numbers(argument: &[u8]) -> impl Iterator<Item = u64> {
     numbers.iter().copied().map(u64::from_le_bytes)
 }
 
-pub(super) fn put_flying(result: &mut Vec<u8>, flying: &Flying) {
-    result.number(flying.number);
-    result.number(flying.from.get());
-    result.number(flying.to.get());
-    result.text(flying);
-    result.payload(&flying.payload);
+pub(super) fn put_packet(result: &mut Vec<u8>, packet: &Flying) {
+    result.number(packet.number);
+    result.number(packet.from.get());
+    result.number(packet.to.get());
+    result.text(packet);
+    result.payload(&packet.payload);
 }

@@ -224,7 +224,7 @@ export class EventLoop<State, Command> {
         this.#consistency.onCommand(item.index, this.#now());
         this.#standalone?.onCommand(this.#now());
         return this.#onApplied(item.index);
-      case "agreed":
+      case "finalized":
         this.#machine.versions.current = item.version;
         return undefined;
       case "load":

@@ -18,7 +18,7 @@ export type Item =
   | { readonly type: "save" }
   | { readonly type: "applied"; readonly index: number }
   | { readonly type: "stop"; readonly reason: StopReason; readonly version: number }
-  | { readonly type: "agreed"; readonly version: number }
+  | { readonly type: "finalized"; readonly version: number }
   | { readonly type: "mayStop" };
 
 /** Rows to store, by key. `undefined` removes a row. */
@@ -104,7 +104,7 @@ export class ItemReader {
         return { type, index: this.number() };
       case "mayStop":
         return { type };
-      case "agreed":
+      case "finalized":
         return { type, version: this.number() };
       case "put":
       case "remove":

@@ -9,7 +9,7 @@ export type Report =
   | { readonly type: "log"; readonly position: LogPosition };
 
 /** What can happen to a message. `unheard` means that the receiver was down. */
-type Fate = "received" | "lost" | "held" | "released" | "duplicated" | "truncated" | "unheard";
+type MessageOutcome = "received" | "lost" | "held" | "released" | "duplicated" | "truncated" | "unheard";
 
 /**
  * An event in a {@link ScriptWorld}.
@@ -24,7 +24,7 @@ type Fate = "received" | "lost" | "held" | "released" | "duplicated" | "truncate
  * ```
  */
 export type ScriptEvent =
-  | { readonly type: Fate; readonly message: Flying }
+  | { readonly type: MessageOutcome; readonly message: Flying }
   /** A node has executed these actions. */
   | { readonly type: "executed"; readonly node: bigint; readonly actions: readonly Action[] }
   /** A node has left out this action, because it has a bug. */

@@ -78,7 +78,7 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   }
 
   #witness(server: ServerState): ServerState {
-    const alone = this.at(this.raw.alone(server.id)).optional();
+    const alone = this.at(this.raw.grantHolder(server.id)).optional();
     return { ...server, isWitness: true, ...(alone !== undefined && { alone }) };
   }
 
@@ -98,7 +98,7 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   }
 
   #mail(): { inFlight: Flying[]; held: Flying[] } {
-    const wire = this.at(this.raw.mail());
+    const wire = this.at(this.raw.packets());
     return { inFlight: wire.list(() => wire.flying()), held: wire.list(() => wire.flying()) };
   }
 

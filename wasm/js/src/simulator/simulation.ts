@@ -118,7 +118,7 @@ export class Simulation extends Handle<RawSimulation> {
     const number = flawNumber(flaw, hasLateDisks);
     u64(seed, "seed");
     const world = new Simulation(0n);
-    world.raw.rough(seed, hasOptions, hasLateDisks, number);
+    world.raw.createWithRandomFaults(seed, hasOptions, hasLateDisks, number);
     return world;
   }
 

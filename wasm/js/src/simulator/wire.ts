@@ -4,7 +4,7 @@ import { assertNever } from "../check.js";
 import { readEvent } from "../event.js";
 import {
   ActionKind,
-  Fate,
+  MessageOutcome,
   PayloadKind,
   RecordedKind,
   ReportKind,
@@ -110,7 +110,7 @@ export class SimulatorWire extends Wire {
     const type = this.word(ScriptEventKind);
     switch (type) {
       case "message":
-        return { type: this.word(Fate), message: this.flying() };
+        return { type: this.word(MessageOutcome), message: this.flying() };
       case "executed":
         return { type, node: this.integer(), actions: this.list(() => this.action()!) };
       case "skipped":

@@ -5,7 +5,7 @@ use super::options;
 use super::trace::Traced;
 use super::wire::PutSimulator;
 use crate::buffer::Buffer;
-use crate::bytes::Put;
+use crate::results::Put;
 use alloc::boxed::Box;
 use alloc::format;
 use core::fmt::Display;
@@ -20,72 +20,80 @@ use raftbare_sim::server::Server;
 use raftbare_sim::simulation::Simulation;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+/// A number that is not the code of a flaw.
+const NO_FLAW: u32 = u32::MAX;
+
 /// A [`Simulation`] and its first violation.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct RawSimulation {
-    world: World,
-    nodes: NodeOptions,
+    inner: AnySimulation,
+    node_options: NodeOptions,
     violation: Option<Violation>,
     buffer: Buffer,
 }
 
 /// A simulation of servers of one kind.
 #[derive(Debug, Clone)]
-enum World {
+enum AnySimulation {
     /// Servers whose writes are durable as soon as the action is taken.
     SyncStorage(Box<Traced<Server>>),
     /// Servers with asynchronous storage.
     AsyncStorage(Box<Traced<AsyncStorageServer>>),
 }
 
-/// Evaluates an expression for a world of either kind.
-macro_rules! in_world {
-    ($any:expr, $world:ident => $act:expr) => {
+/// Evaluates an expression for a simulation of either kind.
+macro_rules! dispatch {
+    ($any:expr, $traced:ident => $body:expr) => {
         match $any {
-            World::SyncStorage($world) => $act,
-            World::AsyncStorage($world) => $act,
+            AnySimulation::SyncStorage($traced) => $body,
+            AnySimulation::AsyncStorage($traced) => $body,
         }
     };
 }
 
-impl World {
-    /// Creates a world with the kind of storage that `nodes` asks for. `flaw` is the code of a flaw of that kind; any other
-    /// number means no flaw.
-    fn new(seed: u64, options: Options, nodes: NodeOptions, flaw: u32) -> Self {
-        match nodes.asynchronous_storage {
-            true => Self::AsyncStorage(trace(async_storage_world(seed, options, flaw), nodes)),
-            false => {
-                let mut flaws = Flaw::ALL.iter().copied();
-                let flaw = flaws.find(|&known| FlawCode::from(known) as u32 == flaw);
-                Self::SyncStorage(trace(Simulation::with_flaw(seed, options, flaw), nodes))
-            }
+impl AnySimulation {
+    /// Creates a simulation with the kind of storage that `node_options` asks for. `flaw` is the code of a flaw of that
+    /// kind; any other number means no flaw.
+    fn new(seed: u64, options: Options, node_options: NodeOptions, flaw: u32) -> Self {
+        if node_options.asynchronous_storage {
+            Self::AsyncStorage(trace(with_async_storage(seed, options, flaw), node_options))
+        } else {
+            let mut flaws = Flaw::ALL.iter().copied();
+            let flaw = flaws.find(|&known| FlawCode::from(known) as u32 == flaw);
+            Self::SyncStorage(trace(
+                Simulation::with_flaw(seed, options, flaw),
+                node_options,
+            ))
         }
     }
 }
 
-fn async_storage_world(seed: u64, options: Options, flaw: u32) -> Simulation<AsyncStorageServer> {
+fn with_async_storage(seed: u64, options: Options, flaw: u32) -> Simulation<AsyncStorageServer> {
     let mut flaws = AsyncStorageFlaw::ALL.iter().copied();
     let flaw = flaws.find(|&known| AsyncStorageFlawCode::from(known) as u32 == flaw);
     async_storage::world(seed, options, flaw)
 }
 
-fn trace<I: Integration>(mut simulation: Simulation<I>, nodes: NodeOptions) -> Box<Traced<I>> {
-    simulation.set_node_options(nodes);
+fn trace<I: Integration>(
+    mut simulation: Simulation<I>,
+    node_options: NodeOptions,
+) -> Box<Traced<I>> {
+    simulation.set_node_options(node_options);
     Box::new(Traced::new(simulation))
 }
 
 /// The options of a simulation's nodes, as they were at its start.
-fn nodes_of<I: Integration>(simulation: &Simulation<I>) -> NodeOptions {
+fn initial_node_options<I: Integration>(simulation: &Simulation<I>) -> NodeOptions {
     let node = simulation.servers().first().and_then(Integration::node);
     node.map(Node::options).copied().unwrap_or_default()
 }
 
 impl RawSimulation {
-    fn of(world: World, nodes: NodeOptions) -> Self {
+    fn of(inner: AnySimulation, node_options: NodeOptions) -> Self {
         Self {
-            world,
-            nodes,
+            inner,
+            node_options,
             violation: None,
             buffer: Buffer::default(),
         }
@@ -99,20 +107,23 @@ impl RawSimulation {
     }
 
     /// Adds an intervention to the trace hash, so that only runs with the same interventions have the same hash.
-    fn record(&mut self, verb: &impl Display) {
-        in_world!(&mut self.world, world => world.note(verb));
+    fn record(&mut self, intervention: &impl Display) {
+        dispatch!(&mut self.inner, traced => traced.note(intervention));
     }
 }
 
 /// Creating and running a simulation.
 #[wasm_bindgen]
 impl RawSimulation {
-    /// Creates a placeholder with one server and no faults, which `create` or `rough` replaces.
+    /// Creates a placeholder with one server and no faults, which `create` or `create_with_random_faults` replaces.
     #[wasm_bindgen(constructor)]
     #[must_use]
     pub fn new() -> Self {
-        let nodes = NodeOptions::default();
-        Self::of(World::new(0, Options::calm(1, 1), nodes, u32::MAX), nodes)
+        let node_options = NodeOptions::default();
+        Self::of(
+            AnySimulation::new(0, Options::calm(1, 1), node_options, NO_FLAW),
+            node_options,
+        )
     }
 
     /// Reserves space for an argument of `len` bytes, and returns its address.
@@ -120,35 +131,52 @@ impl RawSimulation {
         self.buffer.reserve(len)
     }
 
-    /// A world with the options in the buffer.
+    /// Starts a simulation with the options in the buffer.
     pub fn create(&mut self, seed: u64, flaw: u32) {
-        let (options, nodes) = options::read(self.buffer.argument());
-        *self = Self::of(World::new(seed, options, nodes, flaw), nodes);
+        let (options, node_options) = options::read(self.buffer.argument());
+        *self = Self::of(
+            AnySimulation::new(seed, options, node_options, flaw),
+            node_options,
+        );
     }
 
-    /// A simulation with random faults, as `cargo xtask simulate` runs it; with `--options`, with `--async-storage`.
-    pub fn rough(&mut self, seed: u64, has_options: bool, has_late_disks: bool, flaw: u32) {
+    /// Starts the simulation that `cargo xtask simulate` runs for this seed. The flags are its `--options` and
+    /// `--async-storage`.
+    #[wasm_bindgen(js_name = createWithRandomFaults)]
+    pub fn create_with_random_faults(
+        &mut self,
+        seed: u64,
+        has_node_options: bool,
+        has_async_storage: bool,
+        flaw: u32,
+    ) {
         let mut random = Random::new(!seed);
-        let (options, mut nodes) = match has_options {
-            true => Options::with_random_faults_and_nodes(&mut random),
-            false => (
+        let (options, mut node_options) = if has_node_options {
+            Options::with_random_faults_and_nodes(&mut random)
+        } else {
+            (
                 Options::with_random_faults(&mut random),
                 NodeOptions::default(),
-            ),
+            )
         };
-        if has_late_disks && !has_options {
-            nodes = nodes_of(&async_storage_world(seed, options.clone(), u32::MAX));
+        if has_async_storage && !has_node_options {
+            // `async_storage::world` derives node options from the seed, which the defaults must not overwrite.
+            node_options =
+                initial_node_options(&with_async_storage(seed, options.clone(), NO_FLAW));
         }
-        nodes.asynchronous_storage = has_late_disks;
-        *self = Self::of(World::new(seed, options, nodes, flaw), nodes);
+        node_options.asynchronous_storage = has_async_storage;
+        *self = Self::of(
+            AnySimulation::new(seed, options, node_options, flaw),
+            node_options,
+        );
     }
 
     /// Returns an independent copy that continues identically.
     #[must_use]
     pub fn duplicate(&self) -> Self {
         Self {
-            world: self.world.clone(),
-            nodes: self.nodes,
+            inner: self.inner.clone(),
+            node_options: self.node_options,
             violation: self.violation.clone(),
             buffer: Buffer::default(),
         }
@@ -160,7 +188,7 @@ impl RawSimulation {
             if self.violation.is_some() {
                 return;
             }
-            let verdict = in_world!(&mut self.world, world => world.step());
+            let verdict = dispatch!(&mut self.inner, traced => traced.step());
             self.keep_first_violation(verdict);
         }
     }
@@ -168,7 +196,7 @@ impl RawSimulation {
     /// [`Simulation::heal`].
     pub fn heal(&mut self) {
         self.record(&"heal");
-        let verdict = in_world!(&mut self.world, world => world.simulation.heal());
+        let verdict = dispatch!(&mut self.inner, traced => traced.simulation.heal());
         self.keep_first_violation(verdict);
     }
 
@@ -178,7 +206,7 @@ impl RawSimulation {
         self.run(steps);
         if self.violation.is_none() {
             self.record(&"run and heal");
-            let verdict = in_world!(&mut self.world, world => world.simulation.run_and_heal(0));
+            let verdict = dispatch!(&mut self.inner, traced => traced.simulation.run_and_heal(0));
             self.keep_first_violation(verdict);
         }
     }
@@ -187,30 +215,30 @@ impl RawSimulation {
 /// Interventions.
 #[wasm_bindgen]
 impl RawSimulation {
-    /// [`Simulation::withdraw`].
+    /// [`Simulation::withdraw`]: cancels a pending event.
     pub fn withdraw(&mut self, number: u64) -> bool {
         self.record(&format!("withdraw {number}"));
-        in_world!(&mut self.world, world => world.simulation.withdraw(number))
+        dispatch!(&mut self.inner, traced => traced.simulation.withdraw(number))
     }
 
-    /// [`Simulation::put_off`].
+    /// [`Simulation::put_off`]: delays a pending event.
     #[wasm_bindgen(js_name = putOff)]
     pub fn put_off(&mut self, number: u64, by_us: u64) -> bool {
         self.record(&format!("put off {number} by {by_us}"));
-        in_world!(&mut self.world, world => world.simulation.put_off(number, by_us))
+        dispatch!(&mut self.inner, traced => traced.simulation.put_off(number, by_us))
     }
 
-    /// [`Simulation::repeat`].
+    /// [`Simulation::repeat`]: duplicates a packet.
     pub fn repeat(&mut self, number: u64, by_us: u64) -> bool {
         self.record(&format!("repeat {number} after {by_us}"));
-        in_world!(&mut self.world, world => world.simulation.repeat(number, by_us))
+        dispatch!(&mut self.inner, traced => traced.simulation.repeat(number, by_us))
     }
 
     /// [`Simulation::crash_server`].
     pub fn crash(&mut self, id: u64) {
         self.record(&format!("crash {id}"));
         let id = NodeId::new(id);
-        let verdict = in_world!(&mut self.world, world => world.simulation.crash_server(id));
+        let verdict = dispatch!(&mut self.inner, traced => traced.simulation.crash_server(id));
         self.keep_first_violation(verdict);
     }
 
@@ -218,7 +246,7 @@ impl RawSimulation {
     pub fn restart(&mut self, id: u64) {
         self.record(&format!("restart {id}"));
         let id = NodeId::new(id);
-        let verdict = in_world!(&mut self.world, world => world.simulation.restart_server(id));
+        let verdict = dispatch!(&mut self.inner, traced => traced.simulation.restart_server(id));
         self.keep_first_violation(verdict);
     }
 
@@ -227,16 +255,16 @@ impl RawSimulation {
     pub fn fire_timer(&mut self, id: u64) {
         self.record(&format!("timeout {id}"));
         let id = NodeId::new(id);
-        let verdict = in_world!(&mut self.world, world => world.simulation.fire_timer(id));
+        let verdict = dispatch!(&mut self.inner, traced => traced.simulation.fire_timer(id));
         self.keep_first_violation(verdict);
     }
 
-    /// [`Simulation::propose_at`]; the position follows in the buffer.
+    /// [`Simulation::propose_at`]. The result is the position.
     pub fn propose(&mut self, id: u64) -> *const u8 {
         self.record(&format!("propose {id}"));
         let id = NodeId::new(id);
         let (position, verdict) =
-            in_world!(&mut self.world, world => world.simulation.propose_at(id));
+            dispatch!(&mut self.inner, traced => traced.simulation.propose_at(id));
         self.keep_first_violation(verdict);
         self.buffer.result(|result| result.position(position))
     }
@@ -244,10 +272,12 @@ impl RawSimulation {
     /// [`Simulation::transfer_from`].
     pub fn transfer(&mut self, id: u64, target: u64) -> bool {
         self.record(&format!("transfer {id} {target}"));
-        let (id, target) = (NodeId::new(id), NodeId::new(target));
-        let begun = in_world!(&mut self.world, world => world.simulation.transfer_from(id, target));
-        match begun {
-            Ok(is_begun) => is_begun,
+        let id = NodeId::new(id);
+        let target = NodeId::new(target);
+        let started =
+            dispatch!(&mut self.inner, traced => traced.simulation.transfer_from(id, target));
+        match started {
+            Ok(is_started) => is_started,
             Err(violation) => {
                 self.keep_first_violation(Err(violation));
                 false
@@ -258,22 +288,24 @@ impl RawSimulation {
     /// [`Simulation::cut_link`].
     pub fn cut(&mut self, from: u64, to: u64) {
         self.record(&format!("cut {from}->{to}"));
-        let (from, to) = (NodeId::new(from), NodeId::new(to));
-        in_world!(&mut self.world, world => world.simulation.cut_link(from, to));
+        let from = NodeId::new(from);
+        let to = NodeId::new(to);
+        dispatch!(&mut self.inner, traced => traced.simulation.cut_link(from, to));
     }
 
-    /// [`Simulation::mend_links`].
+    /// [`Simulation::mend_links`]: heals all partitions.
     pub fn mend(&mut self) {
         self.record(&"mend");
-        in_world!(&mut self.world, world => world.simulation.mend_links());
+        dispatch!(&mut self.inner, traced => traced.simulation.mend_links());
     }
 
     /// [`Simulation::is_linked`].
     #[wasm_bindgen(js_name = isLinked)]
     #[must_use]
     pub fn is_linked(&self, from: u64, to: u64) -> bool {
-        let (from, to) = (NodeId::new(from), NodeId::new(to));
-        in_world!(&self.world, world => world.simulation.is_linked(from, to))
+        let from = NodeId::new(from);
+        let to = NodeId::new(to);
+        dispatch!(&self.inner, traced => traced.simulation.is_linked(from, to))
     }
 }
 
@@ -284,14 +316,14 @@ impl RawSimulation {
     #[wasm_bindgen(js_name = traceHash)]
     #[must_use]
     pub fn trace_hash(&self) -> u64 {
-        in_world!(&self.world, world => world.hash())
+        dispatch!(&self.inner, traced => traced.hash())
     }
 
     /// [`Simulation::now_us`].
     #[wasm_bindgen(js_name = nowUs)]
     #[must_use]
     pub fn now_us(&self) -> u64 {
-        in_world!(&self.world, world => world.simulation.now_us())
+        dispatch!(&self.inner, traced => traced.simulation.now_us())
     }
 
     /// Returns the first violation, if any.
@@ -302,7 +334,7 @@ impl RawSimulation {
 
     /// [`Simulation::counts`], integers in the order of their declaration.
     pub fn counts(&mut self) -> *const u8 {
-        let counts = in_world!(&self.world, world => world.simulation.counts());
+        let counts = dispatch!(&self.inner, traced => traced.simulation.counts());
         self.buffer.result(|result| {
             for count in [
                 counts.steps,
@@ -323,20 +355,20 @@ impl RawSimulation {
 
     /// [`Simulation::options`], and those of the nodes.
     pub fn options(&mut self) -> *const u8 {
-        let options = in_world!(&self.world, world => world.simulation.options());
+        let options = dispatch!(&self.inner, traced => traced.simulation.options());
         self.buffer
-            .result(|result| options::put(options, &self.nodes, result))
+            .result(|result| options::put(options, &self.node_options, result))
     }
 
     /// [`Simulation::servers`].
     pub fn servers(&mut self) -> *const u8 {
-        self.buffer.result(|result| match &self.world {
-            World::SyncStorage(world) => {
-                let servers = world.simulation.servers();
+        self.buffer.result(|result| match &self.inner {
+            AnySimulation::SyncStorage(traced) => {
+                let servers = traced.simulation.servers();
                 result.list(servers, PutSimulator::server);
             }
-            World::AsyncStorage(world) => {
-                let servers = world.simulation.servers();
+            AnySimulation::AsyncStorage(traced) => {
+                let servers = traced.simulation.servers();
                 result.list(servers, |result, it| result.server(it.server()));
             }
         })
@@ -344,7 +376,7 @@ impl RawSimulation {
 
     /// [`Simulation::pending`].
     pub fn pending(&mut self) -> *const u8 {
-        let pending = in_world!(&self.world, world => world.simulation.pending());
+        let pending = dispatch!(&self.inner, traced => traced.simulation.pending());
         self.buffer.result(|result| {
             result.list(pending, |result, pending| {
                 result.number(pending.number);

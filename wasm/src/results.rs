@@ -3,21 +3,13 @@
 //! Integers are little-endian `u64`s, and codes are single bytes. `js/src/wire.ts` reads the results.
 
 use crate::codes::{
-    ActionKind, EventKind, NodeSwitch, ReadStatusKind, RoleCode, StepDownCode, TransferOutcomeCode,
+    ActionKind, EventKind, ReadStatusKind, RoleCode, StepDownCode, TransferOutcomeCode,
 };
 use alloc::vec::Vec;
-use raftbare::codec::{self, Limits};
+use raftbare::codec;
 use raftbare::{
-    Action, Actions, ClusterConfig, Event, Log, LogEntries, LogPosition, Message, NodeOptions,
-    ReadStatus, Role, StableLeadership, StepDown, TransferOutcome,
-};
-
-/// No limits for bytes from the JavaScript side, which checks their length itself.
-pub(crate) const LIMITS: Limits = Limits {
-    bytes: usize::MAX,
-    entries: u64::MAX,
-    terms_and_configs: usize::MAX,
-    members: usize::MAX,
+    Action, Actions, ClusterConfig, Event, Log, LogEntries, LogPosition, Message, ReadStatus, Role,
+    StepDown, TransferOutcome,
 };
 
 /// Appends values to a result. Encoding errors are ignored, because writing to a `Vec` cannot fail.
@@ -145,12 +137,12 @@ impl Put for Vec<u8> {
 }
 
 /// Returns the code of a role.
-pub(crate) fn role(role: Role) -> u8 {
+pub(crate) fn role_code(role: Role) -> u8 {
     RoleCode::from(role) as u8
 }
 
 /// Writes the status of a read: a code, and the index if the read is ready.
-pub(crate) fn read_status(status: ReadStatus, result: &mut Vec<u8>) {
+pub(crate) fn put_read_status(status: ReadStatus, result: &mut Vec<u8>) {
     match status {
         ReadStatus::Pending => result.byte(ReadStatusKind::Pending as u8),
         ReadStatus::Ready(index) => {
@@ -161,59 +153,10 @@ pub(crate) fn read_status(status: ReadStatus, result: &mut Vec<u8>) {
     }
 }
 
-/// Decodes a log: a configuration of `config_len` bytes, followed by the entries.
-pub(crate) fn decode_log(bytes: &[u8], config_len: usize) -> Option<Log> {
-    let (config, entries) = bytes.split_at_checked(config_len)?;
-    let config = codec::decode_config(config, &LIMITS).ok()?;
-    let entries = codec::decode_entries(entries, &LIMITS).ok()?;
-    Some(Log::new(config, entries))
-}
-
-/// Decodes the options of a node. `silent_timeouts` is 0 without stable leadership. `switches` has one bit for each
-/// [`NodeSwitch`].
-pub(crate) fn node_options(
-    silent_timeouts: u8,
-    switches: u8,
-    transfer_timeouts: u8,
-    campaign_delay: u8,
-) -> NodeOptions {
-    let is_on = |switch: NodeSwitch| switches & (1 << switch as u8) != 0;
-    let mut options = NodeOptions::default();
-    options.stable_leadership =
-        (silent_timeouts > 0).then_some(StableLeadership { silent_timeouts });
-    options.transfer_timeouts = transfer_timeouts;
-    options.campaign_delay = campaign_delay;
-    options.never_leads = is_on(NodeSwitch::NeverLeads);
-    options.refuses_lost_tail = is_on(NodeSwitch::RefusesLostTail);
-    options.asynchronous_storage = is_on(NodeSwitch::AsynchronousStorage);
-    options.events = is_on(NodeSwitch::Events);
-    options
-}
-
-/// The inverse of [`node_options`].
-#[cfg(feature = "simulator")]
-pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 4] {
-    let stable = options.stable_leadership;
-    let bit = |switch: NodeSwitch, is_on: bool| u8::from(is_on) << switch as u8;
-    let switches = bit(NodeSwitch::NeverLeads, options.never_leads)
-        | bit(NodeSwitch::RefusesLostTail, options.refuses_lost_tail)
-        | bit(
-            NodeSwitch::AsynchronousStorage,
-            options.asynchronous_storage,
-        )
-        | bit(NodeSwitch::Events, options.events);
-    [
-        stable.map_or(0, |stable| stable.silent_timeouts),
-        switches,
-        options.transfer_timeouts,
-        options.campaign_delay,
-    ]
-}
-
 /// Writes an event, or that there is none.
 // These enums are not exhaustive, so only this lint finds a variant that has no code.
 #[deny(clippy::wildcard_enum_match_arm)]
-pub(crate) fn event(event: Option<Event>, result: &mut Vec<u8>) {
+pub(crate) fn put_node_event(event: Option<Event>, result: &mut Vec<u8>) {
     let Some(event) = event else {
         return result.byte(EventKind::None as u8);
     };

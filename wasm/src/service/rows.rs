@@ -7,7 +7,7 @@ use raftbare::replica::{Replica, ReplicaOptions, STATE_KEY, Stored};
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{Fault, Replicated};
 
-use super::disk::{Payload, key};
+use super::disk::{LogRange, Payload, key};
 use super::machine::Machine;
 
 /// The format version of the rows.
@@ -35,21 +35,27 @@ pub(super) enum StartMode {
     Alone,
 }
 
+/// The content of the identity row.
+#[derive(Debug, Clone, Copy)]
+struct Identity {
+    node_id: u64,
+    store_id: u64,
+}
+
 /// The rows of a store.
 #[derive(Debug, Default)]
 pub(super) struct Rows {
-    /// The node ID and the store ID.
-    identity: Option<(u64, u64)>,
+    identity: Option<Identity>,
     /// The stored commit index.
     pub(super) applied: u64,
     /// A version newer than the application's, if the log has finalized one up to the commit index.
-    pub(super) newer: Option<u32>,
+    pub(super) newer_version: Option<u32>,
     /// Whether the restored state has a higher version than the snapshot.
     pub(super) is_upgraded: bool,
     pub(super) snapshot: Vec<u8>,
     pub(super) stored: Stored<Payload>,
-    /// The first and the last index of the log.
-    pub(super) log: Option<(u64, u64)>,
+    /// `None` if the log is empty.
+    pub(super) log: Option<LogRange>,
     /// The first error that loading a row has met.
     error: Option<StartError>,
 }
@@ -65,15 +71,15 @@ impl Rows {
     fn read(&mut self, key: i64, bytes: &[u8]) -> Result<(), StartError> {
         match key {
             key::IDENTITY => self.identity = Some(decode_identity(bytes)?),
-            key::APPLIED => self.applied = number(bytes)?,
+            key::APPLIED => self.applied = decode_u64(bytes)?,
             key::SNAPSHOT => self.snapshot = bytes.to_vec(),
             _ => {
                 let index = u64::try_from(key).map_err(|_| StartError::NewerFormat)?;
                 let loaded = self.stored.load(index, bytes);
                 loaded.map_err(|_| StartError::Damaged)?;
                 if index != STATE_KEY {
-                    let first = self.log.map_or(index, |it| it.0);
-                    self.log = Some((first, index));
+                    let first = self.log.map_or(index, |log| log.first);
+                    self.log = Some(LogRange { first, last: index });
                 }
             }
         }
@@ -82,16 +88,19 @@ impl Rows {
 
     /// Returns the ID of the node that owns the store.
     pub(super) fn owner(&self) -> Option<u64> {
-        self.identity.map(|it| it.0)
+        self.identity.map(|identity| identity.node_id)
     }
 
     /// Returns the store ID, or `None` if the store is empty.
     pub(super) fn store_id(&self, id: u64) -> Result<Option<u64>, StartError> {
-        self.error.map_or(Ok(()), Err)?;
+        if let Some(error) = self.error {
+            return Err(error);
+        }
         match self.identity {
-            Some((owner, _)) if owner != id => Err(StartError::OtherNode(owner)),
+            Some(Identity { node_id, .. }) if node_id != id => Err(StartError::OtherNode(node_id)),
+            // The first write to a store includes its identity.
             None if self.log.is_some() => Err(StartError::Damaged),
-            identity => Ok(identity.map(|it| it.1)),
+            identity => Ok(identity.map(|identity| identity.store_id)),
         }
     }
 
@@ -123,7 +132,7 @@ impl Rows {
             if let Some(payload) = replica.payload(position) {
                 let applied = state.apply(position.index.get(), payload);
                 if let Err(Fault::Newer(version)) = applied {
-                    self.newer = Some(version);
+                    self.newer_version = Some(version);
                     break;
                 }
                 applied.map_err(|_| StartError::Damaged)?;
@@ -143,16 +152,21 @@ pub(super) fn encode_identity(id: u64, store: u64) -> Vec<u8> {
     bytes
 }
 
-fn decode_identity(bytes: &[u8]) -> Result<(u64, u64), StartError> {
+fn decode_identity(bytes: &[u8]) -> Result<Identity, StartError> {
     let (format, rest) = bytes.split_first().ok_or(StartError::Damaged)?;
     if *format != FORMAT {
         return Err(StartError::NewerFormat);
     }
-    let (id, store) = rest.split_at_checked(8).ok_or(StartError::Damaged)?;
-    Ok((number(id)?, number(store)?))
+    let (id, store) = rest
+        .split_at_checked(size_of::<u64>())
+        .ok_or(StartError::Damaged)?;
+    Ok(Identity {
+        node_id: decode_u64(id)?,
+        store_id: decode_u64(store)?,
+    })
 }
 
-fn number(bytes: &[u8]) -> Result<u64, StartError> {
+fn decode_u64(bytes: &[u8]) -> Result<u64, StartError> {
     let bytes = bytes.try_into().map_err(|_| StartError::Damaged)?;
     Ok(u64::from_le_bytes(bytes))
 }

@@ -1,0 +1,32 @@
+//! The engine's options for a node in a browser or in Node.js.
+
+use alloc::string::String;
+
+use raftbare::StableLeadership;
+use raftbare_service::engine::{NodeInfo, Options};
+
+/// The maximum length of a command, in bytes.
+const MAX_COMMAND: usize = 1 << 20;
+
+pub(super) fn engine_options(seed: u64, store: u64, is_dynamic: bool) -> Options {
+    let mut options = Options::new(seed);
+    options.set_max_command(MAX_COMMAND);
+    // `js/src/service/pending/command-queue.ts` has the same limit.
+    options.max_requests = 4_096;
+    // Dynamic members choose random IDs, so IDs need not be retired. A record of them would grow with each visitor.
+    options.retires_numbers = !is_dynamic;
+    options.about = (!is_dynamic).then_some(NodeInfo {
+        address: String::new(),
+        store,
+    });
+    // A page can be busy for a while, and a message to a tab in the background takes some milliseconds.
+    options.driver.heartbeat_ms = 100;
+    options.driver.election_ms = 500;
+    let replica = &mut options.driver.replica;
+    replica.snapshot_after = 1_000;
+    replica.keep_bytes = 1 << 20;
+    // A store that takes up to two seconds keeps its leader.
+    let silent_timeouts = 20;
+    replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
+    options
+}
