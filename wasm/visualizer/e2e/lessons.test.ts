@@ -190,6 +190,7 @@ test.each([
     async (page) => {
       await button(page, exit).click();
       expect(await page.locator(".more").innerText()).toContain("This is Raft");
+      expect(Object.values(await roles(page)).sort()).toEqual([...Array(4).fill("follower"), "leader"]);
       await button(page, "Crash the leader").click();
       await page.getByLabel("Speed").selectOption("0.2");
       await expect.poll(async () => Object.values(await roles(page))).toContain("leader");
