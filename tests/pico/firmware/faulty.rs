@@ -89,12 +89,12 @@ async fn main(_spawner: Spawner) {
     let mut is_full = Output::new(pins.gp17, Level::Low);
     let write = async {
         loop {
-            for (_, command) in buttons.iter().filter(|it| it.0.is_low()) {
+            for (_, command) in buttons.iter().filter(|(pin, _)| pin.is_low()) {
                 let answer = NOTES.write(command.clone()).await;
                 is_full.set_level((answer == Err(Error::StateTooLong)).into());
             }
             Timer::after_millis(20).await;
-            for (_, crash) in crashes.iter().filter(|it| it.0.is_low()) {
+            for (_, crash) in crashes.iter().filter(|(pin, _)| pin.is_low()) {
                 crash();
             }
         }

@@ -39,7 +39,7 @@ async fn main(_spawner: Spawner) {
     loop {
         rest.feed();
         Timer::after_millis(10).await;
-        for (_, end) in endings.iter().filter(|it| it.0.is_low()) {
+        for (_, end) in endings.iter().filter(|(pin, _)| pin.is_low()) {
             end(id);
         }
     }

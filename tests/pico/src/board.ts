@@ -1,6 +1,6 @@
-import { AFTER_LOADER, Chip, type Remains, type Restart } from "./chip.js";
+import { AFTER_LOADER, Chip, type RetainedState, type Restart } from "./chip.js";
 import { Console } from "./console.js";
-import { FLASH_LENGTH, type Kind, PAGE } from "./flash.js";
+import { FLASH_LENGTH, type OperationKind, PAGE } from "./flash.js";
 import { Pins } from "./pins.js";
 import type { Random } from "./random.js";
 import { canBoot } from "./rom.js";
@@ -11,7 +11,7 @@ import { Wear } from "./wear.js";
 /** The pins, as in `docs/guides/hardware.md`. */
 const STRAPS = [2, 3, 6];
 const BUTTON = 14;
-export const LAMP = 25;
+export const LED = 25;
 const LINKS = [
   { out: 0, in: 1 },
   { out: 4, in: 5 },
@@ -23,23 +23,23 @@ const TIMER_ARMED = 0x40054020;
 
 export type Port = 0 | 1;
 
-/** A line of its console. */
+/** A line of console output. */
 export interface Line {
-  /** Seconds since the power of the cluster came. */
+  /** Seconds since the start of the emulation. */
   readonly time: number;
   readonly text: string;
 }
 
-/** A Raspberry Pi Pico on a desk: straps, a lamp, two links, and a USB cable that brings power and a console. */
+/** A Raspberry Pi Pico: ID straps, an LED, two serial links, and USB for power and a console. */
 export class Board {
   readonly lines: Line[] = [];
-  /** The input that its console has repeated. */
+  /** The input that its console has echoed. */
   readonly echoes: string[] = [];
-  /** How many lines were said before this life. */
-  linesBefore = 0;
-  /** Why it has started again without a loss of power. */
+  /** The number of lines that were printed before the last boot. */
+  linesBeforeBoot = 0;
+  /** The reason for each reset, except power cycles. */
   readonly restarts: Restart[] = [];
-  readonly pins = new Pins((pin, isHigh) => this.seePin(pin, isHigh));
+  readonly pins = new Pins((pin, isHigh) => this.onOutput(pin, isHigh));
   readonly wear = new Wear();
   onByte: (port: Port, byte: number, time: number) => void = () => {};
   onLine: (line: Line) => void = () => {};
@@ -51,14 +51,14 @@ export class Board {
 
   private flash: Uint8Array;
   /** The flashes of the boards that `swap` has taken out. */
-  private readonly shelves = new Map<string, Uint8Array>();
+  private readonly spares = new Map<string, Uint8Array>();
   private chip: Chip | undefined;
   private console: Console | undefined;
-  /** When this life began. */
-  private start = 0;
-  private isNew = true;
+  /** In nanoseconds of the cluster. The chip's clock counts from here. */
+  private bootTime = 0;
+  private isFreshlyFlashed = true;
   private isHung = false;
-  private lamp = { isOn: false, since: 0, total: 0 };
+  private led = { isOn: false, since: 0, total: 0 };
 
   constructor(
     readonly id: number,
@@ -66,22 +66,26 @@ export class Board {
     private image: Page[],
   ) {
     this.flash = newFlash(image);
-    STRAPS.forEach((pin, bit) => this.press((((id - 1) >> bit) & 1) === 1, pin));
+    // The straps hold the node ID minus one, in binary. A grounded pin is a set bit.
+    STRAPS.forEach((pin, bit) => {
+      const isSet = ((id - 1) & (1 << bit)) !== 0;
+      this.press(isSet, pin);
+    });
   }
 
   /** Switches the board off and replaces its firmware. The rest of the flash stays. */
   install(image: Page[]): void {
     this.powerOff();
     write(image, this.flash);
-    this.isNew = true;
+    this.isFreshlyFlashed = true;
     if (this.hasFirmware) this.image = image;
   }
 
-  /** Switches the board off and exchanges it for the one on a shelf. At first, that is a blank one with the same firmware. */
+  /** Switches the board off and exchanges it for the spare of this name, at first a blank board with the same firmware. */
   swap(shelf: string): void {
     this.powerOff();
-    const spare = this.shelves.get(shelf) ?? newFlash(this.image);
-    this.shelves.set(shelf, this.flash);
+    const spare = this.spares.get(shelf) ?? newFlash(this.image);
+    this.spares.set(shelf, this.flash);
     this.flash = spare;
   }
 
@@ -101,15 +105,15 @@ export class Board {
   }
 
   /** Why the board does not run, if it does not. */
-  get lack(): string {
+  get downReason(): string {
     return this.hasFirmware ? "no power" : "no firmware";
   }
 
-  /** Its first life begins when the boot loader has taken the firmware, each further one with the power. */
+  /** The first boot of new firmware has the boot loader's reset reason. Later boots are power-on resets. */
   powerOn(now: number): void {
     if (!this.hasFirmware) return;
-    if (this.chip === undefined) this.begin(now, this.isNew ? AFTER_LOADER : {});
-    this.isNew = false;
+    if (this.chip === undefined) this.boot(now, this.isFreshlyFlashed ? AFTER_LOADER : {});
+    this.isFreshlyFlashed = false;
   }
 
   powerOff(): void {
@@ -126,7 +130,7 @@ export class Board {
     const { chip } = this;
     if (chip === undefined) return;
     try {
-      chip.run(until - this.start);
+      chip.run(until - this.bootTime);
     } catch (cause) {
       if (!(cause instanceof Error)) throw cause;
       throw new Error(`board ${this.id}, near address 0x${chip.rp.core.PC.toString(16)}: ${cause.message}`, { cause });
@@ -136,34 +140,34 @@ export class Board {
       this.onRestart(chip.restart);
       if (chip.restart !== "core reset") this.pins.disconnect();
       this.flash = chip.rp.flash.slice(0, FLASH_LENGTH);
-      this.begin(this.start + chip.clock.nanos, chip.remains);
+      this.boot(this.bootTime + chip.clock.nanos, chip.retained);
     }
   }
 
-  /** When it does something next. */
+  /** The time of its next event. */
   get next(): number {
-    return this.chip === undefined ? Infinity : this.start + this.chip.next;
+    return this.chip === undefined ? Infinity : this.bootTime + this.chip.next;
   }
 
   type(line: string): void {
-    if (this.console === undefined) throw new Error(`node ${this.id} has ${this.lack}: nobody can type there`);
+    if (this.console === undefined) throw new Error(`node ${this.id} has ${this.downReason}: nobody can type there`);
     this.console.type(line);
   }
 
-  /** Asks for the serial number of its USB port. */
-  askSerialNumber(onText: (text: string) => void): void {
-    this.console?.askSerialNumber(onText);
+  /** Requests the serial number of its USB port. */
+  readSerialNumber(onText: (text: string) => void): void {
+    this.console?.readSerialNumber(onText);
   }
 
-  /** Something comes in by a link, at a time that is not over yet. */
+  /** Schedules the arrival of a signal. `time` must not be in the past. */
   receive(port: Port, signal: Signal, time: number): void {
     const { chip } = this;
     if (chip === undefined || !isConnected(chip, LINKS[port].in)) return;
     const alarm = chip.clock.createAlarm(() => chip.uarts[port].receive(signal));
-    alarm.schedule(time - this.start - chip.clock.nanos);
+    alarm.schedule(time - this.bootTime - chip.clock.nanos);
   }
 
-  /** Whether an open wire at a link is quiet, as the pin pulls it up. */
+  /** Whether the RX pin of a link has a pull-up, which keeps an open wire idle. */
   pullsUp(port: Port): boolean {
     return this.chip?.rp.gpio[LINKS[port].in]?.pullupEnabled ?? false;
   }
@@ -179,24 +183,24 @@ export class Board {
   }
 
   /** The current operation of its flash. */
-  get flashes(): Kind | undefined {
+  get flashOperation(): OperationKind | undefined {
     return this.chip?.flash.busyWith;
   }
 
-  /** Nanoseconds of work that are left of it. */
-  get flashTime(): number {
+  /** Nanoseconds until the flash operation ends. */
+  get flashTimeLeft(): number {
     const { chip } = this;
     return (chip?.flash.busyUntil ?? 0) - (chip?.clock.nanos ?? 0);
   }
 
-  /** Nanoseconds for which its processor has worked in this life. */
+  /** Nanoseconds for which its processor has been active since the last boot. */
   get busyTime(): number {
     return this.chip === undefined ? 0 : (this.chip.rp.core.cycles * 1e9) / this.chip.rp.clkSys;
   }
 
-  /** Nanoseconds for which the lamp was on. */
+  /** Nanoseconds for which the LED was on. */
   lampTime(now: number): number {
-    return this.lamp.total + (this.lamp.isOn ? now - this.lamp.since : 0);
+    return this.led.total + (this.led.isOn ? now - this.led.since : 0);
   }
 
   /** Stops its program from making progress, like a bug in the firmware. */
@@ -223,41 +227,42 @@ export class Board {
     return address;
   }
 
-  private begin(now: number, remains: Remains): void {
+  private boot(now: number, retained: RetainedState): void {
     const { flash, random } = this;
-    this.start = now;
+    this.bootTime = now;
     this.isHung = false;
-    this.linesBefore = this.lines.length;
-    const chip = new Chip({ flash, random, ...remains });
+    this.linesBeforeBoot = this.lines.length;
+    const chip = new Chip({ flash, random, ...retained });
     this.chip = chip;
     this.console = new Console(chip, (text) => {
       if (text.startsWith("* > ")) {
         this.echoes.push(text);
         return;
       }
-      const line = { time: (this.start + chip.clock.nanos) / 1e9, text };
+      const line = { time: (this.bootTime + chip.clock.nanos) / 1e9, text };
       this.lines.push(line);
       this.onLine(line);
     });
     chip.uarts.forEach((uart, port) => {
       uart.onByte = (byte) => {
-        if (isConnected(chip, LINKS[port as Port].out)) this.onByte(port as Port, byte, this.start + chip.clock.nanos);
+        if (isConnected(chip, LINKS[port as Port].out))
+          this.onByte(port as Port, byte, this.bootTime + chip.clock.nanos);
       };
     });
-    chip.flash.onBegin = (operation) => this.wear.see(operation, this.start + chip.clock.nanos);
+    chip.flash.onBegin = (operation) => this.wear.record(operation, this.bootTime + chip.clock.nanos);
     this.pins.connect(chip.rp);
     this.onBoot(chip);
   }
 
-  private seePin(pin: number, isHigh: boolean): void {
-    if (pin === LAMP) this.shine(isHigh, this.start + (this.chip?.clock.nanos ?? 0));
+  private onOutput(pin: number, isHigh: boolean): void {
+    if (pin === LED) this.setLed(isHigh, this.bootTime + (this.chip?.clock.nanos ?? 0));
     this.onPin(pin, isHigh);
   }
 
-  private shine(isOn: boolean, now: number): void {
-    const { lamp } = this;
-    if (lamp.isOn) lamp.total += now - lamp.since;
-    this.lamp = { ...lamp, isOn, since: now };
+  private setLed(isOn: boolean, now: number): void {
+    const { led } = this;
+    if (led.isOn) led.total += now - led.since;
+    this.led = { ...led, isOn, since: now };
   }
 }
 

@@ -2,7 +2,7 @@ import type { Board, Port } from "./board.js";
 import type { Random } from "./random.js";
 import type { Signal } from "./uart.js";
 
-/** How long a byte is under way, in nanoseconds: no board may be further ahead of another one. */
+/** The latency of a byte, in nanoseconds. No board runs further ahead of another, so no byte arrives in the past. */
 export const LATENCY = 20e3;
 
 /** The bit error rate of a noisy cable, at which most frames are damaged. */
@@ -17,8 +17,7 @@ export interface End {
 
 /** Two wires and ground between two boards. */
 export class Cable {
-  /** The probability of a bit to be received wrongly. */
-  errors = 0;
+  bitErrorRate = 0;
   /** How many bytes were damaged. */
   damaged = 0;
   /** For the TX of each end, the RX that it is wired to. */
@@ -28,15 +27,15 @@ export class Cable {
     private readonly ends: readonly [End, End],
     private readonly random: Random,
   ) {
-    this.mend();
+    this.repair();
   }
 
   connects(...boards: Board[]): boolean {
     return boards.every((board) => this.ends.some((end) => end.board === board));
   }
 
-  /** A byte has left a board by a port; this is its cable if it ends there. */
-  carry(from: Board, port: Port, byte: number, time: number): void {
+  /** Delivers a byte that a board has sent, if this cable is plugged into that port. */
+  transmit(from: Board, port: Port, byte: number, time: number): void {
     const to = this.targets[this.ends.findIndex((end) => end.board === from && end.port === port)];
     to?.board.receive(to.port, this.noisy(byte), time + LATENCY);
   }
@@ -59,26 +58,26 @@ export class Cable {
   }
 
   addNoise(): void {
-    this.errors = NOISE;
+    this.bitErrorRate = NOISE;
   }
 
   /** Ends all faults. */
-  mend(): void {
+  repair(): void {
     this.targets = [this.ends[1], this.ends[0]];
-    this.errors = 0;
+    this.bitErrorRate = 0;
   }
 
   /** A board at one end has lost its power: a chip without power pulls the wire low. */
-  lower(board: Board, now: number): void {
+  pullLow(board: Board, now: number): void {
     const to = this.targets[this.ends.findIndex((end) => end.board === board)];
     to?.board.receive(to.port, BREAK, now + LATENCY);
   }
 
   private noisy(byte: number): Signal {
-    if (this.errors === 0) return { byte };
+    if (this.bitErrorRate === 0) return { byte };
     let flips = 0;
-    for (let bit = 0; bit < 8; bit += 1) if (this.random.happens(this.errors)) flips |= 1 << bit;
-    const isFramed = !this.random.happens(this.errors);
+    for (let bit = 0; bit < 8; bit += 1) if (this.random.chance(this.bitErrorRate)) flips |= 1 << bit;
+    const isFramed = !this.random.chance(this.bitErrorRate);
     if (flips !== 0 || !isFramed) this.damaged += 1;
     return isFramed ? { byte: byte ^ flips } : { byte: byte ^ flips, error: "framing" };
   }

@@ -1,73 +1,88 @@
 import { type Logger, type Peripheral, RP2040 } from "rp2040js";
 import { Clock } from "./clock.js";
-import { restoreRunning, type Running, saveRunning } from "./core-reset.js";
+import { restorePeripherals, type PeripheralState, savePeripherals } from "./core-reset.js";
 import { Flash } from "./flash.js";
-import { complain, guard } from "./limits.js";
+import { failOnWarning, trapUnsupported } from "./unsupported.js";
 import type { Random } from "./random.js";
 import { addDormantWake, flashCache, regulator, RingOscillator } from "./registers.js";
 import { isInFlash, Rom } from "./rom.js";
 import { Uart } from "./uart.js";
 
-/** Addresses of peripherals, in the emulator's numbering. */
-const [XIP_CTRL, UART0, UART1, WATCHDOG, ROSC, VREG] = [0x14000, 0x40034, 0x40038, 0x40058, 0x40060, 0x40064];
-const [UART0_IRQ, UART1_IRQ] = [20, 21];
+// Addresses of peripherals, in the emulator's numbering.
+const XIP_CTRL = 0x14000;
+const UART0 = 0x40034;
+const UART1 = 0x40038;
+const WATCHDOG = 0x40058;
+const ROSC = 0x40060;
+const VREG = 0x40064;
+
+const UART0_IRQ = 20;
+const UART1_IRQ = 21;
+
 const HARD_FAULT = 3;
 /** The warning of rp2040js for an access to the 16 MiB below RAM, where a stack overflow ends. */
 const BELOW_RAM = /^(Write to undefined|Read from invalid memory) address: 1f\w{6}$/;
 /** The upper byte of the instruction `udf`. */
 const UDF = 0xde;
-/** A register of the watchdog, and its bits. */
-const [WATCHDOG_REASON, TIMER, FORCE] = [0x08, 1 << 0, 1 << 1];
-/** A register of the core, and its bit that resets the core. */
-const [AIRCR, SYSRESETREQ] = [0xd0c, 1 << 2];
-/** The upper half of that register: a write must have the first value, a read returns the second. */
-const [VECTKEY, VECTKEYSTAT] = [0x05fa, 0xfa05];
+
+// A register of the watchdog, and its bits.
+const WATCHDOG_REASON = 0x08;
+const TIMER = 1 << 0;
+const FORCE = 1 << 1;
+
+// A register of the core, and its bit that resets the core.
+const AIRCR = 0xd0c;
+const SYSRESETREQ = 1 << 2;
+
+// The upper half of that register: a write must have the first value, a read returns the second.
+const VECTKEY = 0x05fa;
+const VECTKEYSTAT = 0xfa05;
 
 /**
- * Why a chip starts again: its watchdog has timed out, or the firmware has triggered the watchdog, or the firmware has
- * reset only the core, or the boot loader has taken new firmware, and lets the watchdog time out to start it.
+ * The reason for a reset: the watchdog has timed out, or the firmware has triggered the watchdog, or the firmware has
+ * reset only the core, or the boot loader has flashed new firmware, and lets the watchdog time out to start it.
  */
 export type Restart = "watchdog" | "request" | "core reset" | "loader";
 
 /** The state that survives a restart. After a power cut, the memory contains only noise. */
-export interface Remains {
+export interface RetainedState {
   readonly memory?: Uint8Array;
   /** Registers of the watchdog that it does not clear. */
   readonly scratch?: Uint32Array;
   /** The watchdog's register REASON. */
   readonly reason?: number;
   /** Present after a reset of only the core. */
-  readonly running?: Running | undefined;
+  readonly peripherals?: PeripheralState | undefined;
 }
 
-/** What the boot loader leaves when it has taken new firmware. */
-export const AFTER_LOADER: Remains = { reason: TIMER };
+/** The state after the boot loader has flashed new firmware. */
+export const AFTER_LOADER: RetainedState = { reason: TIMER };
 
 /** The state at the start of a chip. */
-export interface Life extends Remains {
+export interface BootState extends RetainedState {
   /** The content of the flash. */
   readonly flash: Uint8Array;
-  /** The noise. */
+  /** The source of the initial RAM content and of the ring oscillator's noise. */
   readonly random: Random;
 }
 
-/** An RP2040 as rp2040js emulates it, with what that lacks to run this firmware: one life of it, from boot on. */
+/** An RP2040 from one boot to the next reset: rp2040js, with the peripherals that it lacks for this firmware. */
 export class Chip {
   readonly clock = new Clock();
   readonly rp: RP2040;
   readonly flash: Flash;
   readonly rom: Rom;
   readonly uarts: readonly [Uart, Uart];
-  /** Set when this life is over. */
+  /** Set when the chip resets, which ends this instance. */
   restart: Restart | undefined;
 
-  /** Nanoseconds. */
+  /** The duration of a clock cycle, in nanoseconds. */
   private cycle: number;
   private hasFault = false;
   /** The watchdog's register REASON, which only the watchdog and a power cut change. */
   private reason: number;
 
-  constructor({ flash, memory, scratch, reason = 0, running, random }: Life) {
+  constructor({ flash, memory, scratch, reason = 0, peripherals, random }: BootState) {
     this.reason = reason;
     const rp = new RP2040(this.clock);
     this.rp = rp;
@@ -84,17 +99,17 @@ export class Chip {
     rp.peripherals[VREG] = regulator(rp);
     rp.peripherals[ROSC] = new RingOscillator(rp, random);
     addDormantWake(rp);
-    guard(rp);
+    trapUnsupported(rp);
     this.connectResets();
     this.connectUdf();
-    if (running !== undefined) restoreRunning(rp, running);
+    if (peripherals !== undefined) restorePeripherals(rp, peripherals);
     if (scratch !== undefined) this.watchdog.scratchData.set(scratch);
     this.cycle = 1e9 / rp.clkSys;
     rp.addClockListener((frequency) => (this.cycle = 1e9 / frequency));
     this.rom.boot();
   }
 
-  /** Runs until this time of its clock, or until this life is over. */
+  /** Runs until this time of its clock, or until it resets. */
   run(until: number): void {
     const { clock, flash } = this;
     const { core } = this.rp;
@@ -121,12 +136,12 @@ export class Chip {
     this.hasFault = false;
   }
 
-  get remains(): Remains {
-    const running = this.restart === "core reset" ? saveRunning(this.rp) : undefined;
-    return { memory: this.rp.sram, scratch: this.watchdog.scratchData, reason: this.reason, running };
+  get retained(): RetainedState {
+    const peripherals = this.restart === "core reset" ? savePeripherals(this.rp) : undefined;
+    return { memory: this.rp.sram, scratch: this.watchdog.scratchData, reason: this.reason, peripherals };
   }
 
-  /** When it does something next, by its clock. */
+  /** The time of its next event, by its clock. */
   get next(): number {
     const { clock, flash } = this;
     if (flash.busyUntil !== undefined) return Math.min(flash.busyUntil, clock.next);
@@ -163,7 +178,7 @@ export class Chip {
     watchdog.onWatchdogTrigger = () => {
       this.reason = read(WATCHDOG_REASON);
       this.restart = this.reason === FORCE ? "request" : "watchdog";
-      // Else it would ring at this moment for ever.
+      // Otherwise the alarm would fire again and again, without time advancing.
       watchdog.alarm.enable = false;
     };
     watchdog.readUint32 = (offset) => (offset === WATCHDOG_REASON ? this.reason : read(offset));
@@ -178,14 +193,14 @@ export class Chip {
       },
       warn: (part, message) => {
         if (BELOW_RAM.test(message)) this.hasFault = true;
-        else complain(part, message);
+        else failOnWarning(part, message);
       },
-      error: complain,
+      error: failOnWarning,
     };
   }
 }
 
-/** That of the emulator. */
+/** The members of rp2040js's watchdog that this file uses. */
 type Watchdog = Peripheral & {
   onWatchdogTrigger: () => void;
   readonly alarm: { enable: boolean };

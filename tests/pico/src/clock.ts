@@ -1,50 +1,50 @@
-/** The clock of a chip, in nanoseconds since its power came, with alarms. */
+/** The clock of a chip, in nanoseconds since its boot, with alarms. */
 export class Clock {
   nanos = 0;
-  /** When the next alarm rings. */
+  /** When the next alarm fires. */
   next = Infinity;
-  /** Those that are set, the soonest last. */
-  private readonly set: Alarm[] = [];
+  /** The armed alarms, the earliest last. */
+  private readonly armed: Alarm[] = [];
 
-  createAlarm(ring: () => void): Alarm {
-    return new Alarm(this, ring);
+  createAlarm(fire: () => void): Alarm {
+    return new Alarm(this, fire);
   }
 
-  /** Lets time pass; alarms ring at their own time. */
+  /** Advances the time. While an alarm fires, the clock shows the time of that alarm. */
   advance(to: number): void {
     while (this.next <= to) {
-      const alarm = this.set.pop();
+      const alarm = this.armed.pop();
       this.nanos = this.next;
-      this.next = this.set.at(-1)?.time ?? Infinity;
-      alarm?.ring();
+      this.next = this.armed.at(-1)?.time ?? Infinity;
+      alarm?.fire();
     }
     this.nanos = to;
   }
 
   /** For alarms only. */
   insert(alarm: Alarm): void {
-    let place = this.set.length;
-    while (place > 0 && (this.set[place - 1]?.time ?? 0) <= alarm.time) place -= 1;
-    this.set.splice(place, 0, alarm);
-    this.next = this.set.at(-1)?.time ?? Infinity;
+    let index = this.armed.length;
+    while (index > 0 && (this.armed[index - 1]?.time ?? 0) <= alarm.time) index -= 1;
+    this.armed.splice(index, 0, alarm);
+    this.next = this.armed.at(-1)?.time ?? Infinity;
   }
 
   /** For alarms only. */
   remove(alarm: Alarm): void {
-    const place = this.set.indexOf(alarm);
-    if (place < 0) return;
-    this.set.splice(place, 1);
-    this.next = this.set.at(-1)?.time ?? Infinity;
+    const index = this.armed.indexOf(alarm);
+    if (index < 0) return;
+    this.armed.splice(index, 1);
+    this.next = this.armed.at(-1)?.time ?? Infinity;
   }
 }
 
-/** Rings once at the time it is set to. */
+/** A one-shot timer. */
 export class Alarm {
   time = 0;
 
   constructor(
     private readonly clock: Clock,
-    readonly ring: () => void,
+    readonly fire: () => void,
   ) {}
 
   schedule(delay: number): void {

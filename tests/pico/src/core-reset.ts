@@ -1,19 +1,33 @@
 // SYSRESETREQ resets only the core of an RP2040. The emulator starts a new chip, and so carries the rest over.
 import type { Peripheral, RP2040 } from "rp2040js";
 
-/** Addresses of peripherals, in the emulator's numbering. */
-const [RESETS, PSM] = [0x4000c, 0x40010];
-const [UART_CONTROLS, UART_OFF] = [[0x40034030, 0x40038030], 0x300];
-const [WATCHDOG_CTRL, WATCHDOG_LOAD, WATCHDOG_TIME] = [0x40058000, 0x40058004, 0xffffff];
-/** The register of RESETS that holds peripherals in reset, and its bits. */
-const [RESET, IO_BANK0, PADS_BANK0, UART0] = [0x00, 1 << 5, 1 << 8, 1 << 22];
-/** The register of PSM that resets a part of the processor subsystem, and its bit for SIO. */
-const [FRCE_OFF, SIO] = [0x04, 1 << 14];
-/** A pin's registers after a reset: no function, and a pull-down. */
-const [NO_FUNCTION, DEFAULT_PAD] = [0x1f, 0b0110110];
+// Addresses of peripherals, in the emulator's numbering.
+const RESETS = 0x4000c;
+const PSM = 0x40010;
+
+const UART_CONTROLS = [0x40034030, 0x40038030];
+const UART_OFF = 0x300;
+
+const WATCHDOG_CTRL = 0x40058000;
+const WATCHDOG_LOAD = 0x40058004;
+const WATCHDOG_TIME = 0xffffff;
+
+// The register of RESETS that holds peripherals in reset, and its bits.
+const RESET = 0x00;
+const IO_BANK0 = 1 << 5;
+const PADS_BANK0 = 1 << 8;
+const UART0 = 1 << 22;
+
+// The register of PSM that resets a part of the processor subsystem, and its bit for SIO.
+const FRCE_OFF = 0x04;
+const SIO = 1 << 14;
+
+// A pin's registers after a reset: no function, and a pull-down.
+const NO_FUNCTION = 0x1f;
+const DEFAULT_PAD = 0b0110110;
 
 /** The registers that drive pins or tell the next boot what was running. Other peripherals start anew. */
-export interface Running {
+export interface PeripheralState {
   readonly pins: ReadonlyArray<{ readonly ctrl: number; readonly padValue: number }>;
   readonly gpioValue: number;
   readonly gpioOutputEnable: number;
@@ -21,7 +35,7 @@ export interface Running {
   readonly watchdogControl: number;
 }
 
-export function saveRunning(rp: RP2040): Running {
+export function savePeripherals(rp: RP2040): PeripheralState {
   return {
     pins: rp.gpio.map(({ ctrl, padValue }) => ({ ctrl, padValue })),
     gpioValue: rp.sio.gpioValue,
@@ -32,13 +46,13 @@ export function saveRunning(rp: RP2040): Running {
 }
 
 /** Restores these registers, until the firmware resets their peripherals. */
-export function restoreRunning(rp: RP2040, running: Running): void {
-  rp.sio.gpioValue = running.gpioValue;
-  rp.sio.gpioOutputEnable = running.gpioOutputEnable;
-  rp.gpio.forEach((gpio, pin) => Object.assign(gpio, running.pins[pin]).checkForUpdates());
-  UART_CONTROLS.forEach((address, at) => rp.writeUint32(address, running.uartControls[at] ?? UART_OFF));
-  rp.writeUint32(WATCHDOG_LOAD, running.watchdogControl & WATCHDOG_TIME);
-  rp.writeUint32(WATCHDOG_CTRL, running.watchdogControl);
+export function restorePeripherals(rp: RP2040, peripherals: PeripheralState): void {
+  rp.sio.gpioValue = peripherals.gpioValue;
+  rp.sio.gpioOutputEnable = peripherals.gpioOutputEnable;
+  rp.gpio.forEach((gpio, pin) => Object.assign(gpio, peripherals.pins[pin]).checkForUpdates());
+  UART_CONTROLS.forEach((address, at) => rp.writeUint32(address, peripherals.uartControls[at] ?? UART_OFF));
+  rp.writeUint32(WATCHDOG_LOAD, peripherals.watchdogControl & WATCHDOG_TIME);
+  rp.writeUint32(WATCHDOG_CTRL, peripherals.watchdogControl);
 
   onWrite(rp.peripherals[PSM], FRCE_OFF, (value) => {
     if ((value & SIO) === 0) return;

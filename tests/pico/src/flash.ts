@@ -11,11 +11,11 @@ export const PAGE = 256;
 const ERASE_TIME = 45e6;
 const PROGRAM_TIME = 0.4e6;
 
-export type Kind = "erase" | "program";
+export type OperationKind = "erase" | "program";
 
-/** A change under way: what the bytes become from this address on. */
+/** An operation in progress: at the time `end`, the bytes from offset `start` on become `after`. */
 export interface Operation {
-  readonly kind: Kind;
+  readonly kind: OperationKind;
   readonly start: number;
   readonly after: Uint8Array;
   readonly end: number;
@@ -24,7 +24,7 @@ export interface Operation {
 /** The flash chip: NOR, erased to ones by the sector, programmed to zeros by the page, and both take time. */
 export class Flash {
   private operation: Operation | undefined;
-  readonly counts: Record<Kind, number> = { erase: 0, program: 0 };
+  readonly counts: Record<OperationKind, number> = { erase: 0, program: 0 };
   onBegin: (operation: Operation) => void = () => {};
 
   constructor(private readonly bytes: Uint8Array) {}
@@ -47,27 +47,27 @@ export class Flash {
   }
 
   /** The current operation, if there is one. */
-  get busyWith(): Kind | undefined {
+  get busyWith(): OperationKind | undefined {
     return this.operation?.kind;
   }
 
-  /** The time of the change is over. */
+  /** Completes the current operation. */
   finish(): void {
     if (this.operation !== undefined) this.bytes.set(this.operation.after, this.operation.start);
     this.operation = undefined;
   }
 
-  /** The power fails: of a change under way some bits are made, others are not. */
+  /** Simulates a power failure: the current operation changes a random subset of its bits. */
   tear(random: Random): void {
     if (this.operation === undefined) return;
     const { start, after } = this.operation;
-    // How far it came, somewhere between not at all and all of it.
-    const share = random.below(256);
+    // The probability that a bit has changed, in 256ths.
+    const progress = random.below(256);
     after.forEach((byte, at) => {
       const before = this.bytes[start + at] ?? 0;
-      let made = 0;
-      for (let bit = 0; bit < 8; bit += 1) if (random.below(256) < share) made |= 1 << bit;
-      this.bytes[start + at] = (before & ~made) | (byte & made);
+      let changed = 0;
+      for (let bit = 0; bit < 8; bit += 1) if (random.below(256) < progress) changed |= 1 << bit;
+      this.bytes[start + at] = (before & ~changed) | (byte & changed);
     });
     this.operation = undefined;
   }

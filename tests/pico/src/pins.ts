@@ -6,8 +6,10 @@ export const FIRST_ANALOG = 26;
 /** Volts of a high pin, and of the ADC's full scale. */
 export const SUPPLY = 3.3;
 const ADC_STEPS = 4096;
-/** The channel of the chip's thermometer, and its volts at 27 °C. */
-const [THERMOMETER, ROOM] = [4, 0.706];
+
+// The channel of the chip's temperature sensor, and its volts at 27 °C.
+const TEMPERATURE_SENSOR = 4;
+const VOLTS_AT_27_C = 0.706;
 
 /** The pins of a board. Voltages from outside stay while the chip restarts. */
 export class Pins {
@@ -21,7 +23,7 @@ export class Pins {
   connect(chip: RP2040): void {
     this.chip = chip;
     this.highInputs.clear();
-    chip.adc.channelValues[THERMOMETER] = sample(ROOM);
+    chip.adc.channelValues[TEMPERATURE_SENSOR] = sample(VOLTS_AT_27_C);
     chip.gpio.forEach((gpio, pin) => {
       gpio.addListener(() => this.update(pin));
       this.update(pin);
@@ -54,13 +56,13 @@ export class Pins {
     const volts = gpio.outputEnable ? own : (this.driven.get(pin) ?? own);
     if (pin >= FIRST_ANALOG) chip.adc.channelValues[pin - FIRST_ANALOG] = sample(volts);
     // rp2040js takes each call for an edge.
-    if (change(this.highInputs, pin, volts > SUPPLY / 2)) gpio.setInputValue(this.highInputs.has(pin));
-    if (change(this.highOutputs, pin, isHigh)) this.onOutput(pin, isHigh);
+    if (setMembership(this.highInputs, pin, volts > SUPPLY / 2)) gpio.setInputValue(this.highInputs.has(pin));
+    if (setMembership(this.highOutputs, pin, isHigh)) this.onOutput(pin, isHigh);
   }
 }
 
 /** Adds or removes a pin; returns whether the set has changed. */
-function change(pins: Set<number>, pin: number, isMember: boolean): boolean {
+function setMembership(pins: Set<number>, pin: number, isMember: boolean): boolean {
   if (pins.has(pin) === isMember) return false;
   if (isMember) pins.add(pin);
   else pins.delete(pin);

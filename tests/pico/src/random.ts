@@ -1,4 +1,4 @@
-/** Numbers that look random, and are the same for the same seed (the "mulberry" of 32 bits). */
+/** A seeded pseudo-random number generator: Mulberry32. */
 export class Random {
   private state: number;
 
@@ -20,8 +20,8 @@ export class Random {
     return this.next() % end;
   }
 
-  /** Whether something happens that has this probability. */
-  happens(probability: number): boolean {
+  /** Returns `true` with this probability. */
+  chance(probability: number): boolean {
     return this.next() < probability * 2 ** 32;
   }
 }

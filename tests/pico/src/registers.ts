@@ -1,6 +1,11 @@
 import { BasePeripheral, type RP2040 } from "rp2040js";
 import type { Random } from "./random.js";
 
+/** The address of the GPIO bank, in the emulator's numbering. */
+const IO_BANK0 = 0x40014;
+const DORMANT_WAKE_START = 0x160;
+const DORMANT_WAKE_END = 0x170;
+
 /** Registers that keep what is written, and do nothing. */
 export class Registers extends BasePeripheral {
   private readonly values: Map<number, number>;
@@ -19,9 +24,10 @@ export class Registers extends BasePeripheral {
   }
 }
 
-/** The switches of the flash's cache, which is on, with nothing under way. */
+/** The control registers of the XIP cache: enabled and idle. */
 export function flashCache(chip: RP2040): Registers {
-  const [control, status] = [0x00, 0x08];
+  const control = 0x00;
+  const status = 0x08;
   return new Registers(chip, "XIP_CTRL", [
     [control, 3],
     [status, 2],
@@ -30,7 +36,8 @@ export function flashCache(chip: RP2040): Registers {
 
 /** The voltage regulator, as it is after a reset. */
 export function regulator(chip: RP2040): Registers {
-  const [voltage, brownOut] = [0x00, 0x04];
+  const voltage = 0x00;
+  const brownOut = 0x04;
   return new Registers(chip, "VREG_AND_CHIP_RESET", [
     [voltage, 0x10b1],
     [brownOut, 0x91],
@@ -47,8 +54,10 @@ export class RingOscillator extends Registers {
   }
 
   override readUint32(offset: number): number {
-    const [status, randomBit] = [0x18, 0x1c];
-    const [isStable, isOn] = [1 << 31, 1 << 12];
+    const status = 0x18;
+    const randomBit = 0x1c;
+    const isStable = 1 << 31;
+    const isOn = 1 << 12;
     if (offset === status) return isStable | isOn;
     if (offset === randomBit) return this.noise.next() >>> 31;
     return super.readUint32(offset);
@@ -57,10 +66,12 @@ export class RingOscillator extends Registers {
 
 /** Adds the registers that let pins end the dormant mode. Drivers clear them when they release a pin. */
 export function addDormantWake(chip: RP2040): void {
-  const [bank, added] = [chip.peripherals[0x40014], new Registers(chip, "IO_BANK0")];
+  const bank = chip.peripherals[IO_BANK0];
+  const added = new Registers(chip, "IO_BANK0");
   if (bank === undefined) return;
-  const isAdded = (offset: number): boolean => offset >= 0x160 && offset < 0x170;
-  const [read, write] = [bank.readUint32.bind(bank), bank.writeUint32.bind(bank)];
+  const isAdded = (offset: number): boolean => offset >= DORMANT_WAKE_START && offset < DORMANT_WAKE_END;
+  const read = bank.readUint32.bind(bank);
+  const write = bank.writeUint32.bind(bank);
   bank.readUint32 = (offset) => (isAdded(offset) ? added.readUint32(offset) : read(offset));
   bank.writeUint32 = (offset, value) => (isAdded(offset) ? added.writeUint32(offset, value) : write(offset, value));
 }

@@ -1,11 +1,14 @@
 import type { RP2040 } from "rp2040js";
 import { FLASH_START, type Flash, PAGE } from "./flash.js";
-import { lacks } from "./limits.js";
+import { unsupported } from "./unsupported.js";
 
 /** Address to which the boot ROM copies the first page of the flash, to run it. */
 const BOOT = 0x20041f00;
+const SRAM_START = 0x20000000;
+/** The lowest bit of a function pointer selects the Thumb instruction set. */
+const THUMB = 1;
 
-/** Half-words at fixed places of the ROM, by which firmware finds functions, and the code of a loop that idles. */
+/** Half-words at fixed addresses of the ROM, by which firmware finds functions, and the code of a loop that idles. */
 const FUNCTION_TABLE = 0x14;
 const LOOKUP = 0x18;
 const IDLE = 0x40;
@@ -15,7 +18,10 @@ const STUBS = 0x100;
 const FUNCTIONS = ["lookup", "IF", "EX", "RE", "RP", "FC", "CX", "MC", "C4", "MS", "S4"] as const;
 type Name = (typeof FUNCTIONS)[number];
 
-const [BKPT, BX_LR, WFI, BACK_BY_TWO] = [0xbe00, 0x4770, 0xbf30, 0xe7fd];
+const BKPT = 0xbe00;
+const BX_LR = 0x4770;
+const WFI = 0xbf30;
+const BRANCH_TO_PREVIOUS = 0xe7fd;
 
 /** In place of the boot ROM: each function is a breakpoint, which is served here. */
 export class Rom {
@@ -25,9 +31,9 @@ export class Rom {
   ) {
     const rom = new DataView(new ArrayBuffer(0x4000));
     rom.setUint16(FUNCTION_TABLE, STUBS, true);
-    rom.setUint16(LOOKUP, STUBS | 1, true);
+    rom.setUint16(LOOKUP, STUBS | THUMB, true);
     rom.setUint16(IDLE, WFI, true);
-    rom.setUint16(IDLE + 2, BACK_BY_TWO, true);
+    rom.setUint16(IDLE + 2, BRANCH_TO_PREVIOUS, true);
     FUNCTIONS.forEach((_, number) => {
       rom.setUint16(STUBS + 4 * number, BKPT | number, true);
       rom.setUint16(STUBS + 4 * number + 2, BX_LR, true);
@@ -41,14 +47,14 @@ export class Rom {
     const { chip } = this;
     const page = chip.flash.slice(0, PAGE);
     if (!canBoot(page)) throw new Error("the flash has no second stage of booting");
-    chip.sram.set(page, BOOT - 0x20000000);
+    chip.sram.set(page, BOOT - SRAM_START);
     chip.core.VTOR = 0;
     chip.core.LR = 0;
     chip.core.SP = BOOT;
     chip.core.PC = BOOT;
   }
 
-  /** The processor does nothing but serve interrupts from here on, as after a mistake in the firmware. */
+  /** The processor does nothing but serve interrupts from here on, as after a bug in the firmware. */
   hang(): void {
     const { core } = this.chip;
     core.PC = IDLE;
@@ -58,12 +64,12 @@ export class Rom {
 
   private call(code: number): void {
     const { registers, PC } = this.chip.core;
-    const [first = 0, second = 0, third = 0] = registers;
+    const [r0 = 0, r1 = 0, r2 = 0] = registers;
     // A breakpoint in the flash belongs to the firmware, whatever its number is.
     const name = isInFlash(PC) ? undefined : FUNCTIONS[code];
     switch (name) {
       case "lookup":
-        registers[0] = stub(second);
+        registers[0] = stub(r1);
         break;
       case "IF":
       case "EX":
@@ -71,21 +77,21 @@ export class Rom {
       case "CX":
         // The connection to the flash is not emulated.
         break;
-      case "RE":
-        this.checkQuiet(name);
-        this.flash.erase(first, second, this.chip.clock.nanos);
+      case "RE": // flash_range_erase
+        this.checkNoFlashAccess(name);
+        this.flash.erase(r0, r1, this.chip.clock.nanos);
         break;
-      case "RP":
-        this.checkQuiet(name);
-        this.flash.program(first, this.read(second, third), this.chip.clock.nanos);
+      case "RP": // flash_range_program
+        this.checkNoFlashAccess(name);
+        this.flash.program(r0, this.read(r1, r2), this.chip.clock.nanos);
         break;
       case "MC":
-      case "C4":
-        this.read(second, third).forEach((byte, at) => this.chip.writeUint8(first + at, byte));
+      case "C4": // memcpy
+        this.read(r1, r2).forEach((byte, at) => this.chip.writeUint8(r0 + at, byte));
         break;
       case "MS":
-      case "S4":
-        for (let at = 0; at < third; at += 1) this.chip.writeUint8(first + at, second & 0xff);
+      case "S4": // memset
+        for (let at = 0; at < r2; at += 1) this.chip.writeUint8(r0 + at, r1 & 0xff);
         break;
       case undefined:
         throw new Error(`breakpoint ${code} at ${this.chip.core.PC.toString(16)}: the firmware has failed`);
@@ -93,7 +99,7 @@ export class Rom {
   }
 
   /** While the flash is busy, no code in it can run: not that of interrupts either. */
-  private checkQuiet(name: Name): void {
+  private checkNoFlashAccess(name: Name): void {
     const { core } = this.chip;
     if (!core.PM) throw new Error(`interrupts are on during ${name}`);
     if (isInFlash(core.LR)) throw new Error(`${name} returns to the flash`);
@@ -117,7 +123,7 @@ export function isInFlash(address: number): boolean {
 function stub(code: number): number {
   const name = String.fromCharCode(code & 0xff, code >>> 8);
   const number = FUNCTIONS.indexOf(name as Name);
-  return number < 0 ? lacks(`the entry "${name}" of the boot ROM`) : (STUBS + 4 * number) | 1;
+  return number < 0 ? unsupported(`the entry "${name}" of the boot ROM`) : (STUBS + 4 * number) | THUMB;
 }
 
 /** The CRC-32 of the boot ROM: of MPEG-2, bits not reflected. */

@@ -1,14 +1,16 @@
 import { type Operation, SECTOR } from "./flash.js";
 
 /** Nanoseconds after the first change of a flash that are not counted: the store is formatted in them. */
-export const FIRST_START = 10e9;
-/** Each sector of the store's ring begins with this, and has the number of sectors at this offset. */
-const [MAGIC, SIZE_AT] = [Buffer.from("raftbare\x02"), 10];
+export const WARM_UP = 10e9;
+
+// Each sector of the store's ring begins with this, and has the number of sectors at this offset.
+const MAGIC = Buffer.from("raftbare\x02");
+const SIZE_OFFSET = 10;
 
 /** Sectors that share their erases evenly: the ring of the store, or any other sector alone. */
 export interface Area {
   /** The number of the sector. */
-  readonly place: number | "ring";
+  readonly location: number | "ring";
   readonly sectors: number;
   readonly erases: number;
 }
@@ -27,21 +29,21 @@ export class Wear {
   /** Bytes by which the ring has advanced. Each sector of them costs an erase, now or in the next lap. */
   private advance = 0;
 
-  /** Forgets the count so far. */
-  restart(now: number): void {
+  /** Starts a new measurement. */
+  reset(now: number): void {
     this.since = now;
     this.erases.clear();
     this.advance = 0;
   }
 
-  see({ kind, start, after }: Operation, now: number): void {
-    this.since ??= now + FIRST_START;
+  record({ kind, start, after }: Operation, now: number): void {
+    this.since ??= now + WARM_UP;
     for (let sector = Math.floor(start / SECTOR); sector * SECTOR < start + after.length; sector += 1) {
       const from = Math.max(start, sector * SECTOR);
       if (kind === "erase") this.erase(sector);
       else this.program(sector, from % SECTOR, after.subarray(from - start, (sector + 1) * SECTOR - start));
     }
-    if (now < this.since) this.restart(this.since);
+    if (now < this.since) this.reset(this.since);
   }
 
   get areas(): Area[] {
@@ -53,9 +55,9 @@ export class Wear {
       // The ring is about to open this sector; `advance` counts it then.
       if (isNearRing && erases === 1 && this.blank.has(sector)) continue;
       if (this.ring.has(sector)) shared += erases;
-      else areas.push({ place: sector, sectors: 1, erases });
+      else areas.push({ location: sector, sectors: 1, erases });
     }
-    return newest === undefined ? areas : [{ place: "ring", sectors: newest.size, erases: shared }, ...areas];
+    return newest === undefined ? areas : [{ location: "ring", sectors: newest.size, erases: shared }, ...areas];
   }
 
   private erase(sector: number): void {
@@ -70,6 +72,7 @@ export class Wear {
     const size = offset === 0 ? ringSize(Buffer.from(bytes)) : undefined;
     if (size !== undefined && this.ring.get(sector) !== true) {
       this.ring.set(sector, true);
+      // `advance` accounts for the erase of this sector.
       this.count(sector, -1);
       this.advance += SECTOR - (this.newest?.fill ?? SECTOR);
       this.newest = { sector, size, fill: 0 };
@@ -87,6 +90,6 @@ export class Wear {
 
 /** The number of sectors in the ring, if the page begins with a header. */
 function ringSize(page: Buffer): number | undefined {
-  const size = page.readUInt16LE(SIZE_AT);
+  const size = page.readUInt16LE(SIZE_OFFSET);
   return MAGIC.equals(page.subarray(0, MAGIC.length)) && size !== 0 && size !== 0xffff ? size : undefined;
 }

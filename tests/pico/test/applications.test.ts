@@ -48,7 +48,7 @@ test("a board that hangs stops its pump before another board starts one", (t) =>
     assert.deepEqual(first.restarts, ["watchdog"]);
     assert.notEqual(pumping(cluster), first);
     t.diagnostic(`no pump runs for ${((cluster.now - stopped) / 1e9).toFixed(1)} s`);
-    for (const cable of cables) cable.mend();
+    for (const cable of cables) cable.repair();
   }
 });
 
@@ -68,8 +68,8 @@ class Junction {
     };
   }
 
-  /** Switches a board off or on, restarts it, or cuts or mends a cable. */
-  meddle(): void {
+  /** Switches a board off or on, restarts it, or cuts or repairs a cable. */
+  injectFault(): void {
     const { cluster } = this;
     const { boards, cables, random } = cluster;
     const board = cluster.board(1 + random.below(boards.length));
@@ -84,7 +84,7 @@ class Junction {
       case 2:
         return cable?.cut(cluster.now);
       default:
-        return cable?.mend();
+        return cable?.repair();
     }
   }
 }
@@ -96,9 +96,9 @@ test("a junction never has green for both roads", () => {
   for (let round = 0; round < 2; round += 1) {
     for (let fault = 0; fault < 10; fault += 1) {
       cluster.run(1 + cluster.random.below(2500));
-      junction.meddle();
+      junction.injectFault();
     }
-    for (const cable of cluster.cables) cable.mend();
+    for (const cable of cluster.cables) cable.repair();
     for (const board of cluster.boards) cluster.powerOn(board);
     const before = junction.changes;
     // Each road has green for five seconds.
@@ -108,7 +108,8 @@ test("a junction never has green for both roads", () => {
 
 test("a board that hangs with green is reset before the other road gets green", () => {
   const { cluster } = new Junction(new Cluster(image("RAFTBARE_JUNCTION_UF2"), 3, 45));
-  const [one, two] = [cluster.board(1), cluster.board(2)];
+  const one = cluster.board(1);
+  const two = cluster.board(2);
   cluster.until("green at board 2", () => two.isHigh(OUTPUT));
   // Just before the end of the phase.
   cluster.run(5000);

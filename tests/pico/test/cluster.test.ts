@@ -1,16 +1,16 @@
-// Three boards: first start, elections, commits and reads, lamps, and figures.
+// Three boards: first start, elections, commits and reads, LEDs, and performance.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../src/cluster.js";
-import { founded, image } from "./image.js";
+import { bootstrapped, image } from "./image.js";
 
-test("new boards wait to be formatted, then found a cluster and commit", () => {
+test("new boards wait to be formatted, then bootstrap a cluster and commit", () => {
   const cluster = new Cluster(image(), 3, 1);
   cluster.run(2000);
   for (const board of cluster.boards) {
     assert.match(cluster.ask(board, "status"), new RegExp(`^ok node ${board.id} .* start power .*: there is no store`));
     assert.match(cluster.ask(board, "put k v"), /^error there is no store yet: `format`\. /);
-    assert.equal(cluster.count(board, "out"), 0, "without a store a board sends no message to a node");
+    assert.equal(cluster.statusNumber(board, "out"), 0, "without a store a board sends no message to a node");
   }
   cluster.found();
   cluster.put("colour", "green");
@@ -29,7 +29,7 @@ test("a computer can identify the boards, and shows the input", () => {
   cluster.run(100);
   const names = cluster.boards.map((board) => {
     let name: string | undefined;
-    board.askSerialNumber((text) => (name = text));
+    board.readSerialNumber((text) => (name = text));
     return cluster.until("a serial number", () => name);
   });
   assert.deepEqual(names, ["node1", "node2", "node3"]);
@@ -40,19 +40,19 @@ test("a computer can identify the boards, and shows the input", () => {
 });
 
 test("every line of a paste is answered", () => {
-  const cluster = founded(3, 6);
+  const cluster = bootstrapped(3, 6);
   const leader = cluster.leader();
-  const said = leader.lines.length;
+  const firstLine = leader.lines.length;
   leader.type(Array.from({ length: 50 }, (_, at) => `put key${at % 20} value ${at}`).join("\r\n"));
   const answers = (): string[] =>
-    leader.lines.slice(said).flatMap(({ text }) => (text.startsWith("*") ? [] : [text.replace(/ at .*/, "")]));
+    leader.lines.slice(firstLine).flatMap(({ text }) => (text.startsWith("*") ? [] : [text.replace(/ at .*/, "")]));
   cluster.until("50 answers", () => answers().length >= 50);
   assert.deepEqual(new Set(answers()), new Set(["ok added", "ok changed"]));
   assert.equal(cluster.get("key9"), "value 49");
 });
 
 test("a node whose power fails is replaced, comes back, and catches up", () => {
-  const cluster = founded(3, 2);
+  const cluster = bootstrapped(3, 2);
   cluster.put("colour", "green");
   const old = cluster.leader();
   const since = cluster.now;
@@ -71,20 +71,20 @@ test("a node whose power fails is replaced, comes back, and catches up", () => {
   assert.equal(cluster.get("colour"), "blue");
 });
 
-test("the lamp of the leader is on, those of the others flash", () => {
-  const cluster = founded(3, 3);
+test("the LED of the leader is on, and those of the followers blink", () => {
+  const cluster = bootstrapped(3, 3);
   cluster.run(1000);
   const before = cluster.boards.map((board) => board.lampTime(cluster.now));
   cluster.run(10_000);
   cluster.boards.forEach((board, at) => {
     const share = (board.lampTime(cluster.now) - (before[at] ?? 0)) / 10e9;
-    const [least, most] = board === cluster.leader() ? [0.93, 0.97] : [0.04, 0.06];
-    assert.ok(share > least && share < most, `node ${board.id}: ${share}`);
+    const [min, max] = board === cluster.leader() ? [0.93, 0.97] : [0.04, 0.06];
+    assert.ok(share > min && share < max, `node ${board.id}: ${share}`);
   });
 });
 
 test("commits are quick, and an idle board sleeps", (t) => {
-  const cluster = founded(3, 4);
+  const cluster = bootstrapped(3, 4);
   const leader = cluster.leader();
   const before = { now: cluster.now, bytes: cluster.bytes };
   const times = Array.from({ length: 100 }, (_, at) => {

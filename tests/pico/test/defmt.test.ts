@@ -21,7 +21,8 @@ function attach(cluster: Cluster, board: Board): () => string[] {
 
 test("the log has starts, elections, members and stops, and is silent in between", () => {
   const cluster = new Cluster(image("RAFTBARE_DEFMT_UF2"), 3, 71);
-  const [one, two] = [attach(cluster, cluster.board(1)), attach(cluster, cluster.board(2))];
+  const one = attach(cluster, cluster.board(1));
+  const two = attach(cluster, cluster.board(2));
   cluster.run(1500);
   for (const line of ["node {} starts after {}", "leader of term {}", "members {}"]) {
     assert.ok(one().includes(line), `${one()}`);

@@ -1,12 +1,12 @@
-// The same seed has the same story, to the nanosecond.
+// The same seed gives the same trace, to the nanosecond.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { founded } from "./image.js";
+import { bootstrapped } from "./image.js";
 
 /** The traffic on all wires and consoles, in a run with many events. */
 function trace(seed: number): string {
-  const cluster = founded(3, seed);
-  for (const cable of cluster.cables) cable.errors = 1e-4;
+  const cluster = bootstrapped(3, seed);
+  for (const cable of cluster.cables) cable.bitErrorRate = 1e-4;
   cluster.put("k", "1");
   const leader = cluster.leader();
   leader.type("put k 2");
@@ -14,7 +14,7 @@ function trace(seed: number): string {
   cluster.put("k", "3");
   cluster.powerOn(leader);
   cluster.catchUp(leader);
-  return cluster.witness.trace();
+  return cluster.checker.trace();
 }
 
 test("the trace of a seed is the same twice, and another one for another seed", (t) => {

@@ -8,18 +8,18 @@ import { emulate } from "../src/emulate/command.js";
 import { imageFile } from "./image.js";
 import { DELAY, elf, load, RESET, show, write } from "./programs.js";
 
-const folder = mkdtempSync(join(tmpdir(), "raftbare-emulate-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "raftbare-emulate-"));
+after(() => rmSync(directory, { recursive: true }));
 
 function file(name: string, content: string | Buffer): string {
-  writeFileSync(join(folder, name), content);
-  return join(folder, name);
+  writeFileSync(join(directory, name), content);
+  return join(directory, name);
 }
 
 /** Checks the exit code of a run; returns its output. */
 function run(code: number, program: Buffer, script: string | Buffer, boards = 1): string {
   const lines: string[] = [];
-  const log = (line: string): void => void lines.push(line.replaceAll(folder + sep, ""));
+  const log = (line: string): void => void lines.push(line.replaceAll(directory + sep, ""));
   const options = { program: file("program", program), script: file("script", script), boards, seed: 1 };
   assert.equal(emulate(options, { log, error: log, warn() {} }), code, lines.join("\n"));
   return lines.join("\n");
@@ -118,8 +118,8 @@ test("a file that is no program for a Pico is rejected", () => {
   assert.match(run(2, elf().fill(0, 64, 68), ""), /at 0x0 are outside of the flash/);
 });
 
-test("all mistakes of a script are named before it runs", () => {
-  const mistakes = Object.entries({
+test("all errors of a script are reported before it runs", () => {
+  const errors = Object.entries({
     "push 1 GP14": "expected wait, press, ",
     "wait 500": "a time such as",
     "wait 1,5 s": "a time such as",
@@ -135,8 +135,8 @@ test("all mistakes of a script are named before it runs", () => {
     end: "has no `repeat`",
     "repeat 2": "add a line with `end`",
   });
-  const lines = run(2, elf(), ["cut 5 1", ...mistakes.map(([line]) => line)].join("\n"), 5).split("\n");
-  mistakes.forEach(([, remedy], at) =>
+  const lines = run(2, elf(), ["cut 5 1", ...errors.map(([line]) => line)].join("\n"), 5).split("\n");
+  errors.forEach(([, remedy], at) =>
     assert.match(lines[at] ?? "", new RegExp(`^error: script:${at + 2}: .*${remedy}`)),
   );
   assert.match(run(2, elf(), "# nothing"), /has no commands/);

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { Cluster } from "../src/cluster.js";
 import { type Page, pages } from "../src/uf2.js";
 
-/** The very file that a user drops on the drive of a board: the firmware with the table of settings, or another one. */
+/** The unchanged UF2 file that a user installs: by default, the settings firmware. */
 export function image(variable = "RAFTBARE_UF2"): Page[] {
   return pages(readFileSync(imageFile(variable)));
 }
@@ -14,7 +14,7 @@ export function imageFile(variable = "RAFTBARE_UF2"): string {
 }
 
 /** A cluster of `count` boards with new firmware and formatted stores. */
-export function founded(count: number, seed: number): Cluster {
+export function bootstrapped(count: number, seed: number): Cluster {
   const cluster = new Cluster(image(), count, seed);
   cluster.found();
   return cluster;

@@ -7,7 +7,8 @@ import { SUPPLY } from "../src/pins.js";
 import { image, imageFile } from "./image.js";
 
 const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "slow: set RAFTBARE_LONG=1" };
-const [SENSOR, ALARM] = [26, 15];
+const SENSOR = 26;
+const ALARM = 15;
 
 test("a low tank raises the alarm at all boards; small and quick changes are not written", LONG, () => {
   const cluster = new Cluster(image("RAFTBARE_TANK_UF2"), 3, 44);
@@ -33,7 +34,7 @@ test("a low tank raises the alarm at all boards; small and quick changes are not
   assert.equal(alarms(), 0);
 });
 
-test("a full flash, a full heap and panics make no board restart in a circle", LONG, () => {
+test("a full flash, a full heap and panics make no board enter a boot loop", LONG, () => {
   const options = { program: imageFile("RAFTBARE_FAULTY_UF2"), script: "scripts/faulty.txt", boards: 3, seed: 1 };
   assert.equal(emulate(options, console), 0);
 });

@@ -7,7 +7,11 @@ import { Cluster } from "../src/cluster.js";
 import { image, imageFile } from "./image.js";
 import { Rtt } from "./rtt.js";
 
-const [PANIC, DEFMT_ASSERT, PANIC_IN_LOGGER, SYS_RESET, OUTPUT] = [10, 11, 12, 13, 15];
+const PANIC = 10;
+const DEFMT_ASSERT = 11;
+const PANIC_IN_LOGGER = 12;
+const SYS_RESET = 13;
+const OUTPUT = 15;
 
 /** One board, which the UF2 boot loader has just started. */
 class Bench {

@@ -1,11 +1,11 @@
-// The parts of the emulation that a mistake in the firmware must run into.
+// The parts of the emulation that must expose a bug in the firmware.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chip } from "../src/chip.js";
 import { FLASH_LENGTH, FLASH_START, Flash, PAGE, SECTOR } from "../src/flash.js";
 import { Random } from "../src/random.js";
 import { type Page, pages, write } from "../src/uf2.js";
-import { Witness } from "../src/witness.js";
+import { Checker } from "../src/checker.js";
 import { Board } from "../src/board.js";
 import { image } from "./image.js";
 
@@ -74,7 +74,7 @@ test("a flash is erased to ones, programmed to zeros, and both take time", () =>
   assert.equal(bytes[PAGE], 0xff);
 });
 
-test("a change of the flash that is torn is made in part", () => {
+test("a torn flash operation changes only some bits", () => {
   const random = new Random(1);
   const isMade = Array.from({ length: 40 }, () => {
     const bytes = new Uint8Array(FLASH_LENGTH).fill(0xff);
@@ -99,8 +99,11 @@ test("a write to the flash with interrupts on stops the emulation", () => {
   const { rp, flash } = chip();
   const { registers } = rp.core;
   // r0 an address, r1 a length, as the boot ROM takes them.
-  [registers[0], registers[1], rp.core.LR] = [FLASH_LENGTH - SECTOR, SECTOR, 0x20000001];
-  const [erase, program] = [3, 4];
+  registers[0] = FLASH_LENGTH - SECTOR;
+  registers[1] = SECTOR;
+  rp.core.LR = 0x20000001;
+  const erase = 3;
+  const program = 4;
   assert.throws(() => rp.onBreak(erase), /interrupts are on/);
   assert.throws(() => rp.onBreak(program), /interrupts are on/);
   rp.core.PM = true;
@@ -111,7 +114,7 @@ test("a write to the flash with interrupts on stops the emulation", () => {
   assert.equal(flash.busyWith, "erase");
 });
 
-test("an address that there is not stops the emulation", () => {
+test("an unmapped address stops the emulation", () => {
   const { rp } = chip();
   assert.throws(() => rp.readUint32(0x30000000), /invalid memory address/);
   assert.throws(() => rp.writeUint32(0x30000000, 1), /undefined address/);
@@ -121,7 +124,14 @@ test("an address that there is not stops the emulation", () => {
 test("a UART takes its time for a byte, fills its FIFO, and counts what is lost", () => {
   const { clock, rp, uarts } = chip();
   const [uart] = uarts;
-  const [data, flags, integer, fraction, line, control, mask, raw] = [0x00, 0x18, 0x24, 0x28, 0x2c, 0x30, 0x38, 0x3c];
+  const data = 0x00;
+  const flags = 0x18;
+  const integer = 0x24;
+  const fraction = 0x28;
+  const line = 0x2c;
+  const control = 0x30;
+  const mask = 0x38;
+  const raw = 0x3c;
   // 115,200 baud of 125 MHz, eight bits, FIFOs on.
   for (const [at, value] of [
     [integer, 67],
@@ -157,13 +167,13 @@ test("a UART takes its time for a byte, fills its FIFO, and counts what is lost"
 
 test("two leaders of a term, and two entries at an index, are seen", () => {
   const [one, other] = [1, 2].map((id) => new Board(id, new Random(id), [])) as [Board, Board];
-  const witness = new Witness();
-  witness.seeLine(one, { time: 1, text: "* leader of term 3" });
-  assert.equal(witness.leader?.board, one);
-  assert.throws(() => witness.seeLine(other, { time: 1, text: "* leader of term 3" }), /two leaders of term 3/);
-  witness.seeLine(other, { time: 2, text: "* candidate in term 4" });
-  assert.equal(witness.leader, undefined);
-  witness.seeLine(one, { time: 3, text: "* 3/7 put a b" });
-  witness.seeLine(other, { time: 3, text: "* 3/7 put a b" });
-  assert.throws(() => witness.seeLine(other, { time: 3, text: "* 4/7 put a b" }), /two entries at index 7/);
+  const checker = new Checker();
+  checker.recordLine(one, { time: 1, text: "* leader of term 3" });
+  assert.equal(checker.leader?.board, one);
+  assert.throws(() => checker.recordLine(other, { time: 1, text: "* leader of term 3" }), /two leaders of term 3/);
+  checker.recordLine(other, { time: 2, text: "* candidate in term 4" });
+  assert.equal(checker.leader, undefined);
+  checker.recordLine(one, { time: 3, text: "* 3/7 put a b" });
+  checker.recordLine(other, { time: 3, text: "* 3/7 put a b" });
+  assert.throws(() => checker.recordLine(other, { time: 3, text: "* 4/7 put a b" }), /two entries at index 7/);
 });

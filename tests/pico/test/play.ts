@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import { Cluster } from "../src/cluster.js";
-import { Desk } from "../src/emulate/desk.js";
+import { Ring } from "../src/ring.js";
+import { ScriptRunner } from "../src/emulate/runner.js";
 import { parse } from "../src/emulate/script.js";
 import { Timeline } from "../src/emulate/timeline.js";
 import { image } from "./image.js";
 
-/** Runs a script on boards that begin with the image in this environment variable. A failure shows the time line. */
+/** Runs a script on boards that begin with the image in this environment variable. A failure shows the timeline. */
 export function play(variable: string, boards: number, script: string): void {
-  const cluster = new Cluster(image(variable), boards, 1);
+  const cluster = new Ring(image(variable), boards, 1);
   const lines: string[] = [];
   const timeline = new Timeline(cluster, (line) => void lines.push(line));
   cluster.onStep = () => timeline.update();
   try {
-    new Desk(cluster, timeline).run(parse(script, "script", boards));
+    new ScriptRunner(cluster, timeline).run(parse(script, "script", boards));
   } catch (error) {
     assert.fail(`${lines.join("\n")}\n${String(error)}`);
   }

@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Board } from "../src/board.js";
 import type { Cluster } from "../src/cluster.js";
-import { founded } from "./image.js";
+import { bootstrapped } from "./image.js";
 
 /** One of the boards. */
-function any(cluster: Cluster): Board {
+function randomBoard(cluster: Cluster): Board {
   return cluster.board(1 + cluster.random.below(cluster.boards.length));
 }
 
-/** All lose their power at once, and have it again. */
+/** Power-cycles all boards at once. */
 function cycle(cluster: Cluster): void {
   for (const board of cluster.boards) cluster.powerOff(board);
   cluster.run(500);
@@ -18,7 +18,7 @@ function cycle(cluster: Cluster): void {
 }
 
 test("all boards lose their power at once, and nothing is lost", () => {
-  const cluster = founded(3, 11);
+  const cluster = bootstrapped(3, 11);
   // More than a snapshot's worth of entries.
   for (let at = 0; at < 90; at += 1) cluster.put(`key${at % 20}`, `value ${at}`);
   for (let round = 0; round < 3; round += 1) {
@@ -35,16 +35,16 @@ test("all boards lose their power at once, and nothing is lost", () => {
 });
 
 test("a flash that is torn in a write recovers", () => {
-  const cluster = founded(3, 12);
+  const cluster = bootstrapped(3, 12);
   for (let round = 0; round < 12; round += 1) {
     cluster.put("before", `${round}`);
-    const victim = any(cluster);
+    const victim = randomBoard(cluster);
     const leader = cluster.leader();
-    const said = leader.lines.length;
+    const firstLine = leader.lines.length;
     leader.type(`put during ${round}`);
     cluster.tear(victim, "program");
     if (victim !== leader) {
-      const isAnswered = (): boolean => leader.lines.slice(said).some(({ text }) => text.startsWith("ok "));
+      const isAnswered = (): boolean => leader.lines.slice(firstLine).some(({ text }) => text.startsWith("ok "));
       cluster.until("a majority to commit", isAnswered);
     }
     cluster.put("after", `${round}`);
@@ -55,9 +55,9 @@ test("a flash that is torn in a write recovers", () => {
 });
 
 test("a flash that is torn in an erase recovers", () => {
-  const cluster = founded(3, 16);
+  const cluster = bootstrapped(3, 16);
   for (let round = 0; round < 12; round += 1) {
-    const victim = any(cluster);
+    const victim = randomBoard(cluster);
     cluster.powerOff(victim);
     cluster.put("missed", `${round}`);
     // The first write after a start begins a sector, which is erased before.
@@ -70,18 +70,18 @@ test("a flash that is torn in an erase recovers", () => {
   }
 });
 
-test("all flashes are torn at once, and every answer holds", () => {
-  const cluster = founded(3, 13);
+test("all flashes are torn at once, and every acknowledged write survives", () => {
+  const cluster = bootstrapped(3, 13);
   for (let round = 0; round < 12; round += 1) {
     let answered = round * 10;
     cluster.put("k", `${answered}`);
     const leader = cluster.leader();
-    const said = leader.lines.length;
+    const firstLine = leader.lines.length;
     const asked = answered + 1;
     leader.type(`put k ${asked}`);
     // One of them writes just now; the others may, or have.
-    cluster.tear(any(cluster), "program");
-    if (leader.lines.slice(said).some(({ text }) => text.startsWith("ok "))) answered = asked;
+    cluster.tear(randomBoard(cluster), "program");
+    if (leader.lines.slice(firstLine).some(({ text }) => text.startsWith("ok "))) answered = asked;
     cycle(cluster);
     const value = Number(cluster.get("k"));
     assert.ok(value >= answered && value <= asked, `${value} is neither ${answered} nor ${asked}`);
@@ -89,7 +89,7 @@ test("all flashes are torn at once, and every answer holds", () => {
 });
 
 test("power cuts at random moments lose no acknowledged write and no board", (t) => {
-  const cluster = founded(3, 17);
+  const cluster = bootstrapped(3, 17);
   const { boards, random } = cluster;
   // Each round has two cuts.
   const rounds = process.env.RAFTBARE_LONG === undefined ? 10 : 500;
@@ -99,17 +99,18 @@ test("power cuts at random moments lose no acknowledged write and no board", (t)
     const key = `key${round % 20}`;
     cluster.put(key, `old${round}`);
     const leader = cluster.leader();
-    const said = leader.lines.length;
-    const victims = random.below(3) === 0 ? boards : [any(cluster)];
+    const firstLine = leader.lines.length;
+    const victims = random.below(3) === 0 ? boards : [randomBoard(cluster)];
     leader.type(`put ${key} new${round}`);
     // Once during the write, and once during the recovery.
     for (const ms of [12, 300]) {
       cluster.run(random.below(ms * 1000) / 1000);
-      torn += victims.filter((board) => board.flashes !== undefined).length;
+      torn += victims.filter((board) => board.flashOperation !== undefined).length;
       for (const board of victims) cluster.powerOff(board);
       for (const board of victims) cluster.powerOn(board);
     }
-    const answer = (): string | undefined => leader.lines.slice(said).find(({ text }) => !text.startsWith("*"))?.text;
+    const answer = (): string | undefined =>
+      leader.lines.slice(firstLine).find(({ text }) => !text.startsWith("*"))?.text;
     if (!victims.includes(leader)) cluster.until("the response", answer);
     const allowed = answer()?.startsWith("ok ") ? [`new${round}`] : [`new${round}`, `old${round}`];
     // All boards must apply this write.
@@ -125,7 +126,7 @@ test("power cuts at random moments lose no acknowledged write and no board", (t)
 });
 
 test("a power failure while the store is formatted leaves the old one whole", () => {
-  const cluster = founded(3, 14);
+  const cluster = bootstrapped(3, 14);
   const victim = cluster.followers()[0] ?? cluster.leader();
   victim.type("format yes");
   cluster.tear(victim, "erase");
@@ -136,7 +137,7 @@ test("a power failure while the store is formatted leaves the old one whole", ()
 });
 
 test("the watchdog restarts a board that hangs, and `status` shows it", () => {
-  const cluster = founded(3, 15);
+  const cluster = bootstrapped(3, 15);
   cluster.put("k", "1");
   const victim = cluster.leader();
   victim.hang();

@@ -2,8 +2,12 @@
 import type { Chip } from "../src/chip.js";
 import { type ElfSymbol, symbols } from "./elf.js";
 
-/** Offsets in the control block of RTT. */
-const [BUFFER, WRITTEN, READ, MODE] = [28, 36, 40, 44];
+// Offsets in the control block of RTT.
+const BUFFER = 28;
+const WRITTEN = 36;
+const READ = 40;
+const MODE = 44;
+
 /** The mode by which the firmware knows that a probe reads the log. */
 const BLOCK_IF_FULL = 2;
 
@@ -38,10 +42,18 @@ export class Rtt {
 
   /** A frame begins with the index of its format string. Its encoding, rzCOBS, is read from the end. */
   private decode(frame: string): LogLine {
-    const [encoded, bytes] = [[...Buffer.from(frame, "latin1")], [] as number[]];
+    const encoded = [...Buffer.from(frame, "latin1")];
+    const bytes: number[] = [];
     for (let code = encoded.pop(); code !== undefined; code = encoded.pop()) {
-      if (code >= 0x80) bytes.unshift(...encoded.splice(0x80 - 7 - code), ...(code === 0xff ? [] : [0]));
-      else for (let bit = 0x40; bit > 0; bit >>= 1) bytes.unshift(code & bit ? 0 : (encoded.pop() ?? 0));
+      if (code >= 0x80) {
+        // A run of at least seven literal bytes. A zero follows, except after the longest run.
+        if (code !== 0xff) bytes.unshift(0);
+        const length = code - 0x80 + 7;
+        bytes.unshift(...encoded.splice(-length));
+      } else {
+        // A mask for seven bytes, in which a set bit stands for a zero.
+        for (let bit = 0x40; bit > 0; bit >>= 1) bytes.unshift(code & bit ? 0 : (encoded.pop() ?? 0));
+      }
     }
     const index = Buffer.from(bytes).readUInt16LE();
     const symbol = this.symbols.find(({ name, value }) => value === index && name.startsWith("{"));

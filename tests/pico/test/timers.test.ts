@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster, MS } from "../src/cluster.js";
+import { Cluster } from "../src/cluster.js";
+import { MS } from "../src/ring.js";
 import { image } from "./image.js";
 
 test("timers do not stand still after a lost alarm, while frames keep the node awake", () => {

@@ -6,7 +6,7 @@ import { PAGE, SECTOR } from "../src/flash.js";
 import { Wear } from "../src/wear.js";
 
 function erase(wear: Wear, second: number, sector: number, count = 1): void {
-  wear.see({ kind: "erase", start: sector * SECTOR, after: new Uint8Array(count * SECTOR), end: 0 }, second * 1e9);
+  wear.record({ kind: "erase", start: sector * SECTOR, after: new Uint8Array(count * SECTOR), end: 0 }, second * 1e9);
 }
 
 /** Formats a ring, then writes a page each second, in two halves. */
@@ -14,14 +14,15 @@ function ring(size: number, seconds: number, erases: "late" | "ahead" | "never")
   const wear = new Wear();
   erase(wear, 0, 0, size);
   for (let second = 0; second < seconds; second += 1) {
-    const [start, page] = [(second * PAGE) % (size * SECTOR), Buffer.alloc(PAGE)];
+    const start = (second * PAGE) % (size * SECTOR);
+    const page = Buffer.alloc(PAGE);
     if (start % SECTOR === 0) {
       if (erases !== "never") erase(wear, second, (start / SECTOR + Number(erases === "ahead")) % size);
       page.write("raftbare\x02");
       page.writeUInt16LE(size, 10);
     }
     for (const after of [Buffer.from(page).fill(0xff, PAGE / 2), page]) {
-      wear.see({ kind: "program", start, after, end: 0 }, second * 1e9);
+      wear.record({ kind: "program", start, after, end: 0 }, second * 1e9);
     }
   }
   return wear;
@@ -35,7 +36,7 @@ test("a ring wears by the bytes that it takes, whenever it erases", () => {
     [3, "late"],
     [3, "ahead"],
   ] as const) {
-    assert.deepEqual(ring(sectors, 110, erases).areas, [{ place: "ring", sectors, erases: 6.25 }], erases);
+    assert.deepEqual(ring(sectors, 110, erases).areas, [{ location: "ring", sectors, erases: 6.25 }], erases);
   }
   // An erase in 16 s: 130 * 100,000 * 16 s are 6.59 years.
   const projection = new Projection(1, ring(130, 110, "late"), 110e9);

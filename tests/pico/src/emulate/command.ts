@@ -1,13 +1,16 @@
-import { Cluster } from "../cluster.js";
-import { Desk } from "./desk.js";
+import { Ring } from "../ring.js";
+import { ScriptRunner } from "./runner.js";
 import { messageOf, readProgram, readText } from "./files.js";
 import { parse } from "./script.js";
 import { Timeline } from "./timeline.js";
 
-const [SUCCESS, FAILURE, BAD_INPUT] = [0, 1, 2];
+const SUCCESS = 0;
+const FAILURE = 1;
+const BAD_INPUT = 2;
+
 const DEFAULT_SCRIPT = "wait 10 s";
 /** Milliseconds of the host between two reports of progress. */
-const PROGRESS = 10_000;
+const PROGRESS_INTERVAL_MS = 10_000;
 
 export interface Options {
   readonly program: string;
@@ -16,34 +19,34 @@ export interface Options {
   readonly seed: number;
 }
 
-/** Takes the time line, the progress, and the errors. */
+/** Takes the timeline, the progress, and the errors. */
 export type Output = Record<"log" | "warn" | "error", (line: string) => void>;
 
 /** Runs a program with a script; returns the exit code. */
 export function emulate({ program, script, boards, seed }: Options, output: Output): number {
-  let desk: Desk | undefined;
-  const place = (): string => (script === undefined || desk?.place === undefined ? "" : `${desk.place}: `);
+  let runner: ScriptRunner | undefined;
+  const location = (): string => (script === undefined || runner?.location === undefined ? "" : `${runner.location}: `);
   try {
     const image = readProgram(program);
     const steps = parse(script === undefined ? DEFAULT_SCRIPT : readText(script), script ?? "", boards);
-    const cluster = new Cluster(image, boards, seed);
+    const cluster = new Ring(image, boards, seed);
     const timeline = new Timeline(cluster, output.log);
     const start = Date.now();
     let reported = start;
     cluster.onStep = () => {
       timeline.update();
-      if (Date.now() - reported < PROGRESS) return;
+      if (Date.now() - reported < PROGRESS_INTERVAL_MS) return;
       reported = Date.now();
       output.warn(
-        `note: ${place()}${(cluster.now / 1e9).toFixed(1)} s emulated in ${Math.round((reported - start) / 1e3)} s`,
+        `note: ${location()}${(cluster.now / 1e9).toFixed(1)} s emulated in ${Math.round((reported - start) / 1e3)} s`,
       );
     };
-    desk = new Desk(cluster, timeline);
-    desk.run(steps);
-    timeline.say("ok");
+    runner = new ScriptRunner(cluster, timeline);
+    runner.run(steps);
+    timeline.log("ok");
     return SUCCESS;
   } catch (error) {
-    for (const line of messageOf(error).split("\n")) output.error(`error: ${place()}${line}`);
-    return desk === undefined ? BAD_INPUT : FAILURE;
+    for (const line of messageOf(error).split("\n")) output.error(`error: ${location()}${line}`);
+    return runner === undefined ? BAD_INPUT : FAILURE;
   }
 }

@@ -1,21 +1,21 @@
 import { FLASH_START, SECTOR } from "../flash.js";
-import { type Area, FIRST_START, type Wear } from "../wear.js";
+import { type Area, WARM_UP, type Wear } from "../wear.js";
 
 /** Erases that a sector of a Pico's flash is rated for. */
-const CYCLES = 100_000;
-const DAYS = 365.25;
+const ENDURANCE = 100_000;
+const DAYS_PER_YEAR = 365.25;
 /** In seconds. */
-const YEAR = DAYS * 24 * 3600;
+const YEAR = DAYS_PER_YEAR * 24 * 3600;
 /** Fewer erases than this are no reliable rate. */
-const RELIABLE = 3;
-const BAR = 20;
+const MIN_RELIABLE_ERASES = 3;
+const BAR_WIDTH = 20;
 
-/** The future of a flash, if the counted stretch repeats forever. */
+/** The projected lifetime of a flash, if the measured interval repeats forever. */
 export class Projection {
   /** Years until the first sector is worn out. */
   readonly years: number;
   /** The same with one more erase in each area: the count may have ended just before it. */
-  readonly leastYears: number;
+  readonly pessimisticYears: number;
   private readonly seconds: number;
   private readonly areas: Area[];
 
@@ -26,21 +26,24 @@ export class Projection {
   ) {
     this.seconds = Math.max(0, now - (wear.since ?? 0)) / 1e9;
     this.areas = wear.areas;
-    this.years = Math.min(...this.areas.map((area) => this.life(area)));
+    this.years = Math.min(...this.areas.map((area) => this.lifetime(area)));
     // Without any change so far, the next erase can hit any single sector.
-    const areas = this.areas.length > 0 ? this.areas : [{ place: 0, sectors: 1, erases: 0 }];
-    this.leastYears = Math.min(...areas.map((area) => this.life({ ...area, erases: area.erases + 1 })));
+    const areas = this.areas.length > 0 ? this.areas : [{ location: 0, sectors: 1, erases: 0 }];
+    this.pessimisticYears = Math.min(...areas.map((area) => this.lifetime({ ...area, erases: area.erases + 1 })));
   }
 
   /** Fails unless the count shows that the flash lasts this long. */
   require(years: number): void {
-    if (this.leastYears >= years) return;
+    if (this.pessimisticYears >= years) return;
     const flash = `the flash of board ${this.board}`;
-    if (this.areas.some((area) => this.life({ ...area, erases: area.erases - 1 }) < years)) {
-      throw new Error(`${flash} is projected to last ${span(this.years)}, not ${span(years)}: write less often`);
+    // The flash fails only if it also would with one erase less: the measurement may have ended just after an erase.
+    if (this.areas.some((area) => this.lifetime({ ...area, erases: area.erases - 1 }) < years)) {
+      throw new Error(
+        `${flash} is projected to last ${formatYears(this.years)}, not ${formatYears(years)}: write less often`,
+      );
     }
     throw new Error(
-      `too little was counted to tell whether ${flash} lasts ${span(years)}: run longer before this line`,
+      `too little was counted to tell whether ${flash} lasts ${formatYears(years)}: run longer before this line`,
     );
   }
 
@@ -48,45 +51,45 @@ export class Projection {
     const title = `Flash of board ${this.board}`;
     if (this.seconds === 0) {
       return [
-        `${title}: nothing counted. The count begins ${FIRST_START / 1e9} s after the first write, or at \`measure flash\`.`,
+        `${title}: nothing counted. The count begins ${WARM_UP / 1e9} s after the first write, or at \`measure flash\`.`,
       ];
     }
-    const worst = this.areas.find((area) => this.life(area) === this.years);
-    const time = `${figure(this.seconds)} s`;
+    const worst = this.areas.find((area) => this.lifetime(area) === this.years);
+    const time = `${formatNumber(this.seconds)} s`;
     if (worst === undefined) return [`${title}: no write in ${time}, which is too little for a projection.`];
     const rows = this.areas.map((area) => {
-      const life = this.life(area);
-      const bar = area.erases === 0 ? "" : "#".repeat(Math.ceil(BAR * (this.years / life)));
-      return row(name(area), figure(area.erases), bar, figure(CYCLES / life), span(life));
+      const lifetime = this.lifetime(area);
+      const bar = area.erases === 0 ? "" : "#".repeat(Math.ceil(BAR_WIDTH * (this.years / lifetime)));
+      return row(name(area), formatNumber(area.erases), bar, formatNumber(ENDURANCE / lifetime), formatYears(lifetime));
     });
     return [
       `${title}, which wears fastest: a projection from ${time}, if they repeat forever`,
-      row("sector", "erases", "wear per sector", "after a year", `${figure(CYCLES)} after`),
+      row("sector", "erases", "wear per sector", "after a year", `${formatNumber(ENDURANCE)} after`),
       ...rows,
-      `With one more erase, the projection would be ${span(this.leastYears)}.`,
-      ...(worst.erases < RELIABLE ? ["Few erases were counted, so the rate is rough."] : []),
+      `With one more erase, the projection would be ${formatYears(this.pessimisticYears)}.`,
+      ...(worst.erases < MIN_RELIABLE_ERASES ? ["Few erases were counted, so the rate is rough."] : []),
     ];
   }
 
-  private life({ erases, sectors }: Area): number {
-    return erases <= 0 ? Infinity : (CYCLES * sectors * this.seconds) / erases / YEAR;
+  private lifetime({ erases, sectors }: Area): number {
+    return erases <= 0 ? Infinity : (ENDURANCE * sectors * this.seconds) / erases / YEAR;
   }
 }
 
-function row(sector: string, erases: string, bar: string, yearly: string, life: string): string {
-  return `  ${sector.padEnd(12)}${erases.padStart(7)}  ${bar.padEnd(BAR)}${yearly.padStart(14)}${life.padStart(16)}`;
+function row(sector: string, erases: string, bar: string, yearly: string, lifetime: string): string {
+  return `  ${sector.padEnd(12)}${erases.padStart(7)}  ${bar.padEnd(BAR_WIDTH)}${yearly.padStart(14)}${lifetime.padStart(16)}`;
 }
 
-function name({ place, sectors }: Area): string {
-  return place === "ring" ? `ring of ${sectors}` : `0x${(FLASH_START + place * SECTOR).toString(16)}`;
+function name({ location, sectors }: Area): string {
+  return location === "ring" ? `ring of ${sectors}` : `0x${(FLASH_START + location * SECTOR).toString(16)}`;
 }
 
-function span(years: number): string {
+function formatYears(years: number): string {
   if (years === Infinity) return "-";
-  const [count, unit] = years < 1 ? [figure(years * DAYS), "day"] : [figure(years), "year"];
+  const [count, unit] = years < 1 ? [formatNumber(years * DAYS_PER_YEAR), "day"] : [formatNumber(years), "year"];
   return `${count} ${unit}${count === "1" ? "" : "s"}`;
 }
 
-function figure(value: number): string {
+function formatNumber(value: number): string {
   return value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
 }

@@ -1,13 +1,13 @@
-import { type Board, LAMP } from "../board.js";
-import type { Cluster } from "../cluster.js";
+import { type Board, LED } from "../board.js";
+import type { Ring } from "../ring.js";
 
-/** Nanoseconds over which the lamp and fast pins are summed up. */
+/** Nanoseconds over which the LED and fast pins are summarized, so that they do not flood the output. */
 const WINDOW = 2e9;
 /** Number of changes of a pin that are printed in a window. */
-const CHANGES = 10;
+const MAX_PRINTED_CHANGES = 10;
 
 export function pinState(pin: number, isHigh: boolean): string {
-  return pin === LAMP ? `lamp ${isHigh ? "on" : "off"}` : `GP${pin} ${isHigh ? "high" : "low"}`;
+  return pin === LED ? `lamp ${isHigh ? "on" : "off"}` : `GP${pin} ${isHigh ? "high" : "low"}`;
 }
 
 /** Prints what the boards do, with the emulated time. */
@@ -16,52 +16,53 @@ export class Timeline {
   private readonly watched;
 
   constructor(
-    private readonly cluster: Cluster,
+    private readonly cluster: Ring,
     readonly print: (line: string) => void,
   ) {
     this.watched = cluster.boards.map((board) => {
       const changes = new Map<number, number>();
-      board.onLine = ({ text }) => this.say(`${board.id}> ${text}`);
+      board.onLine = ({ text }) => this.log(`${board.id}> ${text}`);
       board.onPin = (pin, isHigh) => {
-        if (pin === LAMP) return;
+        if (pin === LED) return;
         const count = (changes.get(pin) ?? 0) + 1;
         changes.set(pin, count);
-        if (count <= CHANGES) this.event(board, pinState(pin, isHigh));
+        if (count <= MAX_PRINTED_CHANGES) this.event(board, pinState(pin, isHigh));
       };
-      return { board, changes, lamp: { time: 0, look: "off" } };
+      return { board, changes, led: { time: 0, description: "off" } };
     });
   }
 
-  say(text: string): void {
+  log(text: string): void {
     this.print(`${(this.cluster.now / 1e9).toFixed(3).padStart(8)} ${text}`);
   }
 
   event(board: Board, text: string): void {
-    this.say(`${board.id}  ${text}`);
+    this.log(`${board.id}  ${text}`);
   }
 
   /** Call this after each step of time. */
   update(): void {
     const { now } = this.cluster;
     if (now - this.start < WINDOW) return;
-    for (const { board, changes, lamp } of this.watched) {
+    for (const { board, changes, led } of this.watched) {
       for (const [pin, count] of changes) {
-        if (count > CHANGES)
-          this.event(board, `${pinState(pin, board.isHigh(pin))}, after ${count - CHANGES} more changes`);
+        if (count > MAX_PRINTED_CHANGES)
+          this.event(board, `${pinState(pin, board.isHigh(pin))}, after ${count - MAX_PRINTED_CHANGES} more changes`);
       }
       changes.clear();
       const time = board.lampTime(now);
-      const look = lookOf((time - lamp.time) / (now - this.start));
-      if (look !== lamp.look) this.event(board, `lamp was ${look}`);
-      [lamp.time, lamp.look] = [time, look];
+      const description = describeDutyCycle((time - led.time) / (now - this.start));
+      if (description !== led.description) this.event(board, `lamp was ${description}`);
+      led.time = time;
+      led.description = description;
     }
     this.start = now;
   }
 }
 
-/** Describes a lamp that is on for this share of the time. */
-function lookOf(share: number): string {
-  if (share < 0.3) return share === 0 ? "off" : "mostly off";
-  if (share > 0.7) return share > 0.999 ? "on" : "mostly on";
+/** Describes an LED that is on for this share of the time. */
+function describeDutyCycle(dutyCycle: number): string {
+  if (dutyCycle < 0.3) return dutyCycle === 0 ? "off" : "mostly off";
+  if (dutyCycle > 0.7) return dutyCycle > 0.999 ? "on" : "mostly on";
   return "on half of the time";
 }

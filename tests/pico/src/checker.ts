@@ -1,35 +1,36 @@
 import { createHash } from "node:crypto";
 import type { Board, Line } from "./board.js";
 
-/** Sees what the consoles of all boards say, and fails when two of them contradict each other. */
-export class Witness {
-  /** Per term, who led it. */
+/** Checks Election Safety and State Machine Safety on the console output of all boards, and hashes the run. */
+export class Checker {
+  /** The leader of each term. */
   private readonly leaders = new Map<number, number>();
-  /** Per index, what was committed there. */
+  /** The committed entry at each index. */
   private readonly entries = new Map<number, string>();
   private readonly states = new Map<Board, State>();
   private readonly applied = new Map<Board, number>();
   private readonly hash = createHash("sha256");
 
   /** A byte on a wire. */
-  seeByte(board: Board, port: number, byte: number, time: number): void {
+  recordByte(board: Board, port: number, byte: number, time: number): void {
     this.hash.update(`${board.id} ${port} ${byte} ${time}\n`);
   }
 
   /** A line of a console. */
-  seeLine(board: Board, { time, text }: Line): void {
+  recordLine(board: Board, { time, text }: Line): void {
     this.hash.update(`${board.id} ${time} ${text}\n`);
     if (/^\* node \d+ (starts|has no store)/.test(text)) this.forget(board);
     const role = /^\* (leader of|candidate in|follower of \d+ in|follower in) term (\d+)$/.exec(text);
     if (role !== null) {
-      const [isLeader, term] = [role[1] === "leader of", Number(role[2])];
+      const isLeader = role[1] === "leader of";
+      const term = Number(role[2]);
       this.states.set(board, { isLeader, term, since: time });
-      if (isLeader) agree(this.leaders, term, board.id, `leaders of term ${term}`);
+      if (isLeader) checkUnique(this.leaders, term, board.id, `leaders of term ${term}`);
     }
     const entry = /^\* \d+\/(\d+) (put|del) .*$/.exec(text);
     if (entry !== null) {
       const index = Number(entry[1]);
-      agree(this.entries, index, text, `entries at index ${index}`);
+      checkUnique(this.entries, index, text, `entries at index ${index}`);
       this.applied.set(board, index);
     }
   }
@@ -61,7 +62,7 @@ export class Witness {
     return this.applied.get(board) ?? 0;
   }
 
-  /** Everything that was seen so far, as a number. */
+  /** The hash of all bytes and lines so far. */
   trace(): string {
     return this.hash.copy().digest("hex");
   }
@@ -73,7 +74,7 @@ interface State {
   readonly since: number;
 }
 
-function agree<T>(known: Map<number, T>, key: number, value: T, what: string): void {
+function checkUnique<T>(known: Map<number, T>, key: number, value: T, what: string): void {
   const before = known.get(key) ?? value;
   if (before !== value) throw new Error(`two ${what}: ${before} and ${value}`);
   known.set(key, value);
