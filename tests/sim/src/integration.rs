@@ -152,7 +152,7 @@ pub trait Integration {
         None
     }
 
-    /// Enables [perturbations](crate::simulation::Simulation::take_liberties): legal but unusual behaviour. If your machine
+    /// Enables [perturbations](crate::simulation::Simulation::take_liberties): legal but unusual behavior. If your machine
     /// has some of its own, apply them until [`calm_down`](Self::calm_down).
     fn take_liberties(&mut self) {}
 

@@ -110,7 +110,7 @@ pub struct ReplicaServer<P> {
 }
 
 impl<P: Command> ReplicaServer<P> {
-    /// A new server. The seed determines the random behaviour of its disk.
+    /// A new server. The seed determines the random behavior of its disk.
     #[must_use]
     pub fn new(id: NodeId, settings: Manner, seed: u64, flaw: Option<ReplicaFlaw>) -> Self {
         Self {

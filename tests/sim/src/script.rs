@@ -3,7 +3,7 @@
 //! Each line begins with a verb. Lines that start with `#` are comments, and blank lines are ignored. Lines that start
 //! with two spaces are the output of the line above, and are ignored too. Values are in the core's notation
 //! ([`raftbare::notation`]). Scripts are stored in files and links, so the meaning of a verb never changes; new
-//! behaviour gets a new verb.
+//! behavior gets a new verb.
 //!
 //! | Verb | Effect |
 //! |---|---|
