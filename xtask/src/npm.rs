@@ -11,6 +11,7 @@ pub(crate) mod git;
 use crate::{
     setup::{
         javascript::{NO_NAMESPACES, browser, has_network_namespaces, require_node},
+        size_limits,
         toolchain::{Toolchain, remapped_paths},
         tools::Tool,
     },
@@ -176,7 +177,7 @@ pub(crate) fn with_servers(node: &mut Command) -> Result<&mut Command> {
 
 /// Tells the tests to check the size limits of the package and the page, if the limits hold for this toolchain.
 pub(crate) fn with_size_limits(tests: &mut Command) -> Result<&mut Command> {
-    let holds = Toolchain::for_target(TARGET)?.checks_sizes();
+    let holds = size_limits::hold_for(TARGET)?;
     Ok(tests.envs(holds.then_some(("RAFTBARE_CHECKS_SIZES", "1"))))
 }
 

@@ -8,7 +8,8 @@ use crate::{
     firmware, npm,
     setup::{
         javascript,
-        toolchain::{Toolchain, host, remapped_paths},
+        rustc::host,
+        toolchain::{Toolchain, remapped_paths},
     },
     util::{
         checksums::{self, SUMS, sha256},

@@ -10,5 +10,8 @@ pub(crate) mod javascript;
 pub(crate) mod lean;
 pub(crate) mod python;
 pub(crate) mod rust_tools;
+pub(crate) mod rustc;
+pub(crate) mod size_limits;
+pub(crate) mod std_library;
 pub(crate) mod toolchain;
 pub(crate) mod tools;

@@ -1,10 +1,7 @@
 //! `cargo xtask windows`: checks that the workspace compiles for Windows, or runs the tests of `raftbare-server` under Wine.
 
 use crate::{
-    setup::{
-        toolchain::{Toolchain, WINDOWS},
-        tools::Tool,
-    },
+    setup::{std_library::WINDOWS, toolchain::Toolchain, tools::Tool},
     util::process::{program, run, target_dir},
 };
 use anyhow::Result;

@@ -2,7 +2,7 @@
 
 use crate::{
     firmware,
-    setup::{conda, toolchain::host},
+    setup::{conda, rustc::host},
     util::process::{cargo, program, run, run_and_capture, target_dir},
 };
 use anyhow::{Context, Result};

@@ -7,7 +7,10 @@ use super::link_check;
 use super::sizes::Sizes;
 use super::uf2::{self, Family};
 use crate::{
-    setup::toolchain::{Toolchain, remapped_paths},
+    setup::{
+        size_limits,
+        toolchain::{Toolchain, remapped_paths},
+    },
     util::{
         console,
         process::{cargo, root, run, target_dir},
@@ -272,7 +275,7 @@ pub(super) fn show_sizes(board: &Board, firmware: &Path) -> Result<()> {
 
 /// Fails if a board's firmware exceeds its limits. They only detect growth, so a user's build never checks them.
 pub(super) fn check_limits(board: &Board, firmware: &Path) -> Result<()> {
-    if Toolchain::for_target(board.target)?.checks_sizes() {
+    if size_limits::hold_for(board.target)? {
         sizes(firmware)?.check(board.name, &board.most)?;
     }
     Ok(())

@@ -9,7 +9,7 @@ use std::{
 use super::build;
 use crate::util::process::{program, run, run_and_read};
 use crate::{
-    setup::{toolchain::Toolchain, tools::Tool},
+    setup::{size_limits, tools::Tool},
     util::{console, long::share_of, workspace},
 };
 
@@ -22,7 +22,7 @@ const SEEDS: [&str; 2] = ["1", "2"];
 /// Builds the check binaries, and returns their directory.
 pub(crate) fn compile() -> Result<PathBuf> {
     let programs = build::packages(&build::QEMU_CHECKS, TARGET, &[])?;
-    if Toolchain::for_target(TARGET)?.checks_sizes() {
+    if size_limits::hold_for(TARGET)? {
         link_for_smallest_chip()?;
     }
     Ok(programs)

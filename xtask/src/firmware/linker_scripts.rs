@@ -1,7 +1,7 @@
 //! Checks that the linker accepts valid memory maps, and rejects those in which the store would overwrite the firmware.
 
 use crate::{
-    setup::toolchain::linker,
+    setup::rustc::linker,
     util::process::{program, root, target_dir},
 };
 use anyhow::{Result, ensure};

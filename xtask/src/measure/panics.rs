@@ -7,7 +7,7 @@
 mod program;
 
 use crate::{
-    setup::toolchain::Toolchain,
+    setup::{size_limits, toolchain::Toolchain},
     util::process::{root, run, target_dir},
 };
 use anyhow::{Context, Result, bail};
@@ -118,8 +118,7 @@ fn place(frame: &Frame) -> String {
 }
 
 pub(crate) fn run_all() -> Result<()> {
-    let toolchain = Toolchain::for_target(TARGET)?;
-    let checks_sizes = toolchain.checks_sizes();
+    let checks_sizes = size_limits::hold_for(TARGET)?;
     let directory = build()?;
     let node = fs::read(directory.join("node"))?;
     let node = Program::read(&node)?;

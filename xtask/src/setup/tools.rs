@@ -3,7 +3,7 @@
 use crate::{
     setup::{
         debian::{Found, has_package, install, is_debian_root},
-        deploy, engines, javascript, lean, python, toolchain,
+        deploy, engines, javascript, lean, python, size_limits, std_library,
     },
     util::process::{ask, cargo, is_installed, program},
 };
@@ -78,9 +78,9 @@ impl Tool {
             ),
             Self::Conda if is_installed("micromamba") => Found::Ready,
             Self::Conda => Found::Missing("micromamba is missing: install it".to_owned()),
-            Self::Cross => toolchain::find(),
+            Self::Cross => std_library::find(),
             Self::Curl => by_package(is_installed("curl"), "curl", "curl is missing: install it"),
-            Self::MeasuredRust => toolchain::find_measured(),
+            Self::MeasuredRust => size_limits::find(),
             Self::Linux | Self::Unix => match self.other_platform(OS) {
                 None => Found::Ready,
                 Some(platform) => Found::Missing(format!("this needs {platform}")),

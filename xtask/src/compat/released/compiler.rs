@@ -4,16 +4,13 @@
 
 use super::{libraries::Libraries, sources::code, versions::Release};
 use crate::{
-    setup::toolchain::{Toolchain, linker},
-    util::{
-        checksums::sha256,
-        process::{program, run},
-    },
+    setup::rustc::{self, linker},
+    util::{checksums::sha256, process::run},
 };
 use anyhow::{Context, Result};
 use std::{
     collections::BTreeSet,
-    env::{self, consts::EXE_SUFFIX},
+    env::consts::EXE_SUFFIX,
     fs,
     path::{Path, PathBuf},
     process::Command,
@@ -36,7 +33,6 @@ pub(super) enum Output {
 
 #[derive(Debug, Clone)]
 pub(super) struct Compiler {
-    rustc: PathBuf,
     pub(super) libraries: Libraries,
     pub(super) flags: Vec<String>,
     /// The name of the directory for the results, inside that of a release.
@@ -46,29 +42,23 @@ pub(super) struct Compiler {
 impl Compiler {
     pub(super) fn for_host(libraries: Libraries) -> Self {
         Self {
-            rustc: env::var_os("RUSTC").map_or_else(|| "rustc".into(), PathBuf::from),
             libraries,
             flags: vec!["-Cstrip=debuginfo".into()],
             variant: "host",
         }
     }
 
-    pub(super) fn for_board(
-        name: &'static str,
-        target: &str,
-        libraries: Libraries,
-    ) -> Result<Self> {
+    pub(super) fn for_board(name: &'static str, target: &str, libraries: Libraries) -> Self {
         let mut flags = vec![format!("--target={target}"), "-Cpanic=abort".into()];
         if libraries.files.contains_key("core") {
             flags.push("-Zunstable-options".into());
             flags.push(format!("-Clinker={}", linker().display()));
         }
-        Ok(Self {
-            rustc: Toolchain::for_target(target)?.rustc(),
+        Self {
             libraries,
             flags,
             variant: name,
-        })
+        }
     }
 
     /// Enables these cargo features in all sources.
@@ -131,7 +121,7 @@ impl Compiler {
 
     /// The compiler with its flags, and the libraries that some code uses.
     fn command(&self, code: &str) -> Command {
-        let mut rustc = program(&self.rustc);
+        let mut rustc = rustc::command();
         rustc
             .arg("--edition=2024")
             .args(&self.flags)

@@ -98,7 +98,7 @@ fn build_all(
         return Ok(Vec::new());
     }
     let (mut build, target) = board_build(board)?;
-    let today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?)?;
+    let today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?);
     let build = |firmware: &Firmware| firmware.build(today.clone(), output, flags);
     all.iter().map(build).collect()
 }

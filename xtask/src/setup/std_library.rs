@@ -1,0 +1,115 @@
+//! Provides the standard library for a cross target. The compiler is always the active one.
+//!
+//! `rustup target add` installs a missing library. On a machine with `micromamba`, the sources from conda-forge come first,
+//! because the size limits hold only for a library that is built from source.
+
+use crate::{
+    setup::{conda, debian::Found, rustc},
+    util::process::{is_installed, program, run, target_dir},
+};
+use anyhow::{Result, bail};
+use std::{
+    env,
+    path::{Path, PathBuf},
+    sync::LazyLock,
+};
+
+/// The target that stands for all microcontrollers when tools are looked for.
+pub(super) const PICO: &str = "thumbv6m-none-eabi";
+
+/// The target for which conda-forge's library is installed ready-made. For all others, it is built from its sources.
+pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
+
+/// A sysroot with the library of the active compiler, from conda-forge. It is installed when it is first needed.
+static CONDA: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
+    rustc::find_rust_lld()?;
+    let version = rustc::version()?;
+    let packages = ["rust-src".to_owned(), format!("rust-std-{WINDOWS}")];
+    let directory = target_dir().join("library").join(&version);
+    conda::install_rust(&directory, &version, &packages).ok()?;
+    Some(directory)
+});
+
+/// Where the standard library of a target comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    /// The active toolchain has the library.
+    Active,
+    Conda {
+        sysroot: &'static Path,
+    },
+    /// rustup adds the library to the active toolchain.
+    Rustup,
+}
+
+/// Installs the library unless the active toolchain has it.
+pub(super) fn install(target: &str) -> Result<Source> {
+    let source = source_of(target)?;
+    if source == Source::Rustup {
+        run(program("rustup").args(["target", "add", target]))?;
+    }
+    Ok(source)
+}
+
+/// Whether this machine can build for microcontrollers, or how it could.
+pub(super) fn find() -> Found {
+    match source_of(PICO) {
+        Ok(_) => Found::Ready,
+        Err(error) => Found::Missing(error.to_string()),
+    }
+}
+
+fn source_of(target: &str) -> Result<Source> {
+    if rustc::has_target(target) {
+        return Ok(Source::Active);
+    }
+    let has_rustup = env::var_os("RUSTUP_TOOLCHAIN").is_some() && is_installed("rustup");
+    let auto_install = env::var("RUSTUP_AUTO_INSTALL").ok();
+    source_of_missing(
+        target,
+        CONDA.as_deref(),
+        has_rustup,
+        auto_install.as_deref(),
+    )
+}
+
+/// `auto_install` is the value of `RUSTUP_AUTO_INSTALL`, with which users forbid rustup's implicit downloads.
+fn source_of_missing(
+    target: &str,
+    conda: Option<&'static Path>,
+    has_rustup: bool,
+    auto_install: Option<&str>,
+) -> Result<Source> {
+    match conda {
+        Some(sysroot) => Ok(Source::Conda { sysroot }),
+        None if has_rustup && auto_install != Some("0") => Ok(Source::Rustup),
+        None => bail!(
+            "the standard library for {target} is missing: run `rustup target add {target}`. Without rustup, install \
+             that library for the `rustc` that is first in PATH"
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_active_toolchain_comes_first_then_conda_then_rustup() -> Result<()> {
+        assert_eq!(source_of(&rustc::host()?)?, Source::Active);
+        let sysroot = Path::new("library");
+        let source = |conda| source_of_missing(PICO, conda, true, None);
+        assert_eq!(source(Some(sysroot))?, Source::Conda { sysroot });
+        assert_eq!(source(None)?, Source::Rustup);
+        Ok(())
+    }
+
+    #[test]
+    fn the_error_has_the_command_if_rustup_is_absent_or_must_not_download() {
+        for (has_rustup, auto_install) in [(false, None), (true, Some("0"))] {
+            let error = source_of_missing(PICO, None, has_rustup, auto_install).unwrap_err();
+            let command = "`rustup target add thumbv6m-none-eabi`";
+            assert!(error.to_string().contains(command), "{error}");
+        }
+    }
+}
