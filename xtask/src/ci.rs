@@ -1,4 +1,4 @@
-//! `cargo xtask test`: installs the missing tools, and runs the fixed lists of [`steps`].
+//! `cargo xtask test`: looks for the tools, and runs the fixed lists of [`steps`].
 
 mod prepare;
 mod runner;

@@ -58,6 +58,9 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Task {
     /// Run the tests for each change, as CI does; with `--long`, all tests
+    ///
+    /// It first names the system packages that are missing. With RAFTBARE_INSTALL_PACKAGES=1, as root on Debian, it
+    /// installs them.
     #[command(after_help = ci::help())]
     Test(ci::Options),
     /// Test the core against the Raft paper: quick, and needs only Rust

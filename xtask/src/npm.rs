@@ -205,7 +205,7 @@ pub(crate) fn install_packages(directory: &Path) -> Result<()> {
     fs::write(done, wanted).context("cannot record that the packages are installed")
 }
 
-/// Finds Chromium; on Debian, root gets it from packages.
+/// Returns the path of Chromium.
 pub(crate) fn find_browser() -> Result<PathBuf> {
     Tool::Browser.require()?;
     browser().context("there is no browser")

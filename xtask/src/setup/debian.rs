@@ -1,23 +1,48 @@
-//! Detects and installs Debian packages.
+//! Detects Debian packages, and installs the missing ones if the user has asked for that.
 
 use crate::util::{
     console,
     process::{ask, program, run},
 };
-use anyhow::Result;
-use std::fs;
+use anyhow::{Result, bail};
+use std::{env, fs};
+
+/// The variable that allows `apt-get install`. Unlike a flag, it reaches the steps, which are child processes.
+const INSTALL: &str = "RAFTBARE_INSTALL_PACKAGES";
 
 /// Whether a tool is installed, and otherwise how to get it.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     Ready,
-    /// These Debian packages provide the tool.
+    /// These Debian packages provide the tool, and may be installed. Only [`missing`] returns this.
     Debian(Vec<&'static str>),
     /// The user must install the tool. The text says how.
     Missing(String),
 }
 
-/// Installs Debian packages with `apt-get`.
+impl Found {
+    /// Installs the packages, or fails with the remedy.
+    pub(super) fn require(self) -> Result<()> {
+        match self {
+            Self::Ready => Ok(()),
+            Self::Debian(packages) => install(&packages),
+            Self::Missing(remedy) => bail!(remedy),
+        }
+    }
+}
+
+/// Returns how to get a missing tool that these packages provide. `remedy` is the advice for any platform.
+pub(super) fn missing(packages: &[&'static str], remedy: &str) -> Found {
+    if may_install() {
+        return Found::Debian(packages.to_vec());
+    }
+    Found::Missing(format!(
+        "{remedy}\n  On Debian, as root: run `apt-get install {}`, or set {INSTALL}=1",
+        packages.join(" ")
+    ))
+}
+
+/// Installs the packages of a [`Found::Debian`] with `apt-get`.
 pub(crate) fn install(packages: &[&str]) -> Result<()> {
     console::note(&format!("installing from Debian: {}", packages.join(" ")));
     let apt = || {
@@ -31,7 +56,12 @@ pub(crate) fn install(packages: &[&str]) -> Result<()> {
         .args(packages))
 }
 
-pub(crate) fn is_debian_root() -> bool {
+/// Whether the user has asked for system packages, and this process can install them.
+pub(super) fn may_install() -> bool {
+    env::var_os(INSTALL).is_some_and(|value| value == "1") && is_debian_root()
+}
+
+fn is_debian_root() -> bool {
     let release = fs::read_to_string("/etc/os-release").unwrap_or_default();
     is_debian(&release) && ask(program("id").arg("-u")).as_deref() == Some("0")
 }
@@ -53,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn debian_is_told_from_its_children() {
+    fn derived_distributions_are_not_debian() {
         assert!(is_debian("NAME=Debian\nID=debian\n"));
         assert!(is_debian("ID=\"debian\"\n"));
         assert!(!is_debian("ID=ubuntu\nID_LIKE=debian\n"));

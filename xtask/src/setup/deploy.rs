@@ -2,7 +2,7 @@
 
 use crate::{
     setup::{
-        debian::{Found, is_debian_root},
+        debian::{Found, may_install, missing},
         javascript::has_network_namespaces,
     },
     util::process::{ask, is_installed, program, run, target_dir},
@@ -12,6 +12,9 @@ use std::{fs, path::PathBuf};
 
 const KUBERNETES: &str = "1.34";
 
+const MISSING: &str = "the deployment files are checked on Linux with user namespaces: install micromamba, promtool, \
+    systemd-analyze, openssl and iproute2";
+
 pub(crate) fn find() -> Found {
     let can_download =
         is_installed("micromamba") && (is_installed("promtool") || is_installed("apt-get"));
@@ -19,11 +22,8 @@ pub(crate) fn find() -> Found {
         is_installed("systemd-analyze") && is_installed("openssl") && has_network_namespaces();
     match (can_download, has_packages) {
         (true, true) => Found::Ready,
-        (true, false) if is_debian_root() => Found::Debian(vec!["iproute2", "openssl", "systemd"]),
-        _ => Found::Missing(
-            "the deployment files are checked on Linux with user namespaces: install micromamba, promtool, \
-             systemd-analyze, openssl and iproute2".to_owned(),
-        ),
+        (true, false) => missing(&["iproute2", "openssl", "systemd"], MISSING),
+        (false, _) => Found::Missing(MISSING.to_owned()),
     }
 }
 
@@ -36,7 +36,7 @@ pub(crate) fn promtool() -> Result<PathBuf> {
     if !file.exists() {
         fs::create_dir_all(target_dir().join("deploy"))?;
         let download = tempfile::tempdir_in(target_dir())?;
-        if is_debian_root() {
+        if may_install() {
             run(program("apt-get").args(["-q", "update"]))?;
         }
         let has_own_package =
@@ -48,7 +48,8 @@ pub(crate) fn promtool() -> Result<PathBuf> {
         };
         run(program("apt-get")
             .args(["-q", "download", package])
-            .current_dir(&download))?;
+            .current_dir(&download))
+        .context("cannot download promtool: run `apt-get update`, or install promtool")?;
         let archive = fs::read_dir(&download)?
             .next()
             .context("apt-get has downloaded nothing")??;

@@ -2,7 +2,7 @@
 
 use crate::{
     setup::{
-        debian::{Found, has_package, is_debian_root},
+        debian::{Found, has_package, missing},
         javascript::{find_program, has_network_namespaces},
     },
     util::process::{ask, is_installed, program, root},
@@ -17,17 +17,15 @@ const PACKAGES: [&str; 5] = [
     "xvfb",
 ];
 
+const MISSING: &str = "the tests in Firefox and WebKit need Linux with user namespaces, Firefox, WebKitGTK, gjs, Xvfb and iproute2";
+
 pub(crate) fn find() -> Found {
     if firefox().is_some() && has_webkit() && has_network_namespaces() {
         Found::Ready
-    } else if is_debian_root() && !PACKAGES.into_iter().all(has_package) {
-        Found::Debian(PACKAGES.to_vec())
+    } else if PACKAGES.into_iter().all(has_package) {
+        Found::Missing(MISSING.to_owned())
     } else {
-        Found::Missing(format!(
-            "the tests in Firefox and WebKit need Linux with user namespaces, and the equivalent of \
-             `apt-get install {}`",
-            PACKAGES.join(" ")
-        ))
+        missing(&PACKAGES, MISSING)
     }
 }
 

@@ -1,20 +1,26 @@
 //! Python and its virtual environments.
 
-use crate::util::process::{ask, program, run};
-use anyhow::{Context, Result, ensure};
+use crate::{
+    setup::debian::{Found, missing},
+    util::process::{ask, program, run},
+};
+use anyhow::{Context, Result};
 use std::{
     fs,
     path::{Path, PathBuf},
 };
 
-pub(super) const MISSING: &str = "Python 3.11 or later is missing, or its module venv: install both (on Debian: `apt-get install python3-venv`)";
+const MISSING: &str = "Python 3.11 or later is missing, or its module venv: install both";
 
 /// Python's installer for Windows has no `python3`.
 const PYTHON: &str = if cfg!(windows) { "python" } else { "python3" };
 
-pub(super) fn is_ready() -> bool {
+pub(super) fn find() -> Found {
     let check = "import ensurepip, sys; assert sys.version_info >= (3, 11)";
-    ask(program(PYTHON).args(["-c", check])).is_some()
+    match ask(program(PYTHON).args(["-c", check])) {
+        Some(_) => Found::Ready,
+        None => missing(&["python3-venv"], MISSING),
+    }
 }
 
 /// Creates a virtual environment with these requirements, unless it is up to date. Returns its interpreter.
@@ -26,7 +32,7 @@ pub(crate) fn environment(directory: &Path, requirements: &Path) -> Result<PathB
     });
     let installed = directory.join("requirements.txt");
     if !python.exists() || fs::read(&installed).ok() != Some(fs::read(requirements)?) {
-        ensure!(is_ready(), MISSING);
+        find().require()?;
         run(program(PYTHON)
             .args(["-m", "venv", "--clear"])
             .arg(directory))?;

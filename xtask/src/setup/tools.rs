@@ -2,12 +2,12 @@
 
 use crate::{
     setup::{
-        debian::{Found, has_package, install, is_debian_root},
+        debian::{Found, has_package, missing},
         deploy, engines, javascript, lean, python, size_limits, std_library,
     },
     util::process::{ask, cargo, is_installed, program},
 };
-use anyhow::{Result, bail};
+use anyhow::Result;
 use std::env::consts::OS;
 
 /// A prerequisite that a machine may lack.
@@ -54,8 +54,7 @@ impl Tool {
     pub(crate) fn find(self) -> Found {
         let by_package = |is_there: bool, package, remedy: &str| match is_there {
             true => Found::Ready,
-            false if is_debian_root() => Found::Debian(vec![package]),
-            false => Found::Missing(remedy.to_owned()),
+            false => missing(&[package], remedy),
         };
         let component = |subcommand, name| match ask(cargo().args([subcommand, "--version"])) {
             Some(_) => Found::Ready,
@@ -67,8 +66,8 @@ impl Tool {
             Self::Clippy => component("clippy", "clippy"),
             Self::Rustfmt => component("fmt", "rustfmt"),
             Self::Namespaces if javascript::has_network_namespaces() => Found::Ready,
-            Self::Namespaces if is_debian_root() && !has_package("iproute2") => {
-                Found::Debian(vec!["iproute2"])
+            Self::Namespaces if !has_package("iproute2") => {
+                missing(&["iproute2"], javascript::NO_NAMESPACES)
             }
             Self::Namespaces => Found::Missing(javascript::NO_NAMESPACES.to_owned()),
             Self::Browser => by_package(
@@ -113,21 +112,21 @@ impl Tool {
                 Ok(()) => Found::Ready,
                 Err(error) => Found::Missing(error.to_string()),
             },
-            Self::Python => by_package(python::is_ready(), "python3-venv", python::MISSING),
+            Self::Python => python::find(),
             Self::Qemu => by_package(
                 is_installed("qemu-system-arm"),
                 "qemu-system-arm",
-                "qemu-system-arm is missing: install QEMU for Arm (Debian: qemu-system-arm, Homebrew: qemu)",
+                "qemu-system-arm is missing: install QEMU for Arm (Homebrew: qemu)",
             ),
             Self::Sqlite => by_package(
                 is_installed("sqlite3"),
                 "sqlite3",
-                "sqlite3 is missing: install it (on Debian: `apt-get install sqlite3`)",
+                "sqlite3 is missing: install it",
             ),
             Self::Valgrind => by_package(
                 is_installed("valgrind"),
                 "valgrind",
-                "valgrind is missing: install it (on Debian: `apt-get install valgrind`)",
+                "valgrind is missing: install it",
             ),
         }
     }
@@ -148,12 +147,8 @@ impl Tool {
         }
     }
 
-    /// Installs the tool, or says what to do.
+    /// Fails with a remedy if the tool is missing, unless the user has asked for its installation.
     pub(crate) fn require(self) -> Result<()> {
-        match self.find() {
-            Found::Ready => Ok(()),
-            Found::Debian(packages) => install(&packages),
-            Found::Missing(remedy) => bail!(remedy),
-        }
+        self.find().require()
     }
 }
