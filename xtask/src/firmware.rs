@@ -13,6 +13,7 @@ mod emulate;
 mod emulator;
 mod flash;
 mod hex;
+mod image_format;
 mod link_check;
 mod linker_scripts;
 pub(crate) mod pico;

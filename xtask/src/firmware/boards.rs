@@ -1,14 +1,8 @@
 //! The table of boards.
 
-use super::elf;
-use super::hex;
-use super::sizes::Sizes;
-use super::uf2::{self, Family};
+use super::{image_format::ImageFormat, sizes::Sizes, uf2::Family};
 use anyhow::{Context, Result};
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-};
+use std::collections::BTreeMap;
 
 /// A firmware for a board.
 pub(crate) struct Board {
@@ -26,18 +20,18 @@ pub(crate) struct Board {
     /// The start and the end of the addresses at which an image can have its code.
     pub(crate) code: (u32, u32),
     /// The image format that users install; `None` for an emulator.
-    pub(crate) form: Option<Form>,
+    pub(crate) format: Option<ImageFormat>,
     /// The limits for the firmware in tests. They are about 2 % above the present sizes, so that growth is noticed.
-    pub(crate) most: Sizes,
+    pub(crate) limits: Sizes,
 }
 
 impl Board {
     /// The witness for the same board.
-    const fn witness(self, name: &'static str, most: Sizes) -> Self {
+    const fn witness(self, name: &'static str, limits: Sizes) -> Self {
         Self {
             name,
             witness: Some(name),
-            most,
+            limits,
             ..self
         }
     }
@@ -61,8 +55,8 @@ const PICO: Board = Board {
     target: "thumbv6m-none-eabi",
     chip: Some("RP2040"),
     code: (0x1000_0000, 0x2010_0000),
-    form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(194_500, 73_800),
+    format: Some(ImageFormat::Uf2(Family::Rp2040)),
+    limits: Sizes::new(194_500, 73_800),
 };
 
 const PICO_2: Board = Board {
@@ -70,8 +64,8 @@ const PICO_2: Board = Board {
     package: "pico2",
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
-    form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(186_500, 73_800),
+    format: Some(ImageFormat::Uf2(Family::Rp2350)),
+    limits: Sizes::new(186_500, 73_800),
     ..PICO
 };
 
@@ -84,8 +78,8 @@ const QEMU: Board = Board {
     target: "thumbv7m-none-eabi",
     chip: None,
     code: (0, 0x40_0000),
-    form: None,
-    most: Sizes::new(171_500, 75_300),
+    format: None,
+    limits: Sizes::new(171_500, 75_300),
 };
 
 const ESP: Board = Board {
@@ -97,8 +91,8 @@ const ESP: Board = Board {
     target: "riscv32imc-unknown-none-elf",
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
-    form: Some(Form::Elf),
-    most: Sizes::new(257_000, 70_800),
+    format: Some(ImageFormat::Elf),
+    limits: Sizes::new(257_000, 70_800),
 };
 
 const NRF: Board = Board {
@@ -110,8 +104,8 @@ const NRF: Board = Board {
     target: "thumbv7em-none-eabihf",
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
-    form: Some(Form::Hex),
-    most: Sizes::new(186_400, 76_900),
+    format: Some(ImageFormat::Hex),
+    limits: Sizes::new(186_400, 76_900),
 };
 
 const NUCLEO: Board = Board {
@@ -123,8 +117,8 @@ const NUCLEO: Board = Board {
     target: "thumbv7em-none-eabihf",
     chip: Some("STM32G474RETx"),
     code: (0x0800_0000, 0x0808_0000),
-    form: Some(Form::Hex),
-    most: Sizes::new(175_200, 71_600),
+    format: Some(ImageFormat::Hex),
+    limits: Sizes::new(175_200, 71_600),
 };
 
 const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(101_700, 68_800));
@@ -143,21 +137,21 @@ static BOARDS: [Board; 21] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(264_500, 77_000),
+        limits: Sizes::new(264_500, 77_000),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(211_500, 68_400),
+        limits: Sizes::new(211_500, 68_400),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        most: Sizes::new(209_800, 67_700),
+        limits: Sizes::new(209_800, 67_700),
         ..PICO
     },
     Board {
@@ -165,7 +159,7 @@ static BOARDS: [Board; 21] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        most: Sizes::new(228_000, 68_400),
+        limits: Sizes::new(228_000, 68_400),
         ..PICO
     },
     Board {
@@ -199,55 +193,10 @@ static BOARDS: [Board; 21] = [
     Board {
         name: "nucleo-pump",
         package: "nucleo-pump",
-        most: Sizes::new(242_000, 75_000),
+        limits: Sizes::new(242_000, 75_000),
         ..NUCLEO
     },
 ];
-
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Form {
-    /// For Espressif's tool.
-    Elf,
-    /// For the programmer on the board.
-    Hex,
-    /// For the boot loader.
-    Uf2(Family),
-}
-
-impl Form {
-    /// Returns the path of the image in this format, beside the ELF file.
-    pub(crate) fn file(self, elf: &Path) -> PathBuf {
-        let extension = match self {
-            Self::Elf => "elf",
-            Self::Hex => "hex",
-            Self::Uf2(_) => "uf2",
-        };
-        let old = elf.extension().unwrap_or_default().to_string_lossy();
-        // The end of a version number is no extension: `fw-1.2` and `fw-1.3` need different images.
-        match old.starts_with(|it: char| it.is_ascii_digit()) {
-            true => elf.with_extension(format!("{old}.{extension}")),
-            false => elf.with_extension(extension),
-        }
-    }
-
-    /// Returns the content of the image in this format.
-    pub(crate) fn bytes(self, elf: &[u8]) -> Result<Vec<u8>> {
-        let segments = elf::segments(elf).context("the program is not an ELF file")?;
-        Ok(match self {
-            Self::Elf => elf.to_vec(),
-            Self::Hex => hex::file(&segments).into_bytes(),
-            Self::Uf2(family) => uf2::file(&segments, family),
-        })
-    }
-
-    pub(crate) const fn usage(self) -> &'static str {
-        match self {
-            Self::Elf => "install it with `espflash`, see docs/guides/hardware.md",
-            Self::Hex => "copy it to the drive of the programmer on the board",
-            Self::Uf2(_) => "hold BOOTSEL while you plug the board in, then copy it to its drive",
-        }
-    }
-}
 
 pub(crate) fn names() -> Vec<&'static str> {
     BOARDS.iter().map(|board| board.name).collect()
@@ -271,20 +220,4 @@ pub(crate) fn groups() -> impl Iterator<Item = &'static [Board]> {
 pub(crate) fn find(name: &str) -> Result<&'static Board> {
     let board = BOARDS.iter().find(|board| board.name == name);
     board.with_context(|| format!("there is no board {name}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_image_keeps_the_version_in_its_name() {
-        for (elf, image) in [
-            ("fw", "fw.hex"),
-            ("fw-1.2", "fw-1.2.hex"),
-            ("fw-1.2.elf", "fw-1.2.hex"),
-        ] {
-            assert_eq!(Form::Hex.file(Path::new(elf)), Path::new(image));
-        }
-    }
 }

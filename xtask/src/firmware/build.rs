@@ -1,8 +1,9 @@
 //! Builds and converts the firmware of the boards.
 
-use super::boards::{self, Board, Form, find};
+use super::boards::{self, Board, find};
 use super::dist;
 use super::elf;
+use super::image_format::ImageFormat;
 use super::link_check;
 use super::sizes::Sizes;
 use super::uf2::{self, Family};
@@ -86,7 +87,7 @@ pub(super) fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, 
         let programs = compile(&group, &[])?;
         for board in group {
             let image = finish(board, &programs, board.name)?.image;
-            images.extend(image.zip(board.form.map(Form::usage)));
+            images.extend(image.zip(board.format.map(ImageFormat::usage)));
         }
     }
     Ok(images)
@@ -110,7 +111,7 @@ pub(crate) fn fast_board(name: &str) -> Result<PathBuf> {
 /// Converts a user's ELF file to the format that a board accepts without a debug probe. Returns the path of the result.
 pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
     let board = find(name)?;
-    let Some(form) = board.form else {
+    let Some(format) = board.format else {
         bail!("{name} is an emulator: it runs the program as it is");
     };
     let shown = program.display();
@@ -124,10 +125,10 @@ pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
              with the linker arguments in embedded-example/boards/{package}/build.rs"
         );
     }
-    let file = form.file(program);
-    fs::write(&file, form.bytes(&elf).context(shown.to_string())?)
+    let file = format.file(program);
+    fs::write(&file, format.bytes(&elf).context(shown.to_string())?)
         .with_context(|| format!("cannot write {}", file.display()))?;
-    console::note(&format!("{}: {}", file.display(), form.usage()));
+    console::note(&format!("{}: {}", file.display(), format.usage()));
     Ok(file)
 }
 
@@ -247,9 +248,9 @@ fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
     )?;
     fs::copy(&built, &firmware).with_context(|| format!("cannot copy {}", built.display()))?;
     let mut image = None;
-    if let Some(form) = board.form {
-        let file = form.file(&firmware);
-        fs::write(&file, form.bytes(&fs::read(&firmware)?)?)?;
+    if let Some(format) = board.format {
+        let file = format.file(&firmware);
+        fs::write(&file, format.bytes(&fs::read(&firmware)?)?)?;
         image = Some(dist::add(image_name, &file)?);
     }
     show_sizes(board, &firmware)?;
@@ -276,7 +277,7 @@ pub(super) fn show_sizes(board: &Board, firmware: &Path) -> Result<()> {
 /// Fails if a board's firmware exceeds its limits. They only detect growth, so a user's build never checks them.
 pub(super) fn check_limits(board: &Board, firmware: &Path) -> Result<()> {
     if size_limits::hold_for(board.target)? {
-        sizes(firmware)?.check(board.name, &board.most)?;
+        sizes(firmware)?.check(board.name, &board.limits)?;
     }
     Ok(())
 }

@@ -22,11 +22,11 @@ pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
             fs::remove_file(directory.join(name))?;
         }
     }
-    let form = image
+    let extension = image
         .extension()
         .context("the image has no file extension")?;
     let version = env!("CARGO_PKG_VERSION");
-    let name = format!("raftbare-{board}-{version}.{}", form.display());
+    let name = format!("raftbare-{board}-{version}.{}", extension.display());
     let copy = directory.join(name);
     fs::copy(image, &copy).with_context(|| format!("cannot copy {}", image.display()))?;
     checksums::write(&directory, names(&directory)?)?;

@@ -1,7 +1,8 @@
 //! `cargo xtask firmware flash` and `erase`: write to an attached board, through probe-rs or espflash.
 
-use super::boards::{self, Board, Form, find};
+use super::boards::{self, Board, find};
 use super::build;
+use super::image_format::ImageFormat;
 use crate::util::{
     console,
     process::{is_installed, program, root, run},
@@ -60,7 +61,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
         true => build::fast_board(name),
         false => build::board(name),
     };
-    if let Some(Form::Elf) = board.form {
+    if let Some(ImageFormat::Elf) = board.format {
         let package = root().join("embedded-example/boards").join(board.package);
         return run(installed(espflash("flash"))?
             .arg("--partition-table")
@@ -86,7 +87,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
 /// Erases the whole flash, so it does not matter where a firmware has put its store.
 pub(super) fn erase(options: &EraseOptions) -> Result<()> {
     let board = find(&options.board)?;
-    if let Some(form @ Form::Uf2(family)) = board.form
+    if let Some(format @ ImageFormat::Uf2(family)) = board.format
         && !options.probe
     {
         let image = build::erasing_image(family)?;
@@ -94,7 +95,7 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
         console::note(&format!(
             "{}: {}. Wait until the drive appears again. {NEXT}",
             image.display(),
-            form.usage()
+            format.usage()
         ));
         return Ok(());
     }
@@ -110,8 +111,8 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
 
 fn erase_command(board: &Board) -> Result<Command> {
     let chip = chip(board)?;
-    let mut command = match board.form {
-        Some(Form::Elf) => espflash("erase-flash"),
+    let mut command = match board.format {
+        Some(ImageFormat::Elf) => espflash("erase-flash"),
         _ => probe_rs("erase", chip),
     };
     command.args((chip == LOCKED_CHIP).then_some("--allow-erase-all"));

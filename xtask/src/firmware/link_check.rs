@@ -1,8 +1,9 @@
 //! Finds binaries that were linked for another chip, or without the linker scripts. A board ignores those in silence.
 
 use super::{
-    boards::{Board, Form},
+    boards::Board,
     elf::{self, Segment},
+    image_format::ImageFormat,
     uf2::Family,
 };
 use anyhow::{Context, Result, ensure};
@@ -22,7 +23,7 @@ pub(super) fn check(board: &Board, elf: &[u8]) -> Result<()> {
         (code_start..code_end).contains(&entry),
         "its entry point {entry:#x} is outside this chip's code memory"
     );
-    let Some(Form::Uf2(family)) = board.form else {
+    let Some(ImageFormat::Uf2(family)) = board.format else {
         return Ok(());
     };
     segments.retain(|it| !it.bytes.is_empty());

@@ -25,15 +25,15 @@ impl Sizes {
     }
 
     /// Fails if the firmware of a board exceeds its limits.
-    pub(crate) fn check(&self, board: &str, most: &Self) -> Result<()> {
+    pub(crate) fn check(&self, board: &str, limits: &Self) -> Result<()> {
         let parts = [
-            ("flash", self.flash, most.flash),
-            ("static memory", self.memory, most.memory),
+            ("flash", self.flash, limits.flash),
+            ("static memory", self.memory, limits.memory),
         ];
-        for (what, is, most) in parts {
+        for (what, size, limit) in parts {
             ensure!(
-                is <= most,
-                "the firmware of {board} takes {is} bytes of {what}, more than {most}: make it smaller, or, if it is \
+                size <= limit,
+                "the firmware of {board} takes {size} bytes of {what}, more than {limit}: make it smaller, or, if it is \
                  worth that, raise the limit in the table of boards"
             );
         }

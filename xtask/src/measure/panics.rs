@@ -97,7 +97,7 @@ impl Site {
     }
 
     /// Returns the innermost line of the core that leads to the panic, or else the function that was not inlined.
-    fn way(&self) -> String {
+    fn call_path(&self) -> String {
         match self.frames.iter().find(|frame| is_own(frame)) {
             Some(frame) => place(frame),
             None => self.function.clone(),
@@ -242,17 +242,19 @@ fn counts(sites: &[Site]) -> BTreeMap<String, usize> {
     counts
 }
 
-/// Prints the panics inside of libraries, with the ways to them. Returns their counts, as the rows of the baseline.
+/// Prints the panics inside of libraries, with their call paths. Returns their counts, as the rows of the baseline.
 fn show_library_panics(sites: &[Site]) -> String {
     let mut rows = String::new();
     for (library, count) in &counts(sites) {
         rows += &format!("{count:>4}  {library}\n");
         println!("{count:>4}  {library}");
         let is_same = |site: &&Site| site.library() == *library;
-        let mut ways: Vec<_> = sites.iter().filter(is_same).map(Site::way).collect();
-        ways.sort();
-        ways.dedup();
-        ways.iter().for_each(|way| println!("        {way}"));
+        let mut call_paths: Vec<_> = sites.iter().filter(is_same).map(Site::call_path).collect();
+        call_paths.sort();
+        call_paths.dedup();
+        call_paths
+            .iter()
+            .for_each(|call_path| println!("        {call_path}"));
     }
     println!("panics inside of the library: {}", sites.len());
     rows
@@ -318,26 +320,27 @@ struct Depths<'a, 'b> {
 
 impl Depths<'_, '_> {
     /// Returns the maximum stack use of a function and its callees, and whether they recurse. A cycle is counted once.
-    fn of(&mut self, function: usize, way: &mut Vec<usize>) -> (u64, bool) {
+    fn of(&mut self, function: usize, call_path: &mut Vec<usize>) -> (u64, bool) {
         if let Some(&known) = self.known.get(&function) {
             return known;
         }
-        if way.contains(&function) {
+        if call_path.contains(&function) {
             return (0, true);
         }
-        way.push(function);
+        call_path.push(function);
         let program = self.program;
         let called = program.calls.iter().filter(|call| call.from == function);
         let called = called.filter(|call| !panics(&program.functions[call.to].name));
-        let (mut most, mut is_recursive) = (0, false);
+        let mut deepest = 0;
+        let mut is_recursive = false;
         for call in called {
-            let (bytes, circle) = self.of(call.to, way);
-            most = most.max(bytes);
-            is_recursive |= circle;
+            let (bytes, has_cycle) = self.of(call.to, call_path);
+            deepest = deepest.max(bytes);
+            is_recursive |= has_cycle;
         }
-        way.pop();
+        call_path.pop();
         let depth = (
-            most + program.functions[function].stack.unwrap_or_default(),
+            deepest + program.functions[function].stack.unwrap_or_default(),
             is_recursive,
         );
         self.known.insert(function, depth);
@@ -374,10 +377,10 @@ mod tests {
         assert!(site(&[unwrap, tree, OWN]).own().is_none());
         assert!(site(&[tree]).own().is_none());
         assert_eq!(
-            site(&[tree, OWN]).way(),
+            site(&[tree, OWN]).call_path(),
             "core/src/node.rs:7 raftbare::node::Node::send"
         );
-        assert_eq!(site(&[tree]).way(), "outer");
+        assert_eq!(site(&[tree]).call_path(), "outer");
         assert_eq!(site(&[unwrap, tree]).library(), "core/src/option.rs");
     }
 
