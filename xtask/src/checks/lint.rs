@@ -112,7 +112,7 @@ fn links_in(directory: &Path) -> Result<()> {
         .args([".", "--frail", "--quiet", "--no-stdout", "--rc-path"])
         .arg(package.join("remark.json"))
         // Released files cannot be corrected.
-        .args(["--ignore-pattern", "/target,/tests/released/0.*"])
+        .args(["--ignore-pattern", "target,/tests/released/0.*"])
         .current_dir(directory))
 }
 

@@ -49,6 +49,7 @@ pub(super) const BACKGROUND: &[Step] = &[
     step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross, MeasuredRust]).low_priority(),
     step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]).low_priority(),
     step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]).low_priority(),
+    step("semver", "the API of each Rust library, compared with the newest release", released::semver, &[History, Cross]).low_priority().long_only(),
     step("chip-images", "firmware of the other boards, within its size limits", firmware::build_others, &[Cross, MeasuredRust]).low_priority().long_only(),
     step("chip-esp32-c3", "the ESP32-C3's firmware on a model of its chip", || chips::test(chips::ESP32), &[Cross, Python]).low_priority().long_only(),
     step("chip-nrf52840", "the nRF52840's firmware on a model of its chip", || chips::test(chips::NRF52840), &[Cross, Python]).low_priority().long_only(),

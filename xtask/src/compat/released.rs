@@ -8,6 +8,7 @@ mod firmware;
 mod libraries;
 mod package;
 mod programs;
+mod semver;
 mod servers;
 mod sources;
 mod versions;
@@ -19,6 +20,7 @@ use compiler::Compiler;
 pub(crate) use firmware::test as boards;
 use libraries::Libraries;
 pub(crate) use package::test as npm;
+pub(crate) use semver::check as semver;
 use std::thread;
 
 /// Runs the released programs for this machine, and clusters of released and current servers.

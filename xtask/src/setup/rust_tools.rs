@@ -12,23 +12,41 @@ use std::{env::consts::EXE_SUFFIX, path::PathBuf};
 pub(crate) struct RustTool {
     name: &'static str,
     version: &'static str,
+    /// Whether a build from source is optimized. That does not pay for a large tool that seldom runs.
+    is_optimized: bool,
 }
 
 pub(crate) const MDBOOK: RustTool = RustTool {
     name: "mdbook",
     version: "0.5.2",
+    is_optimized: true,
 };
 
 /// The link checker.
 pub(crate) const LYCHEE: RustTool = RustTool {
     name: "lychee",
     version: "0.23.0",
+    is_optimized: true,
 };
+
+/// It reads rustdoc's unstable JSON, so a newer compiler can need a newer version.
+pub(crate) const SEMVER_CHECKS: RustTool = RustTool {
+    name: "cargo-semver-checks",
+    version: "0.51.0",
+    is_optimized: false,
+};
+
+/// `--debug` would not do, because a tool's own dev profile can optimize its dependencies.
+const UNOPTIMIZED: [(&str, &str); 3] = [
+    ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
+    ("CARGO_PROFILE_RELEASE_LTO", "off"),
+    ("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16"),
+];
 
 impl RustTool {
     /// Installs the tool unless an earlier call has done so, and returns its path.
     pub(crate) fn install(&self) -> Result<PathBuf> {
-        let Self { name, version } = self;
+        let Self { name, version, .. } = self;
         let prefix = target_dir().join(format!("tools/{name}-{version}"));
         let file = prefix.join(format!("bin/{name}{EXE_SUFFIX}"));
         if file.exists() {
@@ -48,7 +66,11 @@ impl RustTool {
             }
         }
         console::note(&format!("compiling {name} once, which takes some minutes"));
-        run(cargo()
+        let mut cargo = cargo();
+        if !self.is_optimized {
+            cargo.envs(UNOPTIMIZED);
+        }
+        run(cargo
             .args(["install", "--locked", name, "--version", version, "--root"])
             .arg(&prefix))?;
         Ok(file)

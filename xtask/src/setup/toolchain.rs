@@ -34,6 +34,15 @@ impl Toolchain {
         command
     }
 
+    /// Makes a tool that starts cargo itself, and that has the option `--target`, build for the target.
+    pub(crate) fn configure(&self, tool: &mut Command) {
+        self.set_environment(tool);
+        tool.args(["--target", &self.target]);
+        if let Some(crates) = self.built_crates() {
+            tool.env("CARGO_UNSTABLE_BUILD_STD", crates);
+        }
+    }
+
     /// Removes what the outer cargo and the user have set for host builds, and tells cargo where the library is.
     fn set_environment(&self, command: &mut Command) {
         for (name, _) in env::vars_os() {

@@ -42,11 +42,13 @@ pub(super) const RELEASES: [Release; 7] = [
     },
 ];
 
+pub(super) const NEWEST: Release = RELEASES[RELEASES.len() - 1];
+
 /// The releases whose programs and servers are tested: all in a long run, and otherwise the newest.
 pub(super) fn selected() -> &'static [Release] {
     match env::var_os(LONG) {
         Some(_) => &RELEASES,
-        None => &RELEASES[RELEASES.len() - 1..],
+        None => &[NEWEST],
     }
 }
 

@@ -1,0 +1,84 @@
+//! `cargo xtask semver`: compares the API of each library with the newest release, with cargo-semver-checks.
+//!
+//! That tool sees neither the types of arguments and fields, nor items that a crate re-exports from another. Only the
+//! released programs test those.
+
+use super::versions::NEWEST;
+use crate::{
+    firmware,
+    setup::{rust_tools::SEMVER_CHECKS, rustc, toolchain::Toolchain},
+    util::process::{program, run, target_dir},
+};
+use anyhow::{Result, ensure};
+use std::process::Command;
+
+/// The libraries of the main workspace that applications depend on.
+const LIBRARIES: [&str; 7] = [
+    "raftbare",
+    "raftbare-rules",
+    "raftbare-service",
+    "raftbare-sim",
+    "raftbare-embedded",
+    "raftbare-server",
+    "raftbare-kv",
+];
+
+/// The libraries of the boards. Each row is built for the target of its first package.
+const BOARD_LIBRARIES: [&[&str]; 6] = [
+    &["pico"],
+    &["pico2"],
+    &["nrf52840-dk", "board-common", "board-usb"],
+    &["nucleo-g474re"],
+    &["esp32-c3"],
+    &["qemu-mps2"],
+];
+
+pub(crate) fn check() -> Result<()> {
+    let host = rustc::host()?;
+    let mut commands = vec![
+        comparison("Cargo.toml", &LIBRARIES, "--all-features", &host)?,
+        // An item must not move behind a feature either.
+        comparison("Cargo.toml", &LIBRARIES, "--default-features", &host)?,
+    ];
+    let targets = firmware::package_targets();
+    for packages in BOARD_LIBRARIES {
+        // The other features of a board only remove items, or change values.
+        let features = "--default-features";
+        let target = targets[packages[0]];
+        let mut command = comparison(firmware::MANIFEST, packages, features, target)?;
+        // The tool appends `--cap-lints=allow`, which would hide the warning from which cargo learns that a target has
+        // no dynamic libraries. The first such flag wins.
+        command.env("RUSTFLAGS", "--cap-lints=warn");
+        commands.push(command);
+    }
+    let errors = commands.iter_mut().filter_map(|command| run(command).err());
+    let errors: Vec<_> = errors.map(|error| error.to_string()).collect();
+    ensure!(
+        errors.is_empty(),
+        "{}\nIf an item of version {} has changed, restore it, and deprecate it instead",
+        errors.join("\n"),
+        NEWEST.version
+    );
+    Ok(())
+}
+
+fn comparison(manifest: &str, packages: &[&str], features: &str, target: &str) -> Result<Command> {
+    let mut command = program(SEMVER_CHECKS.install()?);
+    command
+        .args(["semver-checks", "--manifest-path", manifest, features])
+        .args(packages.iter().flat_map(|name| ["-p", name]))
+        // The default baseline is on crates.io, where `raftbare` is another project.
+        .args(["--baseline-rev", NEWEST.commit])
+        // No version number may allow a break: the boards are all at 0.0.0.
+        .args(["--release-type", "minor"]);
+    Toolchain::for_target(target)?.configure(&mut command);
+    // The tool makes a workspace for each version of each package. They share their dependencies here. In a shared
+    // target directory, the two versions would overwrite each other's rustdoc.
+    command.env(
+        "CARGO_BUILD_BUILD_DIR",
+        target_dir().join("semver-checks/build"),
+    );
+    // Incremental data would fill the disk, for builds that seldom repeat.
+    command.env("CARGO_INCREMENTAL", "0");
+    Ok(command)
+}
