@@ -26,7 +26,9 @@ pub(crate) use applications::{
     TUTORIAL, image as application, image_on, images as applications, tutorial_cargo,
 };
 pub(crate) use boards::package_targets;
-pub(crate) use build::{MANIFEST, board_build, cargo_like_boards, convert, image, images};
+pub(crate) use build::{
+    MANIFEST, board_build, cargo_like_boards, convert, image, images, images_of,
+};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use emulate::emulator as pico_emulator;
 use std::{

@@ -11,8 +11,8 @@
 //! | `npm` | builds and tests the npm package |
 //! | `firmware` | builds, flashes and emulates the firmware |
 //! | `visualizer` | builds, serves and tests the visualizer |
-//! | `site` | the manual, the rustdoc and the visualizer as one static site |
 //! | `release` | the files that users install, and the packaged crates |
+//! | `site` | the manual, the API documentation, the visualizer and downloads as one static site |
 //! | `measure` | benchmarks, code size, coverage, mutation testing |
 //! | `checks` | lints, cargo tests, examples, fuzzing, chaos tests |
 //! | `compat` | tests against released versions |
@@ -89,10 +89,11 @@ enum Task {
     Bundlers,
     /// Build the visualizer, and serve it on this machine
     Visualizer(visualizer::Options),
-    /// Build the manual, the rustdoc and the visualizer as one static site, and check its links
+    /// Build the manual, the API documentation, the visualizer and downloads as one static site
     ///
     /// The site is in target/site, and works from any web server and under any path. It needs Node.js, and installs mdBook
-    /// and the link checker lychee into target/tools.
+    /// and the link checker lychee into target/tools. The task then tests the links, and the downloads: the npm package and
+    /// the firmware for the Pico.
     Site(site::Options),
     /// Run a cluster of emulated microcontrollers; build or flash firmware
     Firmware(firmware::Options),

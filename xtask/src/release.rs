@@ -65,6 +65,13 @@ pub(crate) fn run() -> Result<()> {
     Ok(())
 }
 
+/// Writes a part of the release into `directory`: the npm package, the images of these boards, and their checksums.
+pub(crate) fn write_downloads(boards: &[&str], directory: &Path) -> Result<()> {
+    let mut files = package()?;
+    files.extend(firmware::images_of(boards)?.into_iter().map(image_file));
+    collect(&files, directory)
+}
+
 /// Builds the binaries without debug information, and without this machine's paths in their messages.
 fn server() -> Result<Vec<File>> {
     let host = host()?;
@@ -98,15 +105,16 @@ fn package() -> Result<Vec<File>> {
 }
 
 fn images() -> Result<Vec<File>> {
-    let images = firmware::images()?.into_iter().map(|(built, usage)| {
-        let name = built.file_name().unwrap_or_default().to_string_lossy();
-        File {
-            name: name.into_owned(),
-            usage: usage.to_owned(),
-            built,
-        }
-    });
-    Ok(images.collect())
+    Ok(firmware::images()?.into_iter().map(image_file).collect())
+}
+
+fn image_file((built, usage): (PathBuf, &str)) -> File {
+    let name = built.file_name().unwrap_or_default().to_string_lossy();
+    File {
+        name: name.into_owned(),
+        usage: usage.to_owned(),
+        built,
+    }
 }
 
 /// Copies the files to an empty directory, and writes their checksums.

@@ -28,6 +28,8 @@ export interface LogPosition {
  *
  * LogPosition.compare({ term: 3n, index: 4n }, { term: 1n, index: 5n }); // 1: the later term wins
  * ```
+ *
+ * @namespace
  */
 export const LogPosition = Object.freeze({
   /** The position before the first entry: term 0n, index 0n. */

@@ -76,7 +76,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("webkit-npm", "the npm package in WebKit", engines::package_in_webkit, ENGINES).long_only(),
     step("webkit-e2e", "the visualizer in WebKit", engines::visualizer_in_webkit, ENGINES).long_only(),
     step("npm-git", "`npm install` of the last commit's git URL", npm::git::test, &[Cross, Node]).long_only(),
-    step("site", "the static site, with its links and anchors", site::test, &[Cross, Node]).long_only(),
+    step("site", "the static site, with its links, anchors and downloads", site::test, &[Cross, Node, Browser]).long_only(),
     step("board-upgrade", "emulated Picos with 0.1.6 are upgraded under writes", released::board_upgrade, &[History, Cross, Node, Unix]).long_only(),
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node, Unix]).long_only(),
     step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),

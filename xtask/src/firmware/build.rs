@@ -70,6 +70,11 @@ pub(crate) fn images() -> Result<Vec<(PathBuf, &'static str)>> {
     Ok(images)
 }
 
+/// As [`images`], but only for these boards.
+pub(crate) fn images_of(names: &[&str]) -> Result<Vec<(PathBuf, &'static str)>> {
+    build(|board| names.contains(&board.name))
+}
+
 /// Builds boards for a test, which fails if one exceeds its size limits.
 pub(super) fn build_within_limits(is_wanted: impl Fn(&Board) -> bool) -> Result<()> {
     build(&is_wanted)?;

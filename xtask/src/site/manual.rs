@@ -18,6 +18,8 @@ const SUMMARY: &str = "docs/SUMMARY.md";
 const README: &str = "README.md";
 /// The page that only the site has. It follows the front page.
 const TOUR: &str = "visualizer-and-api.md";
+/// What the front page offers to a visitor without Rust.
+const START: &str = include_str!("../../site/start.md.in");
 
 /// Writes the pages into `directory`. `tour` is the text of the page that leads to the rest of the site.
 pub(super) fn write(directory: &Path, tour: &str) -> Result<()> {
@@ -28,19 +30,28 @@ pub(super) fn write(directory: &Path, tour: &str) -> Result<()> {
             destination.with_context(|| format!("cannot follow the link to {link} in {page}"))
         })?;
         if page == README {
-            let links =
-                format!("[Open the visualizer](visualizer/index.html) · [Rust API]({TOUR})");
-            text = text.replacen("\n\n", &format!("\n\n{links}\n\n"), 1);
+            let start = START.replace("$VERSION", env!("CARGO_PKG_VERSION"));
+            text = with_start(&text, &start)?;
         }
         sources::write_file(&directory.join(site_name(page)), text)?;
     }
     let summary = adapt(&read(SUMMARY)?, |link| {
         Ok(site_name(&resolve(SUMMARY, link)?).to_owned())
     })?;
-    let with_tour = format!("(index.md)\n[Visualizer and Rust API]({TOUR})");
+    let with_tour = format!("(index.md)\n[Visualizer and APIs]({TOUR})");
     let summary = summary.replacen("(index.md)", &with_tour, 1);
     fs::write(directory.join("SUMMARY.md"), summary)?;
     Ok(fs::write(directory.join(TOUR), tour)?)
+}
+
+/// Inserts `start` after the README's title and first paragraph.
+fn with_start(readme: &str, start: &str) -> Result<String> {
+    let (end, _) = readme
+        .match_indices("\n\n")
+        .nth(1)
+        .context("the README has no first paragraph")?;
+    let (introduction, rest) = readme.split_at(end);
+    Ok(format!("{introduction}\n\n{start}{rest}"))
 }
 
 fn listed_pages() -> Result<Vec<String>> {
