@@ -289,3 +289,19 @@ test.each([
     { hash: "#lesson=replication" },
   ),
 );
+
+test.each([
+  { name: "figure-8", caveat: /^This run's timers are stalled/ },
+  { name: "election-restriction", caveat: /^This run has planted bugs.*timers are stalled/ },
+])("a user who crashes the leader within $name learns why the run differs from Raft", ({ name, caveat }) =>
+  visit(
+    DESKTOP,
+    async (page) => {
+      const secondLine = page.locator(".lesson .more");
+      expect(await secondLine.innerText()).not.toMatch(caveat);
+      await button(page, "Switch node 5 off").click();
+      await expect.poll(() => secondLine.innerText()).toMatch(caveat);
+    },
+    { hash: `#lesson=${name}&step=6`, drawers: [] },
+  ),
+);

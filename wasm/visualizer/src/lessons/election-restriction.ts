@@ -76,7 +76,7 @@ export const electionRestriction: Lesson = {
     },
     {
       says: "Now the same election without this rule: node 5 wins, although it lacks x = 8.",
-      more: "We have planted a bug: the voters no longer compare the terms of the last entries, so all logs look equally new.",
+      more: "We have planted two bugs. The voters ignore the last terms, and node 5 does not store its term, so that the checker lets it lead.",
       plot: [
         // The simulator ends a run as soon as such a leader has stored its term, before the damage can be seen.
         flaw("TermNotStored", 5),
@@ -108,6 +108,6 @@ export const electionRestriction: Lesson = {
     speed: 0.01,
     code: { excerpt: vote, lines: ["is_up_to_date"] },
     isDone: hasTriedAgain,
-    done: "Node 5 cannot win until it has x = 8. Timers are stalled here: time out node 2 to get a leader.",
+    done: "Node 5 cannot win until it has x = 8.",
   },
 };

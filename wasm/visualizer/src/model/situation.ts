@@ -44,13 +44,23 @@ export function situation(
 /** No slider sets such a long election timeout, but a run that was saved in a lesson can have it. */
 const STALLED_TIMEOUT_US = 10_000_000;
 
+const STALLED = "This run's timers are stalled: use a node's “Time out now”.";
+
+/** Why a lesson's run does not behave like Raft when the user experiments with it, if that is so. */
+export function caveat(servers: readonly ServerState[], { flaw, settings }: VisibleMoment): string | undefined {
+  const [shortestTimeout] = settings.election;
+  const sentences = [];
+  if (flaw !== undefined) sentences.push("This run has planted bugs, so its nodes do not follow Raft.");
+  if (shortestTimeout >= STALLED_TIMEOUT_US && currentLeader(servers) === undefined) sentences.push(STALLED);
+  return sentences.length === 0 ? undefined : sentences.join(" ");
+}
+
 function election(servers: readonly ServerState[], { settings }: VisibleMoment): string {
   const candidates = servers.filter(({ node }) => node?.role === "candidate");
   const verb = candidates.length === 1 ? "asks" : "ask";
   const state = candidates.length === 0 ? "There is no leader." : `${nodes(candidates, "Nodes")} ${verb} for votes.`;
   const [shortestTimeout] = settings.election;
-  if (shortestTimeout >= STALLED_TIMEOUT_US)
-    return `${state} This run's timers are stalled: use a node's “Time out now”.`;
+  if (shortestTimeout >= STALLED_TIMEOUT_US) return `${state} ${STALLED}`;
   if (candidates.length === 0) return `${state} The first node whose timer runs out will ask for votes.`;
   return `${state} A majority of them makes a leader.`;
 }

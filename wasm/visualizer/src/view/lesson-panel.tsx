@@ -8,7 +8,15 @@ import * as state from "./lesson-state.js";
 /** The second line: more about the step, or the hint of an exercise on request. */
 function More({ step }: { step: Step }) {
   const [isAsked, ask] = useState(false);
-  if (state.isDone.value) return <p class="more">{state.lesson.value!.exercise.done}</p>;
+  const caveat = state.runCaveat.value;
+  if (state.isDone.value) {
+    return (
+      <p class="more">
+        {state.lesson.value!.exercise.done} {caveat}
+      </p>
+    );
+  }
+  if (caveat !== undefined && state.isUnscripted.value && !state.isExercise.value) return <p class="more">{caveat}</p>;
   if (state.isLost.value) return <p class="more">That no longer works from here. Press “Start over”.</p>;
   if (state.isExercise.value && !isAsked) {
     return (

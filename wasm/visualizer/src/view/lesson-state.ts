@@ -3,6 +3,7 @@ import { LESSONS } from "../lessons/index.js";
 import { type Lesson, type Step, stepsOf } from "../lessons/lesson.js";
 import { type Mark, type PlayedLesson, playLesson } from "../lessons/play.js";
 import type { Count } from "../model/counts.js";
+import { caveat } from "../model/situation.js";
 import { closeDrawer, drawers, openDrawer } from "./drawer-state.js";
 import { enterLecture, isLecture, leaveLecture } from "./lecture.js";
 import { prefersReducedMotion } from "./motion.js";
@@ -52,6 +53,12 @@ const NO_COUNTS: readonly Count[] = [];
 
 /** Whether the user has intervened in a lesson, so that the shown run is not the one that the texts describe. */
 export const isOwnBranch = computed(() => lesson.value !== undefined && branch.value.run !== played?.run);
+
+/** Whether the shown moment is outside the script. An intervention at the script's end extends its run, without a branch. */
+export const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.lines ?? 0) || isOwnBranch.value);
+
+/** What a user who experiments within a lesson must know about its run. */
+export const runCaveat = computed(() => caveat(view.value.servers, view.value.moment));
 
 /** What the lesson counts under the stage; `undefined` if the count follows the run, as in the playground. */
 export const counts = computed((): readonly Count[] | undefined => {
