@@ -18,5 +18,5 @@ const list = await Service.start({
 // Only at the first start: without its data directory, the server must not create a second cluster.
 if (process.argv.includes("--create")) await list.create();
 else if (list.status.cluster === undefined)
-  console.error("no data in ./list: mount it, or pass --create for a new list");
+  console.error("no data in ./list: mount it, open a page that has the list, or pass --create for a new list");
 list.subscribe((items) => console.log(items.join(", "), ...list.status.problems));
