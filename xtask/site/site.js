@@ -1,11 +1,13 @@
-// Makes the manual's commands install the npm package from this site, whose address is not known when it is built.
+// Makes the manual's commands download the npm package from this site, whose address is not known when it is built.
+// They install a copy: npm 12 refuses URLs by default, and the site's next version would break a lock file with its URL.
 if (document.currentScript instanceof HTMLScriptElement && location.protocol.startsWith("http")) {
   const address = new URL("downloads/raftbare.tgz", document.currentScript.src).href;
-  const localFile = /(?<=npm install )\.\S*raftbare\.tgz/;
+  const localFile = /(?<= )\.\S*raftbare\.tgz/;
   for (const block of document.querySelectorAll("pre code")) {
-    // Changing only text nodes keeps the highlighting.
-    for (const node of block.childNodes) {
-      if (node instanceof Text) node.data = node.data.replace(localFile, () => address);
-    }
+    const lines = block.textContent.split("\n");
+    const firstUse = lines.findIndex((line) => localFile.test(line));
+    if (firstUse < 0) continue;
+    lines.splice(firstUse, 0, `curl ${address} -o raftbare.tgz`);
+    block.textContent = lines.map((line) => line.replace(localFile, "./raftbare.tgz")).join("\n");
   }
 }

@@ -26,7 +26,7 @@ const server = createServer(async (request, response) => {
 await once(server.listen(0, "127.0.0.1").unref(), "listening");
 const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
 const site = `http://127.0.0.1:${port}${PREFIX}`;
-const install = `npm install ${site}downloads/raftbare.tgz`;
+const packageUrl = `${site}downloads/raftbare.tgz`;
 
 /** @param {string} path */
 async function download(path) {
@@ -57,7 +57,8 @@ test("npm installs the package from its address, and the README's program runs",
   await writeFile(join(cwd, "package.json"), "{}");
   const run = promisify(exec);
   // Without scripts, the installation cannot use the Rust of this machine.
-  await run(`${install} --ignore-scripts --no-audit --noproxy=127.0.0.1 --cache=cache`, { cwd });
+  const flags = "--ignore-scripts --allow-remote=root --no-audit --noproxy=127.0.0.1 --cache=cache";
+  await run(`npm install ${packageUrl} ${flags}`, { cwd });
   const { stdout } = await run("node main.mjs", { cwd });
   assert.match(stdout, /^committed$/m);
 });
@@ -76,13 +77,15 @@ test("the visualizer knows where the manual is", async () => {
 const executablePath = process.env.CHROMIUM;
 const skip = executablePath === undefined && "Chromium is missing";
 
-test("the manual's commands show the address of the package", { skip }, async (context) => {
+test("the manual's commands download the package, and need no checkout", { skip }, async (context) => {
   const browser = await chromium.launch({ executablePath });
   context.after(() => browser.close());
   const page = await browser.newPage();
-  for (const path of ["", "docs/guides/node-in-a-browser.html"]) {
-    await page.goto(site + path);
-    const commands = await page.locator("pre code", { hasText: "npm install" }).first().innerText();
-    assert.ok(commands.includes(install), commands);
+  for (const path of ["index", "docs/guides/node-in-a-browser", "docs/guides/frameworks", "docs/tutorials/page"]) {
+    await page.goto(`${site}${path}.html`);
+    const commands = await page.locator("pre code", { hasText: "npm install ." }).first().innerText();
+    assert.ok(commands.includes(`curl ${packageUrl} -o raftbare.tgz\n`), commands);
+    assert.match(commands, /^npm install \.\/raftbare\.tgz/m);
+    assert.doesNotMatch(commands, /raftbare\/(target|wasm)/);
   }
 });

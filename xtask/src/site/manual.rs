@@ -44,8 +44,14 @@ pub(super) fn write(directory: &Path, tour: &str) -> Result<()> {
     Ok(fs::write(directory.join(TOUR), tour)?)
 }
 
-/// Inserts `start` after the README's title and first paragraph.
+/// Inserts `start` after the README's title and first paragraph, and drops the README's section with the same heading.
+/// So the manual's links to that section lead to the downloads.
 fn with_start(readme: &str, start: &str) -> Result<String> {
+    let heading = start.lines().next().unwrap_or_default();
+    let missing = || format!("the README needs the section `{heading}`, and another one after it");
+    let (before, section) = readme.split_once(heading).with_context(missing)?;
+    let (_, after) = section.split_once("\n## ").with_context(missing)?;
+    let readme = format!("{before}## {after}");
     let (end, _) = readme
         .match_indices("\n\n")
         .nth(1)
