@@ -152,3 +152,54 @@ impl Tool {
         self.find().require()
     }
 }
+
+// No integration test: for that, `cargo test` would replace the xtask binary that is running it.
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+    use std::{env, fs, os::unix::fs::PermissionsExt, path::Path, process::Command};
+
+    /// Makes the test's child process require valgrind.
+    const IS_CHILD: &str = "RAFTBARE_IS_CHILD";
+
+    /// This `PATH` lacks valgrind. Its user is root, and its `apt-get` only prints the arguments.
+    fn write_mocks(path: &Path) -> Result<()> {
+        let apt_get = r#"echo "ran $*" >&2; test "$2" = update"#;
+        for (name, script) in [("id", "echo 0"), ("apt-get", apt_get)] {
+            let file = path.join(name);
+            fs::write(&file, format!("#!/bin/sh\n{script}\n"))?;
+            fs::set_permissions(file, fs::Permissions::from_mode(0o755))?;
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn apt_get_runs_only_on_request() -> Result<()> {
+        if env::var_os(IS_CHILD).is_some() {
+            write_mocks(Path::new(&env::var("PATH")?))?;
+            return Tool::Valgrind.require();
+        }
+        let path = tempfile::tempdir()?;
+        let release = fs::read_to_string("/etc/os-release").unwrap_or_default();
+        let is_debian = release.lines().any(|line| line == "ID=debian");
+        for request in [None, Some("0"), Some("1")] {
+            let output = Command::new(env::current_exe()?)
+                .args(["apt_get_runs_only_on_request", "--nocapture"])
+                .env_clear()
+                .env(IS_CHILD, "1")
+                .env("PATH", path.path())
+                .envs(request.map(|value| ("RAFTBARE_INSTALL_PACKAGES", value)))
+                .output()?;
+            let text = String::from_utf8(output.stderr)?;
+            if request == Some("1") && is_debian {
+                let install = "ran -q install -y --no-install-recommends valgrind";
+                assert!(text.contains(install), "{text}");
+            } else {
+                assert!(!text.contains("ran -q"), "{text}");
+                assert!(text.contains("run `apt-get install valgrind`"), "{text}");
+            }
+        }
+        Ok(())
+    }
+}
