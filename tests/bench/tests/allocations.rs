@@ -99,7 +99,7 @@ fn an_idle_group_takes_less_memory_than_elsewhere() {
     let own = bytes_of_idle_nodes!(raftbare);
     let reference = bytes_of_idle_nodes!(registry_raftbare);
     println!("bytes of three idle nodes: {own}, elsewhere {reference}");
-    assert!(own <= 5_720, "{own} bytes");
+    assert!(own <= 5_700, "{own} bytes");
     assert!(own < reference);
 }
 
