@@ -59,7 +59,7 @@ struct Cli {
 enum Task {
     /// Run the tests for each change, as CI does; with `--long`, all tests
     ///
-    /// It first names the system packages that are missing. With RAFTBARE_INSTALL_PACKAGES=1, as root on Debian, it
+    /// It first names the system packages that are missing. With XTASK_INSTALL_PACKAGES=1, as root on Debian, it
     /// installs them.
     #[command(after_help = ci::help())]
     Test(ci::Options),

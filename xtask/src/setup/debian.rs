@@ -8,7 +8,8 @@ use anyhow::{Result, bail};
 use std::{env, fs};
 
 /// The variable that allows `apt-get install`. Unlike a flag, it reaches the steps, which are child processes.
-const INSTALL: &str = "RAFTBARE_INSTALL_PACKAGES";
+/// It reaches their servers too, which would warn of an unknown name that begins with `RAFTBARE_`.
+const INSTALL: &str = "XTASK_INSTALL_PACKAGES";
 
 /// Whether a tool is installed, and otherwise how to get it.
 #[derive(Debug, PartialEq, Eq)]

@@ -189,7 +189,7 @@ mod tests {
                 .env_clear()
                 .env(IS_CHILD, "1")
                 .env("PATH", path.path())
-                .envs(request.map(|value| ("RAFTBARE_INSTALL_PACKAGES", value)))
+                .envs(request.map(|value| ("XTASK_INSTALL_PACKAGES", value)))
                 .output()?;
             let text = String::from_utf8(output.stderr)?;
             if request == Some("1") && is_debian {
