@@ -11,7 +11,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 7] = [
+pub(super) const RELEASES: [Release; 8] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -39,6 +39,10 @@ pub(super) const RELEASES: [Release; 7] = [
     Release {
         version: "0.1.6",
         commit: "e9ae809396ea0707865e51a6e910f88e6565ea1e",
+    },
+    Release {
+        version: "0.1.7",
+        commit: "3f5810652b985ef87789f60d4cc1748583b2dab1",
     },
 ];
 
