@@ -1,5 +1,5 @@
 //! No module imports another one in a circle, in Rust and in TypeScript. So each part can be read, and changed, after those
-//! below it. `tidy.rs` also checks the layers of the core.
+//! below it.
 //!
 //! In Rust, the test looks at each directory: its files, each together with its own directory, and the parent file. A name counts
 //! for the file that defines it. A parent that only declares a child, or re-exports its names, does not import it. Nor does a

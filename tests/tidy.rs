@@ -1,4 +1,4 @@
-//! Facts about the sources: imports run one way, the core is free of std, the docs name the right versions.
+//! Facts about the sources: the core is free of std, its rules know no encoding, and the docs name the right versions.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -35,168 +35,20 @@ fn sources_in(directory: &str) -> BTreeMap<String, (String, String)> {
     sources
 }
 
-/// The layers from bottom to top. A module may import only from layers below its own.
-const LAYERS: &[&[&str]] = &[
-    &["ids"],
-    &["options", "position", "read", "role"],
-    &["config", "event"],
-    &["entries::entry", "terms_and_configs"],
-    &["entries::walk"],
-    &["entries"],
-    &["log", "quorum"],
-    &["message", "leader_state::calls"],
-    &["leader_state::follower"],
-    &["action", "leader_state", "unstored_writes"],
-    &["node"],
-    &[
-        "node::candidate",
-        "node::contact",
-        "node::events",
-        "node::follower",
-        "node::inputs",
-        "node::kept",
-        "node::leader",
-        "node::lost_data",
-        "node::members",
-        "node::pre_vote",
-        "node::queries",
-        "node::read",
-        "node::recovery",
-        "node::snapshot",
-        "node::storage",
-        "node::term",
-        "node::transfer",
-        "node::witness",
-    ],
-    &["witness::row", "witness::voter"],
-    &["witness::leading"],
-    &["witness"],
-    // At the side: forms of the values for links and people. No rule knows of them.
-    &["notation", "codec::layout"],
-    &["codec::error"],
-    &["codec::encode", "codec::decode"],
-    &["codec::envelope"],
-    &["codec"],
-    // On top: the node with everything around it, first the values.
-    &[
-        "replica::catch_up",
-        "replica::contacts",
-        "replica::exclusion",
-        "replica::options",
-        "replica::payloads",
-        "replica::problem",
-        "replica::snapshot",
-        "replica::tickets",
-        "replica::window",
-    ],
-    &[
-        "replica::envelope",
-        "replica::flow",
-        "replica::member_change",
-        "replica::stored",
-    ],
-    &["replica::chunks", "replica::send_snapshot"],
-    &["replica::batch"],
-    &["replica::outputs"],
-    &["replica"],
-    // Then the methods of a replica.
-    &[
-        "replica::bootstrap",
-        "replica::compaction",
-        "replica::inputs",
-        "replica::members",
-        "replica::propose",
-        "replica::queries",
-        "replica::read",
-        "replica::retention",
-        "replica::runtime_support",
-        "replica::start",
-        "replica::store",
-        "replica::witnesses",
-    ],
-    &["defmt", "defmt::replica", "defmt::storage"],
-    // Text only.
-    &["guide"],
-];
-
-/// The module of each public name, according to the root of the crate.
-fn definitions(lib: &str) -> BTreeMap<String, String> {
-    let mut definitions = BTreeMap::new();
-    for line in lib.lines().filter(|line| line.starts_with("pub use ")) {
-        let (module, names) = line["pub use ".len()..].split_once("::").expect("a path");
-        for name in names.trim_matches(['{', '}', ';', ' ']).split(',') {
-            let name = name.trim().trim_end_matches('}');
-            definitions.insert(name.to_owned(), module.to_owned());
-        }
-    }
-    definitions
-}
-
-/// The paths of the names that a source uses after `prefix`, such as `codec::Reader` after `crate::`.
-fn paths_after(text: &str, prefix: &str) -> Vec<String> {
-    let is_path = |c: char| c.is_alphanumeric() || c == '_' || c == ':';
-    let code = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with("//"));
-    let code = code.collect::<Vec<_>>().join("\n");
-    let places = code.match_indices(prefix).map(|(at, _)| at + prefix.len());
-    let paths = places.flat_map(|at| {
-        let rest = &code[at..];
-        let path = &rest[..rest.find(|c| !is_path(c)).unwrap_or(rest.len())];
-        let Some(list) = rest[path.len()..].strip_prefix('{') else {
-            return vec![path.to_owned()];
-        };
-        let names = list.split('}').next().unwrap_or_default().split(',');
-        let names = names.map(str::trim).filter(|name| !name.is_empty());
-        names.map(|name| format!("{path}{name}")).collect()
-    });
-    paths.collect()
-}
-
+/// `imports.rs` finds cycles. An import of these modules need not form one.
 #[test]
-fn imports_run_downwards_only() {
-    let sources = sources_in("core/src");
-    let definitions = definitions(&sources["lib"].1);
-    let layer_of = |module: &str| {
-        LAYERS
-            .iter()
-            .position(|layer| layer.contains(&module))
-            .unwrap_or_else(|| panic!("module {module} has no layer: give it one in LAYERS"))
-    };
-    // The module of a path: as much of it as there are files.
-    let module_of = |path: &str| {
-        let mut starts = std::iter::successors(Some(path), |it| {
-            it.rsplit_once("::").map(|(start, _)| start)
-        });
-        let found = starts.find(|start| sources.contains_key(*start));
-        let first = path.split("::").next().unwrap_or_default();
-        found.map_or_else(|| definitions.get(first).cloned(), |it| Some(it.to_owned()))
-    };
-    let mut seen = 0;
-    for (module, (path, text)) in &sources {
-        if module == "lib" {
+fn no_rule_of_the_core_knows_an_encoding() {
+    for (module, (path, text)) in sources_in("core/src") {
+        let upper = ["codec", "defmt", "notation", "replica"];
+        if module == "lib" || upper.iter().any(|name| module.starts_with(name)) {
             continue;
         }
-        let mut imported = paths_after(text, "crate::");
-        // Files of a directory see those below them in it; those with methods see the type in the file above.
-        if let Some((parent, _)) = module.rsplit_once("::") {
-            let others = paths_after(text, "use super::").into_iter();
-            imported.extend(others.map(|it| format!("{parent}::{it}")));
-        }
-        for import in imported {
-            let other = module_of(&import);
-            let other = other.unwrap_or_else(|| panic!("{path}: {import} is in no module"));
-            assert!(
-                layer_of(&other) < layer_of(module),
-                "{path} imports {import}, which is not below it"
-            );
-            seen += 1;
+        let lines = text.lines().map(str::trim_start);
+        for line in lines.filter(|line| !line.starts_with("//")) {
+            let names_upper = upper.iter().any(|name| line.contains(&format!("{name}::")));
+            assert!(!names_upper, "{path}: {line}");
         }
     }
-    assert!(
-        seen > 300,
-        "only {seen} imports were found: the reader of this test is broken"
-    );
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! One node under anything: any message, any call, in any order, with any content. It never panics, its memory
-//! is bounded, and what it has promised stays.
+//! Arbitrary values in the public fields of `Actions`, in `LogEntries` and at a witness. The fuzz target `node` covers
+//! the inputs of a node.
 
 use raftbare::{
-    Action, ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Message,
-    MessageHeader, MessageSeqNo, Node, NodeId, Term,
+    ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Message, MessageHeader,
+    MessageSeqNo, Node, NodeId, Term,
 };
 use raftbare_sim::random::Random;
 
@@ -141,7 +141,7 @@ impl Hostile {
         Log::new(self.config(), self.entries(prev))
     }
 
-    /// Any input; returns the storage's log anew where the input has replaced it.
+    /// Gives the node a random input.
     fn input(&mut self, node: &mut Node) {
         match self.0.below(20) {
             0 => node.handle_election_timeout(),
@@ -158,129 +158,6 @@ impl Hostile {
             6 => drop(node.read_index().map(|token| node.read_status(token))),
             _ => node.handle_message(self.message(node)),
         }
-    }
-}
-
-/// Storage that does what the actions say, and knows when that is impossible.
-struct Storage {
-    current_term: Term,
-    voted_for: Option<NodeId>,
-    snapshot_config: ClusterConfig,
-    entries: LogEntries,
-}
-
-impl Storage {
-    fn of(node: &Node) -> Self {
-        Self {
-            current_term: node.current_term(),
-            voted_for: node.voted_for(),
-            snapshot_config: node.log().snapshot_config().clone(),
-            entries: node.log().entries().clone(),
-        }
-    }
-
-    fn execute(&mut self, node: &Node, action: &Action) {
-        match action {
-            Action::SaveCurrentTerm => self.current_term = node.current_term(),
-            Action::SaveVotedFor => self.voted_for = node.voted_for(),
-            Action::AppendLogEntries(entries) => {
-                let prev = entries.prev_position();
-                assert!(
-                    self.entries.contains(prev),
-                    "{prev} is not stored: {}",
-                    self.entries
-                );
-                let kept = prev.index - self.entries.prev_position().index;
-                self.entries.truncate(usize::try_from(kept.get()).unwrap());
-                self.entries.extend(entries.iter());
-            }
-            _ => {}
-        }
-    }
-
-    fn install(&mut self, position: LogPosition, config: ClusterConfig) {
-        self.entries = self
-            .entries
-            .since(position)
-            .unwrap_or(LogEntries::new(position));
-        self.snapshot_config = config;
-    }
-
-    fn assert_equals(&self, node: &Node) {
-        assert_eq!(self.current_term, node.current_term());
-        assert_eq!(self.voted_for, node.voted_for());
-        assert_eq!(&self.entries, node.log().entries());
-        assert_eq!(&self.snapshot_config, node.log().snapshot_config());
-    }
-}
-
-fn strangers(node: &Node) -> usize {
-    node.actions()
-        .send_messages
-        .keys()
-        .filter(|&&id| !node.config().contains(id))
-        .count()
-}
-
-#[test]
-fn any_input_in_any_order_keeps_the_node_whole() {
-    for seed in 0..4_000 {
-        let mut hostile = Hostile(Random::new(seed));
-        let id = hostile.id();
-        let mut node = match hostile.0.chance(500) {
-            true => Node::start(id),
-            false => {
-                let (term, vote) = (hostile.term(), Some(hostile.id()));
-                Node::restart(id, term, vote, hostile.log())
-            }
-        };
-        let mut storage = Storage::of(&node);
-        let (mut term, mut commit_index) = (node.current_term(), node.commit_index());
-        for _ in 0..100 {
-            // The same input on an equal node has the same effect: nothing is left out of the comparison.
-            let mut twin = node.clone();
-            let draws = hostile.0.clone();
-            if hostile.0.chance(50) {
-                let position = hostile.known_position(&node);
-                let config = match node.log().get_position_and_config(position.index) {
-                    Some((_, config)) if hostile.0.chance(800) => config.clone(),
-                    _ => hostile.config(),
-                };
-                if node.handle_snapshot_installed(position, config.clone()) {
-                    storage.install(position, config);
-                }
-            } else {
-                hostile.input(&mut node);
-                let mut again = Hostile(draws);
-                again.0.chance(50);
-                again.input(&mut twin);
-                assert_eq!(node, twin);
-            }
-            assert!(
-                node.current_term() >= term && node.commit_index() >= commit_index,
-                "seed {seed}: {node}"
-            );
-            assert!(
-                node.commit_index() <= node.log().last_position().index,
-                "seed {seed}: {node}"
-            );
-            (term, commit_index) = (node.current_term(), node.commit_index());
-            assert!(strangers(&node) <= 16, "seed {seed}");
-            let some = hostile.0.below(12);
-            for _ in 0..some {
-                let Some(action) = node.actions_mut().next() else {
-                    break;
-                };
-                storage.execute(&node, &action);
-            }
-            if node.actions().is_empty() {
-                storage.assert_equals(&node);
-            }
-        }
-        while let Some(action) = node.actions_mut().next() {
-            storage.execute(&node, &action);
-        }
-        storage.assert_equals(&node);
     }
 }
 

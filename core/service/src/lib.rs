@@ -32,18 +32,6 @@
 #![no_std]
 #![deny(missing_docs)]
 
-// The layers, from the bottom. A module imports only from earlier rows.
-//
-// codec, random, peer_frame   serialization, a seeded generator, and the tags of frames
-// bootstrap                   when a node without data may create a cluster
-// predecessor, machine, raw   the traits that users implement
-// driver                      timers, storage jobs, snapshots and apply, around a Raft replica
-// state                       log entries, sessions (deduplication) and the membership
-// engine                      requests on any node, membership changes, versions
-// maintenance                 optional background work
-// check, witness, compat      the determinism check, the witness, and deprecated names
-// control_plane               the steps of a server around its engine
-
 extern crate alloc;
 
 // A module imports only from the rows above it.

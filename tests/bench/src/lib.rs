@@ -7,6 +7,5 @@
 
 pub mod cluster;
 pub mod entries;
-pub mod plot;
 pub mod times;
 pub mod workload;

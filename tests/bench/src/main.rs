@@ -3,14 +3,13 @@
 //! ```text
 //! raftbare-bench list                       the crates and the workloads
 //! raftbare-bench play CRATE WORKLOAD COUNT  plays COUNT rounds, whose instructions valgrind counts
-//! raftbare-bench times FILE                 a table of times, and a drawing in the file
+//! raftbare-bench times                      a table of times
 //! ```
 
 use std::process::ExitCode;
 
 use raftbare_bench::cluster::{PEERS, REFERENCE};
 use raftbare_bench::entries;
-use raftbare_bench::plot::{self, Bars};
 use raftbare_bench::times::{Row, measure};
 use raftbare_bench::workload::{WORKLOADS, Workload};
 
@@ -26,8 +25,11 @@ fn main() -> ExitCode {
             Ok(())
         }
         ["play", name, workload, rounds] => play(name, workload, rounds),
-        ["times", file] => times(file),
-        _ => Err("usage: list | play CRATE WORKLOAD COUNT | times FILE".to_owned()),
+        ["times"] => {
+            times();
+            Ok(())
+        }
+        _ => Err("usage: list | play CRATE WORKLOAD COUNT | times".to_owned()),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -49,23 +51,15 @@ fn play(name: &str, workload: &str, rounds: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn times(file: &str) -> Result<(), String> {
+fn times() {
     header(PEERS.iter().map(|&(name, _)| name));
-    let measured = WORKLOADS.iter().map(|&workload| shown(measure(workload)));
-    let rows: Vec<Row> = measured.collect();
+    for workload in WORKLOADS {
+        print_row(&measure(workload));
+    }
     println!();
     header(entries::CRATES);
-    entries::measure().into_iter().map(shown).for_each(drop);
+    entries::measure().iter().for_each(print_row);
     println!("Each figure: how often the crate does it while {REFERENCE} does it once.");
-    let bars = rows.into_iter().map(|row| Bars {
-        label: row.unit.to_owned(),
-        speeds: row.speeds,
-    });
-    let bars: Vec<_> = bars.collect();
-    let names: Vec<_> = PEERS.iter().map(|&(name, _)| name).collect();
-    let title = format!("Speed in relation to {REFERENCE}");
-    std::fs::write(file, plot::svg(&title, &names, &bars))
-        .map_err(|error| format!("{file}: {error}"))
 }
 
 fn header(crates: impl IntoIterator<Item = &'static str>) {
@@ -74,9 +68,8 @@ fn header(crates: impl IntoIterator<Item = &'static str>) {
     println!();
 }
 
-fn shown(row: Row) -> Row {
+fn print_row(row: &Row) {
     print!("{:<28}{:>13.1} ns", row.unit, row.reference_ns);
     row.speeds.iter().for_each(|speed| print!("{speed:>16.2}"));
     println!();
-    row
 }

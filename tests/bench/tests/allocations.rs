@@ -103,7 +103,7 @@ fn an_idle_group_takes_less_memory_than_elsewhere() {
     assert!(own < reference);
 }
 
-/// Printed, for the README; only which one is smaller is tested, as sizes depend on the compiler.
+/// Only which one is smaller is tested, as sizes depend on the compiler.
 #[test]
 fn values_are_smaller_than_elsewhere() {
     macro_rules! sizes {

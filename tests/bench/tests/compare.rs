@@ -1,11 +1,11 @@
 //! Compares this crate with others of the same shape, as shown in `docs/reference/performance.md`.
 //!
-//! The expectations for the other crates are their present behavior. If one improves, this test fails: update the
-//! README then.
+//! The expectations for the other crates are their present behavior. If one improves, this test fails: update that
+//! page then.
 
 use std::collections::VecDeque;
 
-/// A row of the README's table.
+/// The results of one crate.
 #[derive(Debug, PartialEq)]
 struct Row {
     /// A candidate whose log is longer but of an older term gets the vote (§5.4.1 forbids it).

@@ -9,10 +9,7 @@
 use crate::measure::callgrind::Bench;
 use crate::{
     measure::{equal_work, sqlite_bench},
-    util::{
-        console,
-        process::{cargo, program, run, target_dir},
-    },
+    util::process::{cargo, program, run, target_dir},
 };
 use anyhow::{Result, ensure};
 use clap::Args;
@@ -44,12 +41,11 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     }
 }
 
-/// Compares three nodes of the key-value server with three nodes of etcd, and writes a chart.
+/// Compares three nodes of the key-value server with three nodes of etcd.
 fn servers(arguments: &[OsString]) -> Result<()> {
     let build = "build --locked --release -p raftbare-kv -p raftbare-server --bin raftbare-kv --example locks";
     run(cargo().args(build.split(' ')))?;
     let server = target_dir().join("release/raftbare-kv");
-    let drawing = target_dir().join("servers.svg");
     run(cargo()
         .args(["run", "--locked", "--release"])
         .args(["--manifest-path", "tests/bench/servers/Cargo.toml"])
@@ -59,8 +55,6 @@ fn servers(arguments: &[OsString]) -> Result<()> {
         .arg(server)
         .arg("--locks")
         .arg(target_dir().join("release/examples/locks"))
-        .arg("--svg")
-        .arg(drawing)
         .args(arguments))
 }
 
@@ -107,14 +101,11 @@ const fn messages(voters: u64) -> f64 {
 /// The reference's instructions for a commit of three voters, with the toolchain that the limits of [`equal_work`] are for.
 const REFERENCE_COMMIT: f64 = 4_641.0;
 
-/// Prints the instructions of `Replica` and `Engine`, and then the times and instructions of `Node`, with a chart of the times.
+/// Prints the instructions of `Replica` and `Engine`, and then the times and instructions of `Node`.
 fn run_all() -> Result<()> {
     equal_work::compare()?;
-    let directory = built()?;
-    let program_file = directory.join("release/raftbare-bench");
-    let drawing = directory.join("speed.svg");
-    run(program(&program_file).arg("times").arg(&drawing))?;
-    console::note(&format!("the chart is in {}", drawing.display()));
+    let program_file = built()?.join("release/raftbare-bench");
+    run(program(&program_file).arg("times"))?;
     let bench = Bench::new(program_file)?;
     let crates: Vec<&str> = bench.crates().collect();
     counted_table(&bench, &crates).map(drop)

@@ -32,10 +32,10 @@ const EXACT: Tests<'_> = (
         "--test=replica",
     ],
 );
-/// The slowest: scenarios, and seeded worlds.
+/// The slowest: scenarios, seeded worlds, and the fuzz targets.
 const SIMULATED: Tests<'_> = (
-    &["raftbare-sim"],
-    &["--test=scenarios", "--test=simulation"],
+    &["raftbare-sim", "raftbare-fuzz"],
+    &["--test=scenarios", "--test=simulation", "--test=stable"],
 );
 
 #[derive(Debug, Args)]

@@ -13,7 +13,6 @@ use std::process::Command;
 use anyhow::{Context as _, Result};
 use clap::Parser;
 use load::{Measured, Work, median};
-use raftbare_bench::plot::{self, Bars};
 use servers::{Kind, Servers};
 
 #[derive(Debug, Parser)]
@@ -46,9 +45,6 @@ struct Options {
     /// The example `locks`. Repeat this to compare it with another build
     #[arg(long)]
     locks: Vec<PathBuf>,
-    /// Write a drawing to this file
-    #[arg(long)]
-    svg: Option<PathBuf>,
 }
 
 impl Options {
@@ -120,17 +116,10 @@ async fn main() -> Result<()> {
         "| | clients | server | per second | to etcd | to the last build | p50 ms | to the floor | p99 ms | CPU ms each |"
     );
     println!("|---|---:|---|---:|---:|---:|---:|---:|---:|---:|");
-    let mut bars = Vec::new();
     for work in works(&options) {
-        bars.push(compare(&all, work, &options).await?);
+        compare(&all, work, &options).await?;
     }
     watch::print_table(options.new_directory()?.path()).await?;
-    if let Some(file) = options.svg {
-        let title = "Requests per second, in relation to etcd";
-        let names: Vec<_> = all.iter().map(|it| &*it.name).collect();
-        std::fs::write(&file, plot::svg(title, &names, &bars))?;
-        eprintln!("the drawing is {}", file.display());
-    }
     Ok(())
 }
 
@@ -150,8 +139,8 @@ fn last_build(all: &[Program], place: usize) -> Option<usize> {
     last.filter(|last| *last != place)
 }
 
-/// Measures one work on all servers, prints a row for each, and returns their speeds.
-async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars> {
+/// Measures one work on all servers, and prints a row for each.
+async fn compare(all: &[Program], work: Work, options: &Options) -> Result<()> {
     let names = all.iter().map(|it| &*it.name);
     let names = Vec::from_iter(names.chain((work.clients == 1).then_some("floor")));
     let mut measured: Vec<_> = names.iter().map(|_| Vec::new()).collect();
@@ -168,7 +157,6 @@ async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars>
         }
     }
     eprintln!();
-    let mut speeds = Vec::new();
     for (place, (name, rows)) in names.iter().zip(&measured).enumerate() {
         let of = |value: fn(&Measured) -> f64| median(rows.iter().map(value));
         let ratio = |place: usize, value: fn(&Measured) -> f64| {
@@ -176,7 +164,6 @@ async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars>
             median(pairs.map(|(own, other)| value(own) / value(other)))
         };
         let speed = ratio(0, |it| it.per_second);
-        speeds.push(speed);
         let row = format!(
             "{:.0} | {speed:.2} | {:.2} | {:.3} | {:.2} | {:.2} | {:.3}",
             of(|it| it.per_second),
@@ -193,9 +180,5 @@ async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars>
             row.replace("NaN", "")
         );
     }
-    speeds.truncate(all.len());
-    Ok(Bars {
-        label: work.to_string(),
-        speeds,
-    })
+    Ok(())
 }

@@ -15,7 +15,7 @@ const MOST_STRANGERS: usize = 16;
 /// # Panics
 ///
 /// If the term, the commit index, or the snapshot goes back; if the vote changes within a term, but to the leader;
-/// if a committed entry changes; or if a leader takes an entry back (§5.3).
+/// if a committed entry changes; if a leader takes an entry back (§5.3); or if messages to non-members pile up.
 pub fn step(before: &Node, node: &Node) {
     assert!(node.id() == before.id());
     assert!(
@@ -31,6 +31,11 @@ pub fn step(before: &Node, node: &Node) {
         new.snapshot_position().index >= old.snapshot_position().index,
         "snapshot: {before}, then {node}"
     );
+    // Only a new configuration can exceed the bound, because messages to former members stay pending.
+    if old.latest_config() == new.latest_config() {
+        let bound = MOST_STRANGERS.max(pending_for_strangers(before));
+        assert!(pending_for_strangers(node) <= bound, "{}", node.actions());
+    }
     let is_same_term = node.current_term() == before.current_term();
     if is_same_term && node.voted_for() != before.voted_for() {
         let is_first = before.voted_for().is_none();
@@ -143,8 +148,7 @@ pub fn options(before: &Node, input: &Input, answer: Answer, node: &Node) {
 /// Pending actions: their number is limited, and they are about the log.
 fn pending(node: &Node, members: &BTreeSet<NodeId>) {
     let (actions, log) = (node.actions(), node.log());
-    let receivers = actions.send_messages.keys();
-    let strangers = receivers.filter(|&&id| !node.config().contains(id)).count();
+    let strangers = pending_for_strangers(node);
     assert!(strangers <= MOST_STRANGERS + members.len(), "{actions}");
     assert!(
         actions.install_snapshots.is_empty() || node.role().is_leader(),
@@ -170,6 +174,12 @@ fn pending(node: &Node, members: &BTreeSet<NodeId>) {
             assert_eq!(&rest, entries, "{message}");
         }
     }
+}
+
+/// Counts the pending messages to nodes outside the configuration.
+fn pending_for_strangers(node: &Node) -> usize {
+    let receivers = node.actions().send_messages.keys();
+    receivers.filter(|&&id| !node.config().contains(id)).count()
 }
 
 /// Properties of a node after a restart.
