@@ -149,6 +149,9 @@ fn an_idle_replica_gives_its_memory_back() {
         let replica = Box::new(replica);
         let bytes = -allocation_counter::measure(|| drop(replica)).bytes_current;
         println!("{bytes} bytes");
-        assert!(bytes <= 5_000, "{bytes} bytes");
+        assert!(
+            bytes <= 5_000,
+            "{bytes} bytes. This limit only catches accidents, so a fix may raise it"
+        );
     }
 }

@@ -32,7 +32,10 @@ fn groups_share_their_syncs_and_shrink_after_they_were_busy() -> Result<()> {
     hosts.settle()?;
     let bytes = largest_replica(hosts);
     println!("the largest idle replica has {bytes} bytes");
-    assert!(bytes <= 5_000);
+    assert!(
+        bytes <= 5_000,
+        "{bytes} bytes. This limit only catches accidents, so a fix may raise it"
+    );
     Ok(())
 }
 

@@ -53,7 +53,7 @@ fn play(name: &str, workload: &str, rounds: &str) -> Result<(), String> {
 
 fn times() {
     header(PEERS.iter().map(|&(name, _)| name));
-    for workload in WORKLOADS {
+    for &workload in WORKLOADS {
         print_row(&measure(workload));
     }
     println!();

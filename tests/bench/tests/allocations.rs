@@ -6,6 +6,8 @@ use allocation_counter::measure;
 use raftbare_bench::cluster::{PEERS, REFERENCE, THIS};
 use raftbare_bench::workload::Workload;
 
+const MAY_BE_RAISED: &str = "This limit only catches accidents, so a fix may raise it";
+
 /// Allocations in a hundred rounds of a workload, after as many to warm up.
 fn allocations(name: &str, workload: &str) -> u64 {
     let workload = Workload::find(workload).expect("a workload");
@@ -57,7 +59,7 @@ fn a_term_takes_less_memory_than_elsewhere() {
         bytes_per_term!(registry_raftbare),
     );
     println!("bytes of log for each term: {own}, elsewhere {reference}");
-    assert!(own <= 24, "{own} bytes");
+    assert!(own <= 17, "{own} bytes. {MAY_BE_RAISED}");
     assert!(own < reference);
 }
 
@@ -99,7 +101,7 @@ fn an_idle_group_takes_less_memory_than_elsewhere() {
     let own = bytes_of_idle_nodes!(raftbare);
     let reference = bytes_of_idle_nodes!(registry_raftbare);
     println!("bytes of three idle nodes: {own}, elsewhere {reference}");
-    assert!(own <= 5_700, "{own} bytes");
+    assert!(own <= 5_980, "{own} bytes. {MAY_BE_RAISED}");
     assert!(own < reference);
 }
 

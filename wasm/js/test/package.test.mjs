@@ -7,10 +7,10 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 import { here, installed, packed, run, tool } from "./tools.mjs";
 
 /** The most bytes of the module with `Node`, compressed as servers do. */
-const MOST_GZIP = 27_500;
+const MOST_GZIP = 28_700;
 
 /** The same of the module with a service, which is inlined. */
-const MOST_SERVICE_GZIP = 120_000;
+const MOST_SERVICE_GZIP = 125_000;
 
 /** The same of the simulator, which brings messages along, and of the JavaScript around it. */
 const MOST_SIMULATOR_GZIP = { module: 200_000, javascript: 20_000 };
@@ -106,8 +106,9 @@ test("attw finds nothing", async () => {
 
 /** Checks pairs of a size and its limit, if `cargo xtask npm` has used the toolchain that the limits hold for. */
 function checkLimits(t, sizes) {
-  if (process.env.RAFTBARE_CHECKS_SIZES === undefined) t.skip("the limits were measured with another toolchain");
-  else for (const [size, most] of sizes) assert.ok(size <= most, `${size} bytes exceed the limit of ${most}`);
+  if (process.env.RAFTBARE_CHECKS_SIZES === undefined) return t.skip("the limits were measured with another toolchain");
+  for (const [size, most] of sizes)
+    assert.ok(size <= most, `${size} bytes exceed ${most}. This limit only catches accidents, so a fix may raise it`);
 }
 
 test("the modules are small", (t) => {

@@ -14,9 +14,10 @@ const says = (page: Page, text: string | RegExp) =>
   expect.poll(() => sentence(page), { timeout: 60_000 }).toMatch(text);
 const hash = (page: Page) => page.evaluate("location.hash");
 
-test("the page is one file of less than 1.2 MB", ({ skip }) => {
+test("the page is one file, within its size limit", ({ skip }) => {
   skip(process.env.RAFTBARE_CHECKS_SIZES === undefined, "the limit was measured with another toolchain");
-  expect(statSync(variable("RAFTBARE_PAGE")).size).toBeLessThan(1_200_000);
+  const remedy = "This limit only catches accidents, so a fix may raise it";
+  expect(statSync(variable("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_200_000);
 });
 
 test("a newcomer only follows the sentence and its button: the value survives a crash", () =>

@@ -21,7 +21,7 @@ pub(crate) struct Board {
     pub(crate) code: (u32, u32),
     /// The image format that users install; `None` for an emulator.
     pub(crate) format: Option<ImageFormat>,
-    /// The limits for the firmware in tests. They are about 2 % above the present sizes, so that growth is noticed.
+    /// The limits for the firmware in tests. They are about 5 % above the last release.
     pub(crate) limits: Sizes,
 }
 
@@ -56,7 +56,7 @@ const PICO: Board = Board {
     chip: Some("RP2040"),
     code: (0x1000_0000, 0x2010_0000),
     format: Some(ImageFormat::Uf2(Family::Rp2040)),
-    limits: Sizes::new(194_500, 73_800),
+    limits: Sizes::new(203_300, 76_100),
 };
 
 const PICO_2: Board = Board {
@@ -65,7 +65,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     format: Some(ImageFormat::Uf2(Family::Rp2350)),
-    limits: Sizes::new(186_500, 73_800),
+    limits: Sizes::new(194_900, 76_100),
     ..PICO
 };
 
@@ -79,7 +79,7 @@ const QEMU: Board = Board {
     chip: None,
     code: (0, 0x40_0000),
     format: None,
-    limits: Sizes::new(171_500, 75_300),
+    limits: Sizes::new(179_300, 77_600),
 };
 
 const ESP: Board = Board {
@@ -92,7 +92,7 @@ const ESP: Board = Board {
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
     format: Some(ImageFormat::Elf),
-    limits: Sizes::new(257_000, 70_800),
+    limits: Sizes::new(268_600, 73_000),
 };
 
 const NRF: Board = Board {
@@ -105,7 +105,7 @@ const NRF: Board = Board {
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
     format: Some(ImageFormat::Hex),
-    limits: Sizes::new(186_400, 76_900),
+    limits: Sizes::new(194_800, 79_300),
 };
 
 const NUCLEO: Board = Board {
@@ -118,11 +118,11 @@ const NUCLEO: Board = Board {
     chip: Some("STM32G474RETx"),
     code: (0x0800_0000, 0x0808_0000),
     format: Some(ImageFormat::Hex),
-    limits: Sizes::new(175_200, 71_600),
+    limits: Sizes::new(183_100, 73_800),
 };
 
-const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(101_700, 68_800));
-const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(98_000, 68_800));
+const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(105_300, 70_900));
+const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(101_500, 70_900));
 
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
@@ -130,28 +130,28 @@ const WIRELESS: &[&str] = &["wireless"];
 /// Adjacent entries with the same chip and features are built together.
 static BOARDS: [Board; 21] = [
     QEMU,
-    QEMU.witness("qemu-witness", Sizes::new(83_600, 68_600)),
+    QEMU.witness("qemu-witness", Sizes::new(86_600, 70_700)),
     PICO,
     PICO_WITNESS,
     Board {
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        limits: Sizes::new(264_500, 77_000),
+        limits: Sizes::new(276_500, 79_400),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        limits: Sizes::new(211_500, 68_400),
+        limits: Sizes::new(221_100, 70_500),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        limits: Sizes::new(209_800, 67_700),
+        limits: Sizes::new(219_300, 69_800),
         ..PICO
     },
     Board {
@@ -159,7 +159,7 @@ static BOARDS: [Board; 21] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        limits: Sizes::new(228_000, 68_400),
+        limits: Sizes::new(238_300, 70_500),
         ..PICO
     },
     Board {
@@ -185,15 +185,15 @@ static BOARDS: [Board; 21] = [
         ..PICO_2_WITNESS
     },
     ESP,
-    ESP.witness("esp32-c3-witness", Sizes::new(149_100, 65_400)),
+    ESP.witness("esp32-c3-witness", Sizes::new(154_400, 67_400)),
     NRF,
-    NRF.witness("nrf52840-dk-witness", Sizes::new(97_300, 71_700)),
+    NRF.witness("nrf52840-dk-witness", Sizes::new(100_800, 73_900)),
     NUCLEO,
-    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(86_900, 66_500)),
+    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(90_000, 68_500)),
     Board {
         name: "nucleo-pump",
         package: "nucleo-pump",
-        limits: Sizes::new(242_000, 75_000),
+        limits: Sizes::new(252_900, 77_300),
         ..NUCLEO
     },
 ];

@@ -1,6 +1,7 @@
 //! The sizes of a firmware, and their limits.
 
 use super::elf::Segment;
+use crate::setup::size_limits::MAY_BE_RAISED;
 use anyhow::{Result, ensure};
 
 /// Bytes of flash and of static memory.
@@ -33,8 +34,8 @@ impl Sizes {
         for (what, size, limit) in parts {
             ensure!(
                 size <= limit,
-                "the firmware of {board} takes {size} bytes of {what}, more than {limit}: make it smaller, or, if it is \
-                 worth that, raise the limit in the table of boards"
+                "the firmware of {board} takes {size} bytes of {what}, more than {limit}. {MAY_BE_RAISED} in \
+                 xtask/src/firmware/boards.rs"
             );
         }
         Ok(())

@@ -9,6 +9,7 @@
 use crate::measure::callgrind::Bench;
 use crate::{
     measure::{equal_work, sqlite_bench},
+    setup::size_limits::MAY_BE_RAISED,
     util::process::{cargo, program, run, target_dir},
 };
 use anyhow::{Result, ensure};
@@ -64,31 +65,26 @@ struct Counted {
     rounds: u64,
     /// Commands, messages or the like in a round.
     units: u64,
-    /// The limit and the goal for this crate, as fractions of the reference's instructions.
-    limits: Option<(f64, f64)>,
+    /// The limit for this crate, as a fraction of the reference's instructions.
+    limit: Option<f64>,
 }
 
-const fn counted(
-    workload: &'static str,
-    rounds: u64,
-    units: u64,
-    limits: Option<(f64, f64)>,
-) -> Counted {
+const fn counted(workload: &'static str, rounds: u64, units: u64, limit: Option<f64>) -> Counted {
     Counted {
         workload,
         rounds,
         units,
-        limits,
+        limit,
     }
 }
 
 const COUNTED: [Counted; 8] = [
-    counted("commit-3", 1_000, 1, Some((0.575, 0.43))),
-    counted("commit-5", 1_000, 1, Some((0.605, 0.46))),
-    counted("commit-7", 1_000, 1, Some((0.615, 0.48))),
+    counted("commit-3", 1_000, 1, Some(0.598)),
+    counted("commit-5", 1_000, 1, Some(0.629)),
+    counted("commit-7", 1_000, 1, Some(0.640)),
     counted("commit-101", 20, 1, None),
-    counted("pipeline-256", 20, 256, Some((0.067, 0.056))),
-    counted("heartbeat", 1_000, 1, Some((0.77, 0.57))),
+    counted("pipeline-256", 20, 256, Some(0.070)),
+    counted("heartbeat", 1_000, 1, Some(0.801)),
     counted("repair", 500, 1, None),
     counted("repair-terms", 50, 1, None),
 ];
@@ -147,7 +143,7 @@ pub(crate) fn check_limits() -> Result<()> {
     ensure!(
         exceeded.is_empty(),
         "more instructions than the limits allow:\n  {}\n  \
-         see where they go with callgrind, or raise the limit in xtask/src/measure/bench.rs or equal_work.rs and say why",
+         callgrind shows where they go. {MAY_BE_RAISED} in xtask/src/measure/bench.rs or equal_work.rs",
         exceeded.join("\n  ")
     );
     Ok(())
@@ -186,8 +182,8 @@ impl Shares {
 fn counted_table(bench: &Bench, crates: &[&str]) -> Result<Vec<Shares>> {
     let header: String = crates.iter().map(|name| format!("{name:>16}")).collect();
     println!(
-        "{:<28}{header}{:>10}{:>10}{:>10}",
-        "instructions", "share", "limit", "wanted"
+        "{:<28}{header}{:>10}{:>10}",
+        "instructions", "share", "limit"
     );
     let mut rows = Vec::new();
     for row in &COUNTED {
@@ -202,15 +198,15 @@ fn counted_table(bench: &Bench, crates: &[&str]) -> Result<Vec<Shares>> {
         let own = counts.last().copied().unwrap_or(f64::NAN);
         let share = own / counts.first().copied().unwrap_or(f64::NAN);
         print!("{share:>10.3}");
-        if let Some((limit, wanted)) = row.limits {
-            print!("{limit:>10.3}{wanted:>10.3}");
+        if let Some(limit) = row.limit {
+            print!("{limit:>10.3}");
         }
         println!();
         rows.push(Shares {
             unit,
             own,
             share,
-            limit: row.limits.map(|(limit, _)| limit),
+            limit: row.limit,
         });
     }
     println!("Share: this crate's part of what the first one takes.");

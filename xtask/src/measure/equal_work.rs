@@ -16,11 +16,11 @@ struct Limit {
     engine: u32,
 }
 
-/// About 5 % above the counts on x86-64. Writes of 10 KiB have no limit, because they mostly count the C library's `memcpy`.
+/// 5 % above the last release on x86-64. Writes of 10 KiB have no limit, because they mostly count the C library's `memcpy`.
 #[rustfmt::skip]
 const LIMITS: [Limit; 5] = [
     Limit { workload: "write 100 B",              replica: 15_600, engine: 27_300 },
-    Limit { workload: "write 100 B, batch of 64", replica: 3_500,  engine: 9_500 },
+    Limit { workload: "write 100 B, batch of 64", replica: 3_550,  engine: 9_500 },
     Limit { workload: "read",                     replica: 12_000, engine: 14_000 },
     Limit { workload: "read, batch of 64",        replica: 920,    engine: 380 },
     Limit { workload: "round of heartbeats",      replica: 11_000, engine: 12_900 },

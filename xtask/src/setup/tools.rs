@@ -31,7 +31,7 @@ pub(crate) enum Tool {
     Lean,
     /// Linux with glibc, whose calls a test can intercept.
     Linux,
-    /// The toolchain with which the size limits were measured.
+    /// A toolchain that builds the standard library from source, as the size limits assume.
     MeasuredRust,
     /// The linker and C compiler for Windows.
     MinGw,

@@ -152,7 +152,7 @@ impl Limits {
         ];
         assert!(
             parts.iter().all(|(used, limit)| used <= limit),
-            "more than {self:?}"
+            "more than {self:?}. A fix may raise these limits, as long as the firmware fits its chip"
         );
     }
 }

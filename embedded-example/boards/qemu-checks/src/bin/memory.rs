@@ -11,9 +11,10 @@ use raftbare::{Action, Message, MessageHeader, Node, NodeId};
 use semihosting::{println, process};
 
 /// The limit for the peak heap use of a leader of three, in bytes.
-const MAX_NODE_HEAP: usize = 1300;
+const MAX_NODE_HEAP: usize = 1280;
 /// The limit for the heap use of a leading replica with a full log, in bytes. Its payloads take 3 kB of that.
 const MAX_REPLICA_HEAP: usize = 5000;
+const TOO_MUCH: &str = "too much heap. This limit only catches accidents, so a fix may raise it";
 const VOTERS: [NodeId; 3] = [NodeId::new(1), NodeId::new(2), NodeId::new(3)];
 
 #[cortex_m_rt::entry]
@@ -50,7 +51,7 @@ fn measure_node() {
             heap.live, heap.peak
         );
         assert_eq!(new, 0, "a command takes no memory");
-        assert!(heap.peak <= MAX_NODE_HEAP, "it has held too much");
+        assert!(heap.peak <= MAX_NODE_HEAP, "{TOO_MUCH}");
         let sizes = (heap.live, heap.peak);
         assert_eq!(*first.get_or_insert(sizes), sizes, "it stays the same");
     }
@@ -137,7 +138,7 @@ fn measure_replica() {
         if commands > 100 {
             assert_eq!(for_commands, 0, "a command takes no memory");
         }
-        assert!(meter.live <= MAX_REPLICA_HEAP, "it holds too much");
+        assert!(meter.live <= MAX_REPLICA_HEAP, "{TOO_MUCH}");
     }
 }
 

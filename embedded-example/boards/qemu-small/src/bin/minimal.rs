@@ -17,12 +17,11 @@ use static_cell::StaticCell;
 #[path = "../../../../examples/minimal.rs"]
 mod minimal;
 
-/// About 2 % above what the node takes, so that growth is noticed, and 10 % for the stack, which depends on the
-/// compiler.
+/// 5 % above the last release.
 const LIMITS: Limits = Limits {
-    statics: 3_800,
-    heap: 8_500,
-    stack: 6_300,
+    statics: 3_970,
+    heap: 8_850,
+    stack: 6_000,
 };
 
 const HEAP_LEN: usize = 12 * 1024;

@@ -27,12 +27,11 @@ mod locks;
 
 use locks::{Command, Locks};
 
-/// About 2 % above what the node takes, so that growth is noticed, and 10 % for the stack, which depends on the
-/// compiler.
+/// 5 % above the last release.
 const LIMITS: Limits = Limits {
-    statics: 14_950,
-    heap: 16_000,
-    stack: 14_000,
+    statics: 14_700,
+    heap: 16_640,
+    stack: 13_680,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.

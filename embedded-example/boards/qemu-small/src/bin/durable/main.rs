@@ -29,12 +29,11 @@ use history::History;
 use node::Start;
 use random::Random;
 
-/// About 2 % above what the node takes, so that growth is noticed, and 10 % for the stack, which depends on the
-/// compiler.
+/// 5 % above the last release.
 const LIMITS: Limits = Limits {
-    statics: 4_320,
-    heap: 7_400,
-    stack: 7_100,
+    statics: 4_290,
+    heap: 7_710,
+    stack: 6_670,
 };
 
 const HEAP_LEN: usize = 8 * 1024;
