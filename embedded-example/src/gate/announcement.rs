@@ -73,3 +73,33 @@ impl Announcement {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RELEASED: &[u8] =
+        include_bytes!("../../../tests/released/0.1.7/replaced/announcements.bin");
+
+    #[test]
+    fn the_released_announcements_are_understood_and_sent() {
+        let nonce = 0xda32_e3ea;
+        let expected = [
+            (Subject::Term(1), false),
+            (Subject::Blank { nonce }, false),
+            (Subject::Invitation { nonce }, false),
+            (Subject::Removed { generation: 0 }, false),
+            (Subject::Absent(NodeSet(1 << 3)), false),
+            (Subject::Term(0), true),
+            (Subject::Blank { nonce }, true),
+        ];
+        for (bytes, meaning) in RELEASED.chunks(11).zip(expected) {
+            let announcement = Announcement::decode(bytes).unwrap();
+            assert!(
+                (announcement.subject, announcement.is_request) == meaning,
+                "{bytes:x?}"
+            );
+            assert_eq!(announcement.encode(), bytes);
+        }
+    }
+}

@@ -59,3 +59,20 @@ impl Frame {
         Stamp::split(&self.payload).1
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A heartbeat from an initial node to a replacement.
+    const RELEASED: &[u8] = include_bytes!("../../../tests/released/0.1.7/replaced/stamped.bin");
+
+    #[test]
+    fn the_released_stamp_is_understood_and_sent() {
+        let (stamp, message) = Stamp::split(RELEASED);
+        assert_eq!(stamp.sender.final_cluster(), Some(0x1bcc_8319));
+        assert_eq!(stamp.sender.generation, 0);
+        assert_eq!(stamp.receiver_generation, 1);
+        assert_eq!(stamp.prepend_to(message).unwrap(), RELEASED);
+    }
+}

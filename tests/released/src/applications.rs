@@ -16,7 +16,7 @@ use crate::boards::{LAYOUT, nor::Nor};
 use crate::service::Numbers;
 
 /// With words of 4 bytes, as on an nRF52840.
-type Flash = Nor<4, 4096>;
+pub(crate) type Flash = Nor<4, 4096>;
 
 /// The wires of a board that is alone.
 struct Nobody;
@@ -29,7 +29,7 @@ impl Network for Nobody {
     }
 }
 
-struct Bare;
+pub(crate) struct Bare;
 
 impl Board for Bare {}
 
@@ -43,14 +43,20 @@ pub fn run<T>(
     let service = Service::new();
     let store = Store::new(flash.clone(), LAYOUT);
     let node = service.run_on(Config::new(1, 7), &Nobody, store, Bare);
-    let mut both = pin!(select(node, work(&service)));
-    for _ in 0..600_000 {
+    let result = simulate(node, work(&service))?;
+    Ok((result, flash.bytes()))
+}
+
+/// Polls both futures every 10 ms of simulated time, until `work` has ended. All threads share that clock.
+pub(crate) fn simulate<T>(nodes: impl Future, work: impl Future<Output = Result<T>>) -> Result<T> {
+    let mut both = pin!(select(nodes, work));
+    for _ in 0..60_000 {
         if let Poll::Ready(Either::Second(result)) =
             both.as_mut().poll(&mut Context::from_waker(Waker::noop()))
         {
-            return Ok((result?, flash.bytes()));
+            return result;
         }
-        MockDriver::get().advance(Duration::from_millis(1));
+        MockDriver::get().advance(Duration::from_millis(10));
     }
     bail!("the node does not answer")
 }

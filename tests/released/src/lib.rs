@@ -2,14 +2,17 @@
 //!
 //! | Module | What |
 //! |---|---|
+//! | [`marker`] | a store of a `Replica` with its state on disk |
 //! | [`server`] | a store of the key-value server |
 //! | [`service`] | a store of `raftbare-server` |
 //! | [`sqlite`] | the same with a database |
+//! | [`tokens`] | the same with tokens of the JSON API |
 //! | [`servers`] | three such stores |
 //! | [`witness`] | two such stores and their witness |
 //! | [`transfer`] | a database on its way to a new member |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
+//! | [`replaced`] | three such images, after a board was replaced |
 //! | [`witness_board`] | a flash image of a witness |
 //! | [`cluster`] | restarts a replica together with the other voters of its cluster |
 //! | [`text`] | describes a replica as text |
@@ -22,11 +25,14 @@ pub mod applications;
 pub mod boards;
 pub mod cluster;
 pub mod files;
+pub mod marker;
+pub mod replaced;
 pub mod server;
 pub mod servers;
 pub mod service;
 pub mod sqlite;
 pub mod text;
+pub mod tokens;
 pub mod transfer;
 pub mod witness;
 pub mod witness_board;

@@ -6,7 +6,8 @@ use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
 use raftbare_released::{
-    applications, boards, server, servers, service, sqlite, transfer, witness, witness_board,
+    applications, boards, marker, replaced, server, servers, service, sqlite, tokens, transfer,
+    witness, witness_board,
 };
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
@@ -65,6 +66,15 @@ const MIGRATED: &str = "0.1.5/sqlite/migrated";
 
 /// The bytes that a donor has sent to a new member, and the donor's data directory.
 const TRANSFER: &str = "0.1.6/transfer/with-log";
+
+/// The store of a `Replica` after `compact_log`.
+const MARKER: &str = "0.1.7/replica/marker";
+
+/// A store with the file `commands`, and requests with its tokens.
+const TOKENS: &str = "0.1.7/json-api/tokens";
+
+/// The flash images of three boards, of which one is a replacement.
+const REPLACED: &str = "0.1.7/replaced/boards";
 
 /// The stores of three servers.
 const PEERS: &str = "0.1.5/servers/peers";
@@ -125,6 +135,7 @@ const SCENARIOS: &[&str] = &[
     "0.1.0/scenarios/every-verb",
     "0.1.0/scenarios/page",
     "0.1.4/scenarios/every-verb",
+    "0.1.7/scenarios/campaign-delay",
 ];
 
 const RECORDINGS: &[&str] = &[
@@ -134,6 +145,7 @@ const RECORDINGS: &[&str] = &[
     "0.1.0/recordings/wires",
     "0.1.4/recordings/every-verb",
     "0.1.4/recordings/server",
+    "0.1.7/recordings/campaign-delay",
 ];
 
 /// Compares with an expected text, and names the first line that differs.
@@ -226,6 +238,24 @@ async fn the_marker_of_a_log_reveals_a_lost_segment() -> anyhow::Result<()> {
     let found = service::describe::<service::Dated>(copy.path()).await;
     let error = found.expect_err("the store is refused").to_string();
     assert!(error.contains("the newest file of the log"), "{error}");
+    Ok(())
+}
+
+#[test]
+fn a_snapshot_marker_is_not_taken_for_an_empty_state() -> anyhow::Result<()> {
+    let json = unpack(&directory().join(format!("{MARKER}.json.gz")))?;
+    compare(&format!("{MARKER}.txt"), &marker::describe(&json)?);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_store_keeps_its_command_order_and_its_tokens() -> anyhow::Result<()> {
+    let from = directory().join(TOKENS);
+    let copy = tempfile::tempdir()?;
+    unpack_directory(&from.with_extension("store"), &copy.path().join("store"))?;
+    let requests = read(&from.with_extension("requests"))?;
+    let found = tokens::describe(copy.path(), &requests).await?;
+    compare(&format!("{TOKENS}.txt"), &found);
     Ok(())
 }
 
@@ -354,6 +384,11 @@ fn the_flashes_of_applications_are_read_and_go_on() {
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
     }
+    // A test of its own would advance the simulated clock of this one.
+    let image = |id| unpack(&directory().join(format!("{REPLACED}.{id}.bin.gz")));
+    let images = [1, 2, 3].map(|id| image(id).expect("it is there"));
+    let found = replaced::describe(images).expect(REPLACED);
+    compare(&format!("{REPLACED}.txt"), &found);
 }
 
 #[test]
@@ -472,12 +507,20 @@ fn every_released_file_is_in_a_table() {
         .chain(recordings)
         .chain(databases)
         .chain(forms(TRANSFER, &["bin.gz", "sqlite.gz", "txt"]))
+        .chain(forms(MARKER, &["json.gz", "txt"]))
+        .chain(forms(TOKENS, &["requests", "txt"]))
+        .chain(forms(REPLACED, &["1.bin.gz", "2.bin.gz", "3.bin.gz"]))
+        .chain(forms(REPLACED, &["txt"]))
         .chain(npm)
         // `wasm/js/test/released.test.mjs` tests these.
         .chain(forms("0.1.6/npm/reject-on-error", &["json.gz", "txt"]))
         .chain(forms("0.1.6/npm/checksum", &["bin", "txt"]))
-        // And `embedded-example/src/link/router/hellos.rs` this.
+        .chain(forms("0.1.7/npm/backup", &["json.gz"]))
+        .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
+        // And the unit tests of `embedded-example` these.
         .chain(forms("0.1.6/link/hellos", &["bin"]))
+        .chain(forms("0.1.7/replaced/announcements", &["bin"]))
+        .chain(forms("0.1.7/replaced/stamped", &["bin"]))
         .collect();
     let there = released().expect("the directory can be read").into_iter();
     // The directory of a log belongs to the text beside it.

@@ -1,4 +1,4 @@
-// The commands and the checksums that version 0.1.6 has written, in simulated time.
+// The commands, checksums and backups that released versions have written, in simulated time.
 import { Disk, ended, stop } from "./simulated.mjs";
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -7,14 +7,19 @@ import test from "node:test";
 import { gunzipSync } from "node:zlib";
 import { Service } from "raftbare/service";
 
-const read = (name) => readFileSync(join(process.env.RAFTBARE_ROOT, "tests/released/0.1.6/npm", name));
+const read = (name, version = "0.1.6") =>
+  readFileSync(join(process.env.RAFTBARE_ROOT, "tests/released", version, "npm", name));
 const importInternal = (file) => import(new URL(file, import.meta.resolve("raftbare/service")));
+
+function diskWith(file) {
+  const disk = new Disk();
+  for (const [key, row] of JSON.parse(gunzipSync(file))) disk.rows.set(key, Uint8Array.from(row));
+  return disk;
+}
 
 /** The machine lacks `rejectOnError`, so only the prefix of a stored command can reject it. */
 function replay(convert) {
-  const disk = new Disk();
-  for (const [key, row] of JSON.parse(gunzipSync(read("reject-on-error.json.gz"))))
-    disk.rows.set(key, Uint8Array.from(row));
+  const disk = diskWith(read("reject-on-error.json.gz"));
   const machine = { initial: [], apply: (items, text) => [...items, convert(text)] };
   return ended(Service.start({ name: "list", store: disk.store(), machine }));
 }
@@ -54,3 +59,21 @@ test("a packet with a checksum is understood, and the same state gives the same 
   assert.deepEqual(run(to, state).problems, []);
   assert.match(run(to, { ...state, items: [] }).problems[0], /the state differs/);
 });
+
+for (const [name, decode] of [
+  ["backup", (items) => items],
+  ["backup-bytes", (bytes) => JSON.parse(new TextDecoder().decode(bytes))],
+]) {
+  test(`a new version repairs a conversion with the state from before it: ${name}`, async () => {
+    const machine = {
+      version: 3,
+      initial: [],
+      apply: (items, text) => [...items, text],
+      load: (saved, version, backup) => (version === 2 ? [backup.saved, saved].flatMap(decode) : saved),
+    };
+    const store = diskWith(read(`${name}.json.gz`, "0.1.7")).store();
+    const service = await ended(Service.start({ name: "list", store, machine }));
+    assert.deepEqual(await ended(service.write("rice")), ["milk", "thé", "eggs", "rice"]);
+    await stop([service]);
+  });
+}

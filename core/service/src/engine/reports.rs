@@ -254,6 +254,14 @@ mod tests {
     use crate::codec::format::{decode, encode};
 
     #[test]
+    fn the_flag_of_a_rehearsal_has_the_bit_of_release_0_1_7() {
+        let mut report: Report = decode(&[3, 2, 9, 0, 0, 8, 7]).unwrap();
+        report.skip_request = 0x8000_0010_0000_0003;
+        report.unpack();
+        assert_eq!(report.flags, Flags(Flags::CHECKS));
+    }
+
+    #[test]
     fn release_0_1_4_sees_neither_the_version_nor_the_checksum_of_a_holder() {
         let bytes = [3, 2, 9, 0, 0, 8, 7];
         let mut report: Report = decode(&bytes).unwrap();

@@ -6,12 +6,15 @@
 
 mod applications;
 mod boards;
+mod marker;
 mod programs;
+mod replaced;
 mod scenarios;
 mod server;
 mod servers;
 mod service;
 mod sqlite;
+mod tokens;
 mod transfer;
 mod wires;
 mod witness;
@@ -23,10 +26,13 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 11] = [
+const KINDS: [&str; 14] = [
     "applications",
     "boards",
+    "json-api",
     "recordings",
+    "replaced",
+    "replica",
     "scenarios",
     "server",
     "servers",
@@ -54,12 +60,21 @@ fn main() -> Result<()> {
     if is_wanted("applications") {
         applications::write(directory)?;
     }
+    if is_wanted("replaced") {
+        replaced::write(directory)?;
+    }
+    if is_wanted("replica") {
+        marker::write(directory)?;
+    }
     if is_wanted("witness-board") {
         witness_board::write(directory)?;
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
+    if is_wanted("json-api") {
+        runtime.block_on(tokens::write(directory))?;
+    }
     if is_wanted("servers") {
         runtime.block_on(servers::write(directory))?;
     }

@@ -7,6 +7,8 @@ import { gzipSync } from "node:zlib";
 import { Service } from "raftbare/service";
 
 const save = (name, content) => writeFileSync(join(process.argv[2], name), content);
+const saveRows = (name, disk) =>
+  save(`${name}.json.gz`, gzipSync(JSON.stringify([...disk.rows].map(([key, row]) => [key, [...row]]))));
 
 /** A log in which an exception has rejected a command. */
 async function writeCommands() {
@@ -16,7 +18,7 @@ async function writeCommands() {
   for (const text of ["milk", 7, "eggs", "rice", "tea"]) await ended(Promise.allSettled([service.write(text)]));
   save("reject-on-error.txt", `${JSON.stringify(service.state)}\n`);
   await stop([service]);
-  save("reject-on-error.json.gz", gzipSync(JSON.stringify([...disk.rows].map(([key, row]) => [key, [...row]]))));
+  saveRows("reject-on-error", disk);
 }
 
 /** The first checksum that one of three nodes sends after a write. */
@@ -45,5 +47,26 @@ async function writeChecksum() {
   await stop(services);
 }
 
+/** A list whose conversion to version 2 has lost "milk" and "thé", which only the backup still has. */
+async function writeBackup(name, encode, decode) {
+  const disk = new Disk();
+  const first = { initial: [], apply: (items, text) => [...items, text], save: encode, load: decode };
+  const faulty = { ...first, version: 2, load: (saved, version) => (version < 2 ? [] : decode(saved)) };
+  const run = async (machine, texts) => {
+    const service = await ended(Service.start({ name: "list", store: disk.store(), machine }));
+    for (const text of texts) await ended(service.write(text));
+    await stop([service]);
+  };
+  await run(first, ["milk", "thé"]);
+  await run(faulty, ["eggs"]);
+  saveRows(name, disk);
+}
+
+await writeBackup("backup", undefined, (items) => items);
+await writeBackup(
+  "backup-bytes",
+  (items) => new TextEncoder().encode(JSON.stringify(items)),
+  (bytes) => JSON.parse(new TextDecoder().decode(bytes)),
+);
 await writeCommands();
 await writeChecksum();

@@ -26,9 +26,13 @@ type Check = fn(&mut Command) -> Result<()>;
 
 /// The examples of all releases: name, source and check.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, Check); 21] = [
+const EXAMPLES: [(&str, &str, Check); 25] = [
     ("counter", "core/examples/counter.rs", examples::counter),
     ("three_nodes", "core/examples/three_nodes.rs", examples::three_nodes),
+    ("follower_reads", "core/examples/follower_reads/main.rs", run),
+    ("many_groups", "core/examples/many_groups/main.rs", run),
+    ("preferred_leader", "core/examples/preferred_leader/main.rs", run),
+    ("state_on_disk", "core/examples/state_on_disk/main.rs", run),
     ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
     ("jobs", "core/server/examples/jobs/main.rs", jobs),
     ("poll", "core/server/examples/poll.rs", readme::start_poll),

@@ -81,6 +81,9 @@ mod tests {
         let releases = RELEASES.iter().rev().map(|release| release.version);
         let expected: Vec<_> = [VERSION].into_iter().chain(releases).collect();
         assert_eq!(sections, expected);
+        for release in RELEASES {
+            assert!(changelog.contains(release.commit), "{}", release.version);
+        }
     }
 
     #[test]
