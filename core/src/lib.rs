@@ -104,6 +104,7 @@
     not(test),
     deny(
         clippy::arithmetic_side_effects,
+        clippy::disallowed_macros,
         clippy::expect_used,
         clippy::indexing_slicing,
         clippy::panic,

@@ -14,8 +14,8 @@ use core::hint::black_box;
 use outside::any;
 use raftbare::{Action, Node, NodeId};
 
-entry_points! {
-    driver: run(any());
+calls! {
+    run(any());
 }
 
 fn run(ids: [NodeId; 3]) {

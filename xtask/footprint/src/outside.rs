@@ -41,19 +41,23 @@ pub fn any<T>() -> T {
     unsafe { value.assume_init() }
 }
 
-/// Functions that are called from the start, each an entry point of its own, with a value that is used.
-macro_rules! entry_points {
-    ($($name:ident: $value:expr;)*) => {
-        $(
-            #[inline(never)]
-            fn $name() {
-                let _ = core::hint::black_box($value);
-            }
-        )*
+/// The linker keeps what this function can reach.
+#[unsafe(no_mangle)]
+extern "C" fn start() {
+    crate::call_all();
+}
 
-        #[unsafe(no_mangle)]
-        extern "C" fn start() {
-            $($name();)*
+/// Defines `call_all`, which evaluates each expression in a function of its own, and uses its value.
+macro_rules! calls {
+    ($($call:expr;)*) => {
+        pub fn call_all() {
+            $({
+                #[inline(never)]
+                fn call() {
+                    let _ = core::hint::black_box($call);
+                }
+                call();
+            })*
         }
     };
 }

@@ -1,80 +1,187 @@
-//! A program that calls what `node.rs` leaves out, too: the codec, the notation, a replica, and witnesses.
+//! A program with the whole API of the core: also the codec, the notation, `Replica` and witnesses.
 #![no_std]
 #![no_main]
-#![allow(
-    clippy::suspicious_map,
-    reason = "`count` drives the iterator, so that its code is linked"
-)]
+#![allow(deprecated, reason = "a deprecated function must not panic either")]
 
 extern crate alloc;
 
 #[macro_use]
 mod outside;
+mod node_api;
 
-use outside::any;
-
+use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Write;
+use core::fmt::{self, Display, Write};
 
-use raftbare::codec::{self, Limits};
-use raftbare::replica::{Batch, NewSnapshot, Replica, ReplicaOptions, Stored, Ticket};
-use raftbare::witness::{Record, Witness, Witnesses};
-use raftbare::{Action, ClusterConfig, LogEntries, LogIndex, Message, Node, NodeId, Term};
+use node_api::drain;
+use outside::any;
+use raftbare::replica::{
+    self, ChunkToSend, ChunkToStore, NewSnapshot, Problem, ReadTicket, Refusal, ReplicaOptions,
+    Snapshot, Ticket, Trouble,
+};
+use raftbare::witness::{self, Witness, Witnesses};
+use raftbare::{Action, Message, Node, NodeId, codec};
 
 type Payload = Vec<u8>;
+type Batch = replica::Batch<Payload>;
+type Envelope = replica::Envelope<'static, Payload>;
+type Record = replica::Record<'static, Payload>;
+type Replica = replica::Replica<Payload>;
+type Stored = replica::Stored<Payload>;
+type Value = replica::Value<'static, Payload>;
 
-fn write(value: &dyn core::fmt::Display) -> bool {
-    write!(any::<&mut alloc::string::String>(), "{value}").is_ok()
+fn vector() -> &'static mut Vec<u8> {
+    any()
 }
 
-entry_points! {
-    node_handle_message: any::<&mut Node>().handle_message(any::<Message>());
-    encode_message: codec::encode_message(any::<&Message>(), any::<&mut Vec<u8>>());
-    encode_hard_state: codec::encode_hard_state(any::<Term>(), any::<Option<NodeId>>(), any::<&mut Vec<u8>>());
-    encode_entries: codec::encode_entries(any::<&LogEntries>(), any::<&mut Vec<u8>>());
-    encode_config: codec::encode_config(any::<&ClusterConfig>(), any::<&mut Vec<u8>>());
-    decode_message: codec::decode_message(any::<&[u8]>(), any::<&Limits>());
-    decode_hard_state: codec::decode_hard_state(any::<&[u8]>(), any::<&Limits>());
-    decode_entries: codec::decode_entries(any::<&[u8]>(), any::<&Limits>());
-    decode_config: codec::decode_config(any::<&[u8]>(), any::<&Limits>());
-    notation_node: write(any::<&Node>());
-    notation_message: write(any::<&Message>());
-    notation_action: write(any::<&Action>());
-    replica_start: Replica::<Payload>::start(any::<NodeId>(), any::<ReplicaOptions>());
-    replica_restart: Replica::<Payload>::restart(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>()).is_ok();
-    replica_recover: Replica::<Payload>::recover(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>(), any::<&[NodeId]>()).is_ok();
-    replica_bootstrap: Replica::<Payload>::bootstrap(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>(), any::<NewSnapshot>()).is_ok();
-    replica_bootstrap_on_disk: Replica::<Payload>::bootstrap_on_disk(any::<NodeId>(), any::<ReplicaOptions>(), any::<Stored<Payload>>(), any::<&[NodeId]>()).is_ok();
-    replica_load: any::<&mut Stored<Payload>>().load(any::<u64>(), any::<&[u8]>()).is_ok();
-    replica_push: any::<&mut Stored<Payload>>().push(any::<&[u8]>()).is_ok();
-    replica_create_cluster: any::<&mut Replica<Payload>>().create_cluster(any::<&[NodeId]>());
-    replica_receive: any::<&mut Replica<Payload>>().receive(any::<&[u8]>()).is_ok();
-    replica_handle_partial_envelope: any::<&mut Replica<Payload>>().handle_partial_envelope(any::<NodeId>());
-    replica_handle_timeout: any::<&mut Replica<Payload>>().handle_timeout();
-    replica_propose: any::<&mut Replica<Payload>>().propose(any::<Payload>()).is_ok();
-    replica_propose_config: any::<&mut Replica<Payload>>().propose_config(any::<ClusterConfig>()).is_ok();
-    replica_add_member: any::<&mut Replica<Payload>>().add_member(any::<NodeId>()).is_ok();
-    replica_remove_member: any::<&mut Replica<Payload>>().remove_member(any::<NodeId>()).is_ok();
-    replica_forget: any::<&mut Replica<Payload>>().forget(any::<Ticket>());
-    replica_problems: any::<&Replica<Payload>>().problems().map(|problem| write(&problem)).count();
-    replica_read: any::<&mut Replica<Payload>>().read().is_ok();
-    replica_next_batch: any::<&mut Replica<Payload>>().next_batch();
-    replica_changes: any::<&Batch<Payload>>().changes().count();
-    replica_records: any::<&Batch<Payload>>().records().map(|record| record.encode(any::<&mut Vec<u8>>()).is_ok()).count();
-    replica_persisted: any::<&mut Replica<Payload>>().persisted(any::<Batch<Payload>>()).next().is_some();
-    replica_storage_failed: any::<&mut Replica<Payload>>().storage_failed(any::<Batch<Payload>>());
-    replica_begin_snapshot: any::<&mut Replica<Payload>>().begin_snapshot();
-    replica_finish_snapshot: any::<&mut Replica<Payload>>().finish_snapshot(any::<NewSnapshot>());
-    replica_compact_log: any::<&mut Replica<Payload>>().compact_log(any::<LogIndex>());
-    replica_wants_copy: any::<&Replica<Payload>>().wants_copy();
-    replica_shrink_to_fit: any::<&mut Replica<Payload>>().shrink_to_fit();
-    replica_set_witnesses: any::<&mut Replica<Payload>>().set_witnesses(any::<&[NodeId]>().iter().copied());
-    replica_servers: any::<&Replica<Payload>>().servers().count();
-    witness_restart: Witness::restart(any::<NodeId>(), any::<Record>());
-    witness_handle_message: any::<&mut Witness>().handle_message(any::<Message>());
-    witness_handle_timeout: any::<&mut Witness>().handle_timeout();
-    witnesses_handle_reply: any::<&mut Witnesses>().handle_reply(any::<&mut Node>(), any::<Message>());
-    witnesses_note_timeout: any::<&mut Witnesses>().note_timeout(any::<&Node>());
-    witnesses_next_call: any::<&mut Witnesses>().next_call(any::<&mut Node>());
-    witnesses_in_use: any::<&Witnesses>().in_use(any::<&Node>());
+fn node_ids() -> impl Iterator<Item = NodeId> {
+    any::<&[NodeId]>().iter().copied()
+}
+
+fn display<T: Display>() -> fmt::Result {
+    write!(any::<&mut String>(), "{}", any::<&T>())
+}
+
+calls! {
+    node_api::call_all();
+
+    codec::encode_message(any(), vector());
+    codec::encode_message(any(), any::<&mut &mut [u8]>());
+    codec::encode_hard_state(any(), any(), vector());
+    codec::encode_entries(any(), vector());
+    codec::encode_config(any(), vector());
+    codec::encode_envelope(any(), any::<&[Payload]>(), vector());
+    codec::decode_message(any(), any());
+    codec::decode_hard_state(any(), any());
+    codec::decode_entries(any(), any());
+    codec::decode_config(any(), any());
+    codec::decode_envelope(any(), any()).map(|(_, payloads)| drain(payloads));
+
+    display::<Node>();
+    display::<Message>();
+    display::<Action>();
+    display::<Problem>();
+    display::<codec::DecodeError>();
+
+    Replica::start(any(), any());
+    Replica::restart(any(), any(), any());
+    Replica::recover(any(), any(), any(), any());
+    Replica::bootstrap(any(), any(), any(), any());
+    Replica::bootstrap_on_disk(any(), any(), any(), any());
+    Replica::create_cluster(any(), any());
+    Replica::receive(any(), any());
+    Replica::handle_partial_envelope(any(), any());
+    Replica::handle_timeout(any());
+    Replica::failed_elections(any());
+    Replica::propose(any(), any());
+    Replica::propose_config(any(), any());
+    Replica::add_member(any(), any());
+    Replica::remove_member(any(), any());
+    Replica::forget(any(), any());
+    Replica::read(any());
+    Replica::transfer_leadership(any(), any());
+    Replica::abort_transfer(any());
+    Replica::next_batch(any());
+    drain(Replica::persisted(any(), any()));
+    drain(Replica::outputs(any()));
+    Replica::storage_failed(any(), any());
+    Replica::wants_snapshot(any());
+    Replica::begin_snapshot(any());
+    Replica::finish_snapshot(any(), any());
+    Replica::abandon_snapshot(any(), any());
+    Replica::compact_log(any(), any());
+    Replica::wants_copy(any());
+    Replica::shrink_to_fit(any());
+    Replica::node(any());
+    Replica::options(any());
+    Replica::payload(any(), any());
+    Replica::applied(any());
+    Replica::snapshot(any());
+    Replica::snapshot_progress(any(), any());
+    Replica::incoming_snapshot(any());
+    Replica::is_stopped(any());
+    Replica::next_event(any());
+    drain(Replica::problems(any()));
+    Replica::set_witnesses(any(), node_ids());
+    Replica::is_witness(any(), any());
+    Replica::witnesses(any());
+    drain(Replica::servers(any()));
+    Replica::begin_quorum_check(any());
+    Replica::has_quorum_without(any(), any(), any());
+    drain(Replica::operator_problems(any()));
+    Replica::restore_commit_index(any(), any());
+    Replica::snapshot_in(any(), any());
+    Replica::log_bytes_after(any(), any());
+    Replica::set_keep_bytes(any(), any());
+    Replica::set_max_log_during_transfer(any(), any());
+    Replica::is_link_busy(any(), any());
+    Replica::set_witness_limit(any(), any());
+    Replica::set_witness_patience(any(), any());
+    Replica::give_way(any(), any());
+    ReplicaOptions::small();
+    ReplicaOptions::max_envelope_bytes(any());
+
+    Stored::load(any(), any(), any());
+    Stored::push(any(), any());
+    Stored::last_position(any());
+    Batch::is_empty(any());
+    Batch::hard_state(any());
+    Batch::chunk(any());
+    Batch::snapshot(any());
+    Batch::drop_through(any());
+    Batch::truncate_from(any());
+    drain(Batch::records(any()));
+    drain(Batch::changes(any()));
+    Record::index(any());
+    Record::position(any());
+    Record::entry(any());
+    Record::payload(any());
+    Record::encode(any(), vector());
+    Value::encode(any(), vector());
+    Envelope::message(any());
+    Envelope::encode(any(), vector());
+
+    Snapshot::for_new_cluster(any(), any(), any());
+    Snapshot::position(any());
+    Snapshot::config(any());
+    Snapshot::len(any());
+    Snapshot::checksum(any());
+    Snapshot::is_marker(any());
+    Snapshot::decode(any(), any());
+    Snapshot::encode(any(), vector());
+    NewSnapshot::for_new_cluster(any());
+    NewSnapshot::position(any());
+    NewSnapshot::write(any(), any());
+    NewSnapshot::set_checksum(any(), any(), any());
+    ChunkToSend::snapshot(any());
+    ChunkToSend::offset(any());
+    ChunkToSend::len(any());
+    ChunkToSend::encode(any(), any(), vector());
+    ChunkToStore::snapshot(any());
+    ChunkToStore::offset(any());
+    ChunkToStore::bytes(any());
+
+    Ticket::position(any());
+    ReadTicket::number(any());
+    ReadTicket::index(any());
+    Refusal::is_temporary(any());
+    Trouble::new(any());
+
+    Witness::restart(any(), any());
+    Witness::handle_message(any(), any());
+    Witness::handle_timeout(any());
+    Witness::record(any());
+    Witness::node(any());
+    witness::Record::position_for(any(), any());
+    Witnesses::set(any(), node_ids());
+    Witnesses::with_patience(any());
+    Witnesses::set_limit(any(), any());
+    Witnesses::contains(any(), any());
+    Witnesses::is_passed_on(any());
+    Witnesses::handle_reply(any(), any(), any());
+    Witnesses::note_stored(any(), any());
+    Witnesses::note_timeout(any(), any());
+    Witnesses::next_call(any(), any());
+    Witnesses::in_use(any(), any());
+    Witnesses::may_be_ahead(any(), any());
 }

@@ -46,7 +46,7 @@ pub(super) const CROSS: &[Step] = &[
 pub(super) const BACKGROUND: &[Step] = &[
     step("cross-lint", "lints of the firmware for every chip, and of each WebAssembly module", lint::cross, &[Cross, Clippy]).low_priority(),
     step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]).low_priority(),
-    step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross, MeasuredRust]).low_priority(),
+    step("panics", "panics and code size of the core on a microcontroller", panics::run_all, &[Cross, MeasuredRust]).low_priority(),
     step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]).low_priority(),
     step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]).low_priority(),
     step("semver", "the API of each Rust library, compared with the newest release", released::semver, &[History, Cross]).low_priority().long_only(),

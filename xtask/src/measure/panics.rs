@@ -1,19 +1,23 @@
-//! `cargo xtask panics`: finds where the core could panic on a microcontroller, and measures its code size and stack use.
+//! `cargo xtask panics`: finds where the core could panic on a microcontroller, and measures its code size.
 //!
 //! Two binaries that call the core's whole API (`xtask/footprint`) are linked for a Cortex-M3 with link-time optimization.
 //! Every panic is a call into the panic machinery, so the list of these calls is complete. No call may come from the core's
-//! own source. Calls inside libraries such as `alloc` are kept in a baseline, which must not grow.
+//! own source, and only [known functions](KNOWN_LIBRARY_PANICS) of libraries may have such calls.
 
+mod api;
 mod program;
 
 use crate::{
-    setup::{size_limits, toolchain::Toolchain},
-    util::process::{root, run, target_dir},
+    setup::{
+        size_limits::{self, MAY_BE_RAISED},
+        toolchain::Toolchain,
+    },
+    util::process::{run, target_dir},
 };
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail, ensure};
 use program::{Frame, Program};
 use std::{
-    collections::BTreeMap,
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
     process::Command,
@@ -21,11 +25,19 @@ use std::{
 
 const TARGET: &str = "thumbv7m-none-eabi";
 const MANIFEST: &str = "xtask/footprint/Cargo.toml";
-const BASELINE: &str = "xtask/footprint/panics.txt";
-/// Limit for the code size of a node with all of its documented API. This includes the optional extensions, even when
-/// they are disabled.
-const MAX_TEXT: u64 = 33_100;
-const TARGET_TEXT: u64 = 28_000;
+/// The limit for the code size of `Node` with its whole API. This includes the optional extensions, even when they are disabled.
+const MAX_TEXT: u64 = 36_400;
+
+/// Parts of the names of library functions that check only their own invariants, or panic when the heap is exhausted.
+/// Other functions, such as `Vec::remove`, check an argument that the core has passed.
+const KNOWN_LIBRARY_PANICS: [&str; 5] = [
+    "::btree::",
+    // The arrays in the nodes of a B-tree. The core has no `unsafe`, and so no use for this type.
+    "<[core::mem::maybe_uninit::",
+    "::peekable::",
+    "::reserve",
+    "alloc::raw_vec::",
+];
 
 /// Functions that always panic. Their callers are the places where panics come from.
 const PANICKING: [&str; 14] = [
@@ -69,31 +81,18 @@ struct Site {
 }
 
 impl Site {
+    /// Returns the function that is responsible for the panic.
+    fn origin(&self) -> Option<&Frame> {
+        let is_checking = |frame: &&Frame| CHECKING.iter().any(|end| frame.function.ends_with(end));
+        self.frames.iter().find(|frame| !is_checking(frame))
+    }
+
     /// Returns the source location in the core, if the core itself panics.
     fn own(&self) -> Option<&Frame> {
-        let is_checking = |frame: &&Frame| CHECKING.iter().any(|end| frame.function.ends_with(end));
-        let frame = self.frames.iter().find(|frame| !is_checking(frame))?;
+        let frame = self.origin()?;
         // If several boxes are created, the compiler merges their out-of-memory paths, which then have no line.
         let is_merged = frame.line == 0 && self.kind == OUT_OF_MEMORY;
         (is_own(frame) && !is_merged).then_some(frame)
-    }
-
-    /// Returns the library file that panics, without the machine-specific part of its path.
-    fn library(&self) -> String {
-        if self.frames.first().is_some_and(is_own) {
-            return "alloc/src/alloc.rs".into();
-        }
-        let file = self.frames.first().map_or("", |frame| &frame.file);
-        let file = file.rsplit_once("/library/").map_or(file, |(_, rest)| rest);
-        let file = file
-            .rsplit_once("/registry/src/")
-            .map_or(file, |(_, rest)| rest);
-        // Ignore the registry's directory and the crate's version.
-        let parts: Vec<&str> = file
-            .split('/')
-            .filter(|part| !part.starts_with("index."))
-            .collect();
-        parts.join("/")
     }
 
     /// Returns the innermost line of the core that leads to the panic, or else the function that was not inlined.
@@ -118,31 +117,25 @@ fn place(frame: &Frame) -> String {
 }
 
 pub(crate) fn run_all() -> Result<()> {
-    let checks_sizes = size_limits::hold_for(TARGET)?;
+    api::check_that_all_is_called()?;
     let directory = build()?;
     let node = fs::read(directory.join("node"))?;
     let node = Program::read(&node)?;
-    println!(
-        "code of a node, all of the documented API: {} bytes of at most {MAX_TEXT}; wanted {TARGET_TEXT}",
-        node.text
-    );
-    if checks_sizes && node.text > MAX_TEXT {
-        bail!(
-            "a node takes {} bytes of code, but the limit is {MAX_TEXT}",
-            node.text
-        );
-    }
     let whole = fs::read(directory.join("whole"))?;
     let whole = Program::read(&whole)?;
+    println!("code of `Node` with its whole API: {} bytes", node.text);
     println!("with codec, notation and replica: {} bytes", whole.text);
-    stacks(&node);
-    stacks(&whole);
     let mut sites = panic_sites(&node)?;
     sites.extend(panic_sites(&whole)?);
     check_own(&sites)?;
-    let counts = show_library_panics(&sites);
-    if checks_sizes {
-        check_baseline(&counts)?;
+    if size_limits::hold_for(TARGET)? {
+        check_libraries(&sites)?;
+        ensure!(
+            node.text <= MAX_TEXT,
+            "`Node` takes {} bytes of code, more than {MAX_TEXT}. {MAY_BE_RAISED} in {}",
+            node.text,
+            file!()
+        );
     }
     Ok(())
 }
@@ -160,9 +153,6 @@ pub(crate) fn cargo_for(subcommand: &str, manifest: &Path) -> Result<Command> {
     command
         .args(["--release", "--manifest-path"])
         .arg(manifest)
-        // Compilers report the stack size of functions only on request, and stable ones only with this override.
-        .env("RUSTFLAGS", "-Zemit-stack-sizes")
-        .env("RUSTC_BOOTSTRAP", "1")
         .arg("--target-dir")
         .arg(output_directory());
     Ok(command)
@@ -188,22 +178,28 @@ pub(crate) fn code_size(name: &str) -> Result<u64> {
     Ok(Program::read(&file)?.text)
 }
 
-fn panics(name: &str) -> bool {
-    PANICKING.iter().any(|start| name.starts_with(start))
+/// Returns the name of the function in [`PANICKING`] that each call of this function reaches.
+fn panic_of<'a>(program: &'a Program<'_>, function: usize) -> Option<&'a String> {
+    let name = &program.functions[function];
+    // The compiler moves repeated instructions into such functions. They have no branches, and no place in the source.
+    if name.starts_with("OUTLINED_FUNCTION") {
+        let mut calls = program.calls.iter().filter(|call| call.from == function);
+        return calls.find_map(|call| panic_of(program, call.to));
+    }
+    let panics = PANICKING.iter().any(|start| name.starts_with(start));
+    panics.then_some(name)
 }
 
 fn panic_sites(program: &Program<'_>) -> Result<Vec<Site>> {
     let mut sites = Vec::new();
     for call in &program.calls {
-        let (from, to) = (
-            &program.functions[call.from].name,
-            &program.functions[call.to].name,
-        );
-        if panics(to) && !panics(from) {
+        if let Some(kind) = panic_of(program, call.to)
+            && panic_of(program, call.from).is_none()
+        {
             sites.push(Site {
-                kind: to.clone(),
+                kind: kind.clone(),
                 frames: program.frames(call.at)?,
-                function: from.clone(),
+                function: program.functions[call.from].clone(),
             });
         }
     }
@@ -232,120 +228,27 @@ fn check_own(sites: &[Site]) -> Result<()> {
     }
 }
 
-/// The counts by file of the library. The kind is left out: the compiler merges panicking functions with equal code,
-/// and which name remains depends on the directory of the build.
-fn counts(sites: &[Site]) -> BTreeMap<String, usize> {
-    let mut counts = BTreeMap::new();
-    for site in sites {
-        *counts.entry(site.library()).or_default() += 1;
-    }
-    counts
-}
-
-/// Prints the panics inside of libraries, with their call paths. Returns their counts, as the rows of the baseline.
-fn show_library_panics(sites: &[Site]) -> String {
-    let mut rows = String::new();
-    for (library, count) in &counts(sites) {
-        rows += &format!("{count:>4}  {library}\n");
-        println!("{count:>4}  {library}");
-        let is_same = |site: &&Site| site.library() == *library;
-        let mut call_paths: Vec<_> = sites.iter().filter(is_same).map(Site::call_path).collect();
-        call_paths.sort();
-        call_paths.dedup();
-        call_paths
+/// Fails if the core reaches a panic in a library, outside of [`KNOWN_LIBRARY_PANICS`].
+fn check_libraries(sites: &[Site]) -> Result<()> {
+    let mut unknown = BTreeSet::new();
+    for site in sites.iter().filter(|site| site.kind != OUT_OF_MEMORY) {
+        let function = site
+            .origin()
+            .map_or(&site.function, |frame| &frame.function);
+        if !KNOWN_LIBRARY_PANICS
             .iter()
-            .for_each(|call_path| println!("        {call_path}"));
+            .any(|part| function.contains(part))
+        {
+            unknown.insert(format!("  {function}, called by {}\n", site.call_path()));
+        }
     }
-    println!("panics inside of the library: {}", sites.len());
-    rows
-}
-
-/// Like sizes, the counts depend on the compiler and on how its library was built.
-fn check_baseline(rows: &str) -> Result<()> {
-    let found = target_dir().join("footprint/panics.txt");
-    fs::write(&found, rows)?;
-    let kept = fs::read_to_string(root().join(BASELINE))
-        .with_context(|| format!("cannot read {BASELINE}"))?;
-    let more: Vec<_> = rows.lines().filter(|row| grows(row, &kept)).collect();
-    if !more.is_empty() {
-        bail!(
-            "there are new ways to panic inside of the library:\n{}\nif they are unavoidable, copy {} to {BASELINE}",
-            more.join("\n"),
-            found.display()
-        );
-    }
+    ensure!(
+        unknown.is_empty(),
+        "the core has new ways to panic inside a library:\n{}if no input can cause them, add the functions to the list in {}",
+        String::from_iter(unknown),
+        file!()
+    );
     Ok(())
-}
-
-/// Returns whether a row is new, or has a higher count than the baseline for its file.
-fn grows(row: &str, kept: &str) -> bool {
-    let parse = |row: &str| -> Option<(usize, String)> {
-        let (count, rest) = row.trim().split_once("  ")?;
-        Some((count.parse().ok()?, rest.to_owned()))
-    };
-    let Some((count, what)) = parse(row) else {
-        return true;
-    };
-    let known = kept.lines().filter_map(parse).find(|(_, it)| *it == what);
-    known.is_none_or(|(known, _)| count > known)
-}
-
-/// Prints the maximum stack use of each entry point, including its callees. The allocator and panic handling are not counted.
-fn stacks(program: &Program<'_>) {
-    let Some(start) = program.functions.iter().position(|it| it.name == "start") else {
-        return;
-    };
-    let mut depths = Depths {
-        program,
-        known: BTreeMap::new(),
-    };
-    println!("{:<34}{:>8}", "entry point", "stack");
-    for call in program.calls.iter().filter(|call| call.from == start) {
-        let name = &program.functions[call.to].name;
-        let (bytes, is_recursive) = depths.of(call.to, &mut Vec::new());
-        let note = if is_recursive {
-            "  and more: it calls itself"
-        } else {
-            ""
-        };
-        let name = name.rsplit("::").next().unwrap_or(name);
-        println!("{name:<34}{bytes:>6} B{note}");
-    }
-}
-
-struct Depths<'a, 'b> {
-    program: &'a Program<'b>,
-    known: BTreeMap<usize, (u64, bool)>,
-}
-
-impl Depths<'_, '_> {
-    /// Returns the maximum stack use of a function and its callees, and whether they recurse. A cycle is counted once.
-    fn of(&mut self, function: usize, call_path: &mut Vec<usize>) -> (u64, bool) {
-        if let Some(&known) = self.known.get(&function) {
-            return known;
-        }
-        if call_path.contains(&function) {
-            return (0, true);
-        }
-        call_path.push(function);
-        let program = self.program;
-        let called = program.calls.iter().filter(|call| call.from == function);
-        let called = called.filter(|call| !panics(&program.functions[call.to].name));
-        let mut deepest = 0;
-        let mut is_recursive = false;
-        for call in called {
-            let (bytes, has_cycle) = self.of(call.to, call_path);
-            deepest = deepest.max(bytes);
-            is_recursive |= has_cycle;
-        }
-        call_path.pop();
-        let depth = (
-            deepest + program.functions[function].stack.unwrap_or_default(),
-            is_recursive,
-        );
-        self.known.insert(function, depth);
-        depth
-    }
 }
 
 #[cfg(test)]
@@ -381,22 +284,16 @@ mod tests {
             "core/src/node.rs:7 raftbare::node::Node::send"
         );
         assert_eq!(site(&[tree]).call_path(), "outer");
-        assert_eq!(site(&[unwrap, tree]).library(), "core/src/option.rs");
     }
 
     #[test]
-    fn a_list_grows_by_new_files_and_by_larger_counts() {
-        let kept = "   2  a.rs\n";
-        assert!(!grows("   2  a.rs", kept));
-        assert!(!grows("   1  a.rs", kept));
-        assert!(grows("   3  a.rs", kept));
-        assert!(grows("   1  b.rs", kept));
-    }
-
-    #[test]
-    fn the_baseline_allows_its_own_rows_and_no_more() {
-        let kept = fs::read_to_string(root().join(BASELINE)).unwrap();
-        assert!(!kept.lines().any(|row| grows(row, &kept)), "{kept}");
-        assert!(grows("9999  alloc/src/alloc.rs", &kept));
+    fn only_known_parts_of_the_library_may_panic() {
+        let grow = (
+            "alloc::raw_vec::grow",
+            "/x/library/alloc/src/raw_vec/mod.rs",
+        );
+        let remove = ("alloc::Vec::remove", "/x/library/alloc/src/vec/mod.rs");
+        assert!(check_libraries(&[site(&[grow, OWN])]).is_ok());
+        assert!(check_libraries(&[site(&[remove, OWN])]).is_err());
     }
 }

@@ -8,14 +8,6 @@ use object::{
 };
 use std::collections::BTreeMap;
 
-/// A function in the linked binary.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Function {
-    pub(crate) name: String,
-    /// The size of the function's stack frame, if the compiler reports it.
-    pub(crate) stack: Option<u64>,
-}
-
 /// A place where one function calls another, or jumps to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Call {
@@ -37,8 +29,8 @@ pub(crate) struct Frame {
 type Slice<'a> = EndianSlice<'a, LittleEndian>;
 
 pub(crate) struct Program<'a> {
-    /// All functions. Those that the linker left undefined use no stack.
-    pub(crate) functions: Vec<Function>,
+    /// The names of all functions, also of those that the linker has left undefined.
+    pub(crate) functions: Vec<String>,
     pub(crate) calls: Vec<Call>,
     /// Bytes of machine code.
     pub(crate) text: u64,
@@ -52,16 +44,12 @@ impl<'a> Program<'a> {
         let text = file.section_by_name(".text").context("there is no code")?;
         let mut functions = Vec::new();
         let mut by_address = BTreeMap::new();
-        let stacks = stack_sizes(&file)?;
         for symbol in file.symbols() {
             let address = symbol.address() & !1;
             let is_function = symbol.kind() == SymbolKind::Text && symbol.size() > 0;
             if is_function && !by_address.contains_key(&address) {
                 by_address.insert(address, (functions.len(), symbol.size()));
-                functions.push(Function {
-                    name: demangled(symbol.name()?),
-                    stack: stacks.get(&address).copied(),
-                });
+                functions.push(demangled(symbol.name()?));
             }
         }
         let mut open: BTreeMap<String, usize> = BTreeMap::new();
@@ -86,7 +74,7 @@ impl<'a> Program<'a> {
             let to = if target.is_undefined() {
                 let name = target.name()?.to_owned();
                 *open.entry(name.clone()).or_insert_with(|| {
-                    functions.push(Function { name, stack: None });
+                    functions.push(name);
                     functions.len() - 1
                 })
             } else {
@@ -141,27 +129,4 @@ fn is_call(r_type: u32) -> bool {
 
 fn demangled(name: &str) -> String {
     format!("{:#}", rustc_demangle::demangle(name))
-}
-
-/// Parses the stack sizes that the compiler emits: for each function, an address and a LEB128 size.
-fn stack_sizes(file: &object::File<'_>) -> Result<BTreeMap<u64, u64>> {
-    let mut sizes = BTreeMap::new();
-    let Some(section) = file.section_by_name(".stack_sizes") else {
-        return Ok(sizes);
-    };
-    let mut rest = section.data()?;
-    while let Some((address, after)) = rest.split_first_chunk::<4>() {
-        rest = after;
-        let (mut size, mut shift) = (0, 0);
-        while let Some((&byte, after)) = rest.split_first() {
-            rest = after;
-            size |= u64::from(byte & 0x7f) << shift;
-            shift += 7;
-            if byte & 0x80 == 0 {
-                break;
-            }
-        }
-        sizes.insert(u64::from(u32::from_le_bytes(*address) & !1), size);
-    }
-    Ok(sizes)
 }
