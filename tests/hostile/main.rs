@@ -6,6 +6,7 @@ use raftbare::{
     MessageSeqNo, Node, NodeId, Term,
 };
 use raftbare_sim::random::Random;
+use raftbare_tests::seeds::seeds_or;
 
 mod witness;
 
@@ -165,7 +166,7 @@ impl Hostile {
 /// never a panic.
 #[test]
 fn a_caller_that_meddles_with_the_actions_does_not_make_the_node_panic() {
-    for seed in 0..4_000 {
+    for seed in seeds_or(0..4_000) {
         let mut hostile = Hostile(Random::new(!seed));
         let id = hostile.id();
         let mut node = Node::restart(id, hostile.term(), None, hostile.log());
@@ -201,7 +202,7 @@ fn a_caller_that_meddles_with_the_actions_does_not_make_the_node_panic() {
 /// `LogEntries` against the plainest model of it: a vector of entries.
 #[test]
 fn log_entries_are_what_was_pushed() {
-    for seed in 0..2_000 {
+    for seed in seeds_or(0..2_000) {
         let mut hostile = Hostile(Random::new(seed ^ 0xABCD));
         let prev = hostile.position();
         let mut entries = LogEntries::new(prev);

@@ -3,6 +3,7 @@
 use raftbare::witness::{Record, Witness, Witnesses};
 use raftbare::{LogEntries, LogPosition, Message};
 use raftbare_sim::random::Random;
+use raftbare_tests::seeds::seeds_or;
 use raftbare_tests::values::{drain, id, leader};
 
 use crate::Hostile;
@@ -28,7 +29,7 @@ fn check_reply(call: &Message, reply: &Message, stored: Record) {
 #[test]
 fn a_witness_keeps_its_promises_and_allocates_nothing() {
     let mut positions = 0;
-    for seed in 0..1_000 {
+    for seed in seeds_or(0..1_000) {
         let mut hostile = Hostile(Random::new(seed));
         let (mut witness, mut stored) = (Witness::restart(id(3), Record::NEW), Record::NEW);
         let mut has_replied = false;
@@ -77,7 +78,7 @@ fn a_witness_keeps_its_promises_and_allocates_nothing() {
 #[test]
 fn a_leader_sends_its_witnesses_only_its_own_positions_whatever_they_say() {
     let mut positions = 0;
-    for seed in 0..1_000 {
+    for seed in seeds_or(0..1_000) {
         let mut hostile = Hostile(Random::new(seed));
         let mut node = leader(1, 2, "snapshot {1,2,3,4} log 0/0[term(1) cmd]");
         let mut witnesses = Witnesses::with_patience(hostile.0.below(3) as u8);

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use raftbare::{Action, LogEntry, LogPosition, Message, Node, Term};
 use raftbare_sim::random::Random;
 use raftbare_tests::disk::Disk;
+use raftbare_tests::seeds::seeds_or;
 use raftbare_tests::values::{
     append_reply, at, config, id, index, leader, take_events, with_events, with_options,
 };
@@ -295,7 +296,7 @@ fn assert_nothing_lost(seed: u64, world: &mut World) {
 fn thesis_3_8_nothing_that_happens_to_messages_and_actions_looks_like_lost_data() {
     let mut seen = Seen::default();
     let mut committed = 0;
-    for seed in 0..RUNS {
+    for seed in seeds_or(0..RUNS) {
         let mut world = World::new(seed);
         for _ in 0..300 {
             world.step(&mut seen);
@@ -323,7 +324,7 @@ fn thesis_3_8_nothing_that_happens_to_messages_and_actions_looks_like_lost_data(
 #[test]
 fn thesis_3_8_lost_data_is_found_by_the_next_heartbeat() {
     let (mut lost, mut seen) = (0, Seen::default());
-    for seed in 0..RUNS {
+    for seed in seeds_or(0..RUNS) {
         let mut world = World::new(seed);
         for _ in 0..100 {
             world.step(&mut seen);

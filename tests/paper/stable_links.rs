@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use raftbare::{Action, Message, MessageKind, MessageSeqNo, Node, NodeId, NodeOptions, Role, Term};
 use raftbare_sim::random::Random;
+use raftbare_tests::seeds::seeds_or;
 use raftbare_tests::values::{drain, id, stable};
 
 /// Nodes with timers. A message takes no time.
@@ -174,7 +175,7 @@ fn run_by_chance(seed: u64, cutting: &[u64]) -> (usize, usize) {
 fn a_codec_that_truncates_sequence_numbers_causes_no_second_leader() {
     for cutting in [&[1, 2, 3][..], &[1], &[2, 3]] {
         let (mut terms, mut without_kind) = (0, 0);
-        for seed in 0..100 {
+        for seed in seeds_or(0..100) {
             let (led, cut) = run_by_chance(seed, cutting);
             terms += led;
             without_kind += cut;

@@ -2,6 +2,7 @@
 
 use raftbare::replica::ReplicaOptions;
 use raftbare_sim::random::Random;
+use raftbare_tests::seeds::seeds_or;
 use raftbare_tests::values::joint;
 
 use crate::cluster::{Cluster, options};
@@ -74,7 +75,7 @@ fn step(cluster: &mut Cluster, random: &mut Random, count: &mut u64) {
 
 #[test]
 fn random_worlds_keep_all_rules_and_agree_when_they_are_healed() {
-    for seed in 0..400 {
+    for seed in seeds_or(0..400) {
         let mut random = Random::new(seed);
         let mut options = options();
         options.snapshot_after = random.between(2, 12);

@@ -6,4 +6,5 @@
 pub mod cluster;
 pub mod disk;
 pub mod generate;
+pub mod seeds;
 pub mod values;

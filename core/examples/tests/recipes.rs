@@ -1,6 +1,6 @@
 //! The tests of the four recipes: `cargo test -p raftbare --test recipes`.
 //!
-//! `RAFTBARE_SEEDS=7` or `RAFTBARE_SEEDS=100..200` selects seeds. `RAFTBARE_LONG=1` runs ten times as many, and 10,000 groups.
+//! `RAFTBARE_SEED=7` or `RAFTBARE_SEEDS=100..200` selects seeds. `RAFTBARE_LONG=1` runs ten times as many, and 10,000 groups.
 
 use std::env;
 
@@ -46,8 +46,8 @@ fn is_long() -> bool {
 
 /// Prints each seed before it is used, so the output of a failed test ends with its seed.
 fn seeds(count: u64) -> impl Iterator<Item = u64> {
-    let number = |text: &str| -> u64 { text.parse().expect("set RAFTBARE_SEEDS to N or A..B") };
-    let seeds = match env::var("RAFTBARE_SEEDS") {
+    let number = |text: &str| -> u64 { text.parse().expect("a seed is a number") };
+    let seeds = match env::var("RAFTBARE_SEED").or_else(|_| env::var("RAFTBARE_SEEDS")) {
         Ok(text) => match text.split_once("..") {
             Some((start, end)) => number(start)..number(end),
             None => number(&text)..number(&text) + 1,
@@ -55,5 +55,5 @@ fn seeds(count: u64) -> impl Iterator<Item = u64> {
         Err(_) if is_long() => 0..count * 10,
         Err(_) => 0..count,
     };
-    seeds.inspect(|seed| println!("RAFTBARE_SEEDS={seed}"))
+    seeds.inspect(|seed| println!("RAFTBARE_SEED={seed}"))
 }

@@ -24,7 +24,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     run_command(
         cargo()
             .env("RAFTBARE_CHAOS_SECONDS", seconds.to_string())
-            .env("RAFTBARE_CHAOS_SEED", seed.to_string())
+            .env("RAFTBARE_SEED", seed.to_string())
             .args(["test", "--locked", "-p", "raftbare-kv", "--test", "chaos"])
             .args(["survives", "--", "--nocapture"]),
     )

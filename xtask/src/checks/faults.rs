@@ -21,7 +21,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
                 "RAFTBARE_FAULTS_SECONDS",
                 options.minutes.saturating_mul(60).to_string(),
             )
-            .env("RAFTBARE_FAULTS_SEED", options.seed.to_string())
+            .env("RAFTBARE_SEED", options.seed.to_string())
             .args([
                 "test",
                 "--locked",

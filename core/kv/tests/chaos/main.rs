@@ -92,7 +92,7 @@ async fn the_key_value_server_survives() {
 
 #[tokio::test]
 async fn a_cluster_with_a_witness_survives() {
-    let seed = number("RAFTBARE_CHAOS_SEED", 1);
+    let seed = number("RAFTBARE_SEED", 1);
     let length = Duration::from_secs(number("RAFTBARE_CHAOS_SECONDS", 0));
     tokio::join!(
         witness::run(witness::Fault::Kill, seed, length),
@@ -113,7 +113,7 @@ fn number(variable: &str, default: u64) -> u64 {
 
 async fn run<P: Program>(program: P, (seconds, least): Least) {
     let (seed, seconds) = (
-        number("RAFTBARE_CHAOS_SEED", 1),
+        number("RAFTBARE_SEED", 1),
         number("RAFTBARE_CHAOS_SECONDS", seconds),
     );
     println!("{}: seed {seed}", P::NAME);

@@ -27,10 +27,7 @@ enum Fault {
 async fn random_faults_lose_nothing_and_leave_nobody_out() {
     use Fault::*;
     let setting = |name| std::env::var(name).map_or(0, |it| it.parse().unwrap());
-    let (seed, seconds) = (
-        setting("RAFTBARE_FAULTS_SEED"),
-        setting("RAFTBARE_FAULTS_SECONDS"),
-    );
+    let (seed, seconds) = (setting("RAFTBARE_SEED"), setting("RAFTBARE_FAULTS_SECONDS"));
     let cluster = running(3).await;
     let users = Users::start(&cluster).await;
     let mut world = World {

@@ -4,7 +4,7 @@
 //! with the log and the database, as a power failure can leave them. A node must start from each image, and have every
 //! acknowledged write once.
 //!
-//! `RAFTBARE_POWER_IMAGES` sets the number of images for each record, and `RAFTBARE_POWER_SEED` chooses them. A seed does
+//! `RAFTBARE_POWER_IMAGES` sets the number of images for each record, and `RAFTBARE_SEED` chooses them. A seed does
 //! not choose the order in which the threads of the node work.
 //!
 //! [`operator`] uses the same database and the same failing disks to test remedies.
@@ -88,8 +88,7 @@ async fn examine(cluster: &Cluster, expected: &[(&str, usize)]) {
 async fn expect_no_loss(trial: &Trial<'_>) {
     let images = number("RAFTBARE_POWER_IMAGES", if is_long() { 400 } else { 4 });
     println!("{} kinds of moments", trial.kinds.len());
-    for (done, (moment, seed)) in (1..=images).zip(trial.moments(number("RAFTBARE_POWER_SEED", 1)))
-    {
+    for (done, (moment, seed)) in (1..=images).zip(trial.moments(number("RAFTBARE_SEED", 1))) {
         if let Err(error) = trial.check(moment, seed).await {
             panic!("image {done}, {}: {error}", trial.describe(moment));
         }

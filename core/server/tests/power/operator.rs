@@ -4,7 +4,7 @@
 //! - The doctor reports two clusters as soon as it reaches both.
 //! - A bounded number of steps leads to three healthy voters with equal states.
 //!
-//! `RAFTBARE_OPERATOR_MINUTES` sets the length of the [`search`], and `RAFTBARE_OPERATOR_SEED` its first seed. A seed chooses the
+//! `RAFTBARE_OPERATOR_MINUTES` sets the length of the [`search`], and `RAFTBARE_SEED` its first seed. A seed chooses the
 //! faults, but not the scheduling. `RAFTBARE_OPERATOR_WORKERS` sets how many stories run at a time.
 
 mod actions;
@@ -225,16 +225,15 @@ fn advice_to_wipe_the_side_with_the_data_is_found() {
 #[ignore = "takes minutes: run `cargo xtask operator`"]
 fn search() {
     let length = Duration::from_secs(60 * crate::number("RAFTBARE_OPERATOR_MINUTES", 10));
-    let first = crate::number("RAFTBARE_OPERATOR_SEED", 0);
+    let first = crate::number("RAFTBARE_SEED", 0);
     let (start, seeds) = (Instant::now(), AtomicU64::new(first));
     let (counts, failed) = (Counts::default(), Mutex::new(Vec::new()));
     let next =
         || Some(seeds.fetch_add(1, Relaxed)).filter(|it| *it == first || start.elapsed() < length);
     let work = || {
         while let Some(seed) = next() {
-            let rerun = format!(
-                "RAFTBARE_OPERATOR_SEED={seed} RAFTBARE_OPERATOR_MINUTES=0 cargo xtask operator"
-            );
+            let rerun =
+                format!("RAFTBARE_SEED={seed} RAFTBARE_OPERATOR_MINUTES=0 cargo xtask operator");
             match panic::catch_unwind(|| expect_healing(&Story::of_seed(seed), &rerun)) {
                 Ok(followed) => {
                     counts.add(&followed);

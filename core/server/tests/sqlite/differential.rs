@@ -1,6 +1,6 @@
 //! Generated schemas and commands give the same results on three nodes with faults as on plain SQLite.
 //!
-//! `RAFTBARE_SQL_SECONDS` continues with further seeds for that long, and `RAFTBARE_SQL_SEED` sets the first seed. A seed
+//! `RAFTBARE_SQL_SECONDS` continues with further seeds for that long, and `RAFTBARE_SEED` sets the first seed. A seed
 //! determines the SQL and the order of the faults, but not their timing.
 
 mod generator;
@@ -40,13 +40,10 @@ enum Fault {
 async fn three_nodes_with_faults_equal_plain_sqlite() {
     use Fault::*;
     let setting = |name| std::env::var(name).map_or(0, |it| it.parse().unwrap());
-    let (first, seconds) = (
-        setting("RAFTBARE_SQL_SEED"),
-        setting("RAFTBARE_SQL_SECONDS"),
-    );
+    let (first, seconds) = (setting("RAFTBARE_SEED"), setting("RAFTBARE_SQL_SECONDS"));
     let (begun, mut counts) = (Instant::now(), Counts::new());
     for seed in first.. {
-        println!("RAFTBARE_SQL_SEED={seed}");
+        println!("RAFTBARE_SEED={seed}");
         let mut world = World::start(seed, &mut counts).await;
         let mut faults = [Restart, CrashLeader, PowerFailure, Lag, LoseDatabase];
         faults.sort_by_cached_key(|_| world.random.next_u64());

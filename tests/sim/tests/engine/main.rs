@@ -16,6 +16,8 @@ mod panics;
 mod quorum_time;
 mod refusals;
 mod rollbacks;
+#[allow(unreachable_pub, reason = "a library exports this file too")]
+#[path = "../../../src/seeds.rs"]
 mod seeds;
 mod service;
 mod versions;

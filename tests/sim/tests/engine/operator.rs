@@ -4,7 +4,7 @@
 //! What a server does with sockets and files is modelled in `links`, `status` and `offline`. The servers have explicit node
 //! IDs, and do not bootstrap again.
 //!
-//! `RAFTBARE_SEEDS=7` or `RAFTBARE_SEEDS=100..200` selects seeds. `RAFTBARE_LONG=1` runs 10,000.
+//! `RAFTBARE_SEED=7` or `RAFTBARE_SEEDS=100..200` selects seeds. `RAFTBARE_LONG=1` runs 10,000.
 
 mod actions;
 mod binary_checks;
@@ -29,7 +29,7 @@ use coverage::{Check, Coverage};
 use planted::Planted;
 use world::World;
 
-use crate::seeds::selected_seeds;
+use crate::seeds::{seeds_or, selected_seeds};
 
 /// After the last fault, the operator asks for advice at most this often.
 const MAX_ROUNDS: usize = 30;
@@ -71,7 +71,7 @@ const SHORT_RUN_SEEDS: u64 = 500;
 #[test]
 fn following_the_remedies_is_safe_and_heals() {
     let count = std::env::var_os("RAFTBARE_LONG").map_or(SHORT_RUN_SEEDS, |_| 10_000);
-    let seeds = selected_seeds().unwrap_or(0..count);
+    let seeds = seeds_or(0..count);
     let (mut coverage, mut failures, mut most_rounds) = (Coverage::default(), Vec::new(), 0);
     for seed in seeds.clone() {
         let (world, result) = run(seed, None);
@@ -99,7 +99,7 @@ fn following_the_remedies_is_safe_and_heals() {
     println!("At most {most_rounds} rounds. {coverage:?}");
     assert!(
         failures.is_empty(),
-        "{}\nTo repeat one: RAFTBARE_SEEDS=<seed> cargo test -p raftbare-sim --test engine following_the_remedies",
+        "{}\nTo repeat one: RAFTBARE_SEED=<seed> cargo test -p raftbare-sim --test engine following_the_remedies",
         failures.join("\n")
     );
     if selected_seeds().is_none() {
@@ -141,7 +141,7 @@ fn a_grant_that_outlives_recover_is_found() {
 
 #[test]
 fn a_seed_repeats_its_story() {
-    for seed in 0..5 {
+    for seed in seeds_or(0..5) {
         assert_eq!(run(seed, None).0.story(), run(seed, None).0.story());
     }
 }

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use crate::seeds::seeds_or;
 use raftbare::NodeId;
 use raftbare_service::{Context, StateMachine};
 use raftbare_sim::random::Random;
@@ -80,7 +81,7 @@ fn one_owner_at_a_time() {
 #[test]
 fn enough_happens_in_the_worlds() {
     let (mut writes, mut reads, mut snapshots) = (0, 0, 0);
-    for seed in 100..130 {
+    for seed in seeds_or(100..130) {
         let mut next = draw;
         let always: Condition<Locks> = Box::new(|_, _| true);
         let mut world = World::new(seed, &mut next, &always);
@@ -97,7 +98,7 @@ fn enough_happens_in_the_worlds() {
 #[test]
 fn the_nodes_run_the_maintenance_steps_of_a_server() {
     let (mut expired, mut compared, mut diagnosed) = (0, 0, 0);
-    for seed in 0..20 {
+    for seed in seeds_or(0..20) {
         let mut next = draw;
         let always: Condition<Locks> = Box::new(|_, _| true);
         let mut world = World::new(seed, &mut next, &always);

@@ -7,6 +7,7 @@ use raftbare_sim::random::Random;
 use raftbare_sim::service::cluster::Binary;
 
 use crate::fleet::{Fleet, POISON, version};
+use crate::seeds::seeds_or;
 
 #[test]
 fn a_new_cluster_begins_in_the_version_of_its_programs() {
@@ -157,7 +158,7 @@ fn answers_hold_through_crashes_upgrades_rollbacks_and_panics() {
         },
         [0; 4],
     );
-    for seed in 0..seeds {
+    for seed in seeds_or(0..seeds) {
         println!("seed {seed}");
         sums.iter_mut()
             .zip(live(seed))

@@ -7,6 +7,7 @@ use raftbare_sim::random::Random;
 use raftbare_sim::simulation::Simulation;
 
 use crate::common;
+use crate::seeds::seeds_or;
 
 fn random_world(seed: u64, flaw: Option<AsyncStorageFlaw>) -> Simulation<AsyncStorageServer> {
     async_storage::world(
@@ -19,7 +20,7 @@ fn random_world(seed: u64, flaw: Option<AsyncStorageFlaw>) -> Simulation<AsyncSt
 #[test]
 fn no_guarantee_is_broken_and_every_healed_cluster_agrees() {
     let mut steps = 0;
-    for seed in 0..500 {
+    for seed in seeds_or(0..500) {
         let mut world = random_world(seed, None);
         let flag = common::take_liberties(seed, &mut world);
         if let Err(violation) = world.run_and_heal(4_000) {
@@ -37,7 +38,7 @@ fn no_guarantee_is_broken_and_every_healed_cluster_agrees() {
 #[test]
 fn whatever_options_each_server_has_no_guarantee_is_broken_and_every_healed_cluster_agrees() {
     let mut crashes = 0;
-    for seed in 0..500 {
+    for seed in seeds_or(0..500) {
         let mut world = async_storage::mixed_world(seed);
         common::take_liberties(seed, &mut world);
         let verdict = world.run_and_heal(4_000);

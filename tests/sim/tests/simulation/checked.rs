@@ -3,6 +3,7 @@
 
 mod recorder;
 
+use crate::seeds::seeds_or;
 use raftbare::NodeId;
 use raftbare_rules::recording::{Report, check};
 use raftbare_rules::rule::Rule;
@@ -22,7 +23,7 @@ const STEPS: u64 = 2_000;
 type Recordings = Vec<(String, String)>;
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var_os("RAFTBARE_LONG").map_or(8, |_| 200)
+    seeds_or(0..std::env::var_os("RAFTBARE_LONG").map_or(8, |_| 200))
 }
 
 /// Runs a world, also after the simulator's own checker has found a violation.

@@ -14,6 +14,7 @@ use raftbare_sim::simulation::Simulation;
 mod candidate;
 
 use crate::common::SHORT_RUN_SEEDS;
+use crate::seeds::seeds_or;
 use candidate::KeepsVotes;
 
 const STEPS: u64 = 6_000;
@@ -68,7 +69,7 @@ fn every_flaw_is_found() {
 /// The worlds that lead to figure 8 are hard on correct clusters too.
 #[test]
 fn a_correct_cluster_survives_the_worlds_of_figure_8() {
-    for seed in 0..600 {
+    for seed in seeds_or(0..600) {
         let options = options(seed, Flaw::CommitsOldTerms);
         assert_eq!(run(seed, options, None).1, None, "seed {seed}");
     }

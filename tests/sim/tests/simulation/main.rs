@@ -9,5 +9,8 @@ mod common;
 mod flaws;
 mod nodes;
 mod replica;
+#[allow(unreachable_pub, reason = "a library exports this file too")]
+#[path = "../../../src/seeds.rs"]
+mod seeds;
 mod store;
 mod your_integration;

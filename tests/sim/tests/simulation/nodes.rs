@@ -8,6 +8,7 @@ use raftbare_sim::random::Random;
 use raftbare_sim::simulation::Simulation;
 
 use crate::common;
+use crate::seeds::seeds_or;
 
 const STEPS: u64 = 5_000;
 
@@ -35,11 +36,12 @@ fn run(seeds: impl Iterator<Item = u64>) -> u64 {
 #[test]
 fn no_guarantee_is_broken_and_every_healed_cluster_agrees() {
     let worlds = std::env::var_os("RAFTBARE_LONG").map_or(common::SHORT_RUN_SEEDS, |_| 2_000);
+    let seeds = seeds_or(0..worlds);
     let steps = thread::scope(|scope| {
-        let other = scope.spawn(|| run((1..worlds).step_by(2)));
-        run((0..worlds).step_by(2)) + other.join().expect("the panic shows the seed")
+        let other = scope.spawn(|| run(seeds.clone().skip(1).step_by(2)));
+        run(seeds.clone().step_by(2)) + other.join().expect("the panic shows the seed")
     });
-    assert!(steps >= worlds * STEPS, "{steps}");
+    assert!(steps >= seeds.count() as u64 * STEPS, "{steps}");
 }
 
 /// Stable leadership (thesis §9.6, §4.2.3, §6.2), as it is by default in a replica.
@@ -53,7 +55,7 @@ fn stable() -> NodeOptions {
 /// says how many there were, and how many of them took longer than `limit_us` to commit.
 fn partial_partitions(options: NodeOptions, limit_us: u64) -> (u32, u32) {
     let (mut partitioned, mut late) = (0, 0);
-    for seed in 0..1_000 {
+    for seed in seeds_or(0..1_000) {
         let mut simulation = Simulation::with_random_faults(seed);
         simulation.set_node_options(options);
         let is_partitioned = simulation
@@ -88,7 +90,7 @@ fn with_stable_leadership_a_partial_partition_elects_and_commits_in_time() {
 
 #[test]
 fn with_stable_leadership_no_guarantee_is_broken_and_every_healed_cluster_agrees() {
-    for seed in 0..500 {
+    for seed in seeds_or(0..500) {
         let mut simulation = Simulation::with_random_faults(seed);
         simulation.set_node_options(stable());
         common::take_liberties(seed, &mut simulation);
@@ -110,7 +112,7 @@ fn world_with_nodes(seed: u64) -> Simulation {
 #[test]
 fn leaders_hand_over_and_no_guarantee_is_broken() {
     let (mut transfers, mut handovers) = (0, 0);
-    for seed in 0..600 {
+    for seed in seeds_or(0..600) {
         let mut simulation = world_with_nodes(seed);
         let flag = common::take_liberties(seed, &mut simulation);
         let verdict = simulation.run_and_heal(5_000);
@@ -167,7 +169,7 @@ fn a_long_world_keeps_its_guarantees() {
 
 #[test]
 fn a_seed_is_a_whole_run_and_a_copy_goes_on_the_same() {
-    for seed in 0..20 {
+    for seed in seeds_or(0..20) {
         let mut simulation = Simulation::with_random_faults(seed);
         simulation.run(2_000).expect("no guarantee is broken");
         let mut copy = simulation.clone();

@@ -13,6 +13,7 @@ use raftbare_sim::replica::{
 use raftbare_sim::simulation::Simulation;
 
 use crate::common;
+use crate::seeds::seeds_or;
 
 /// Runs worlds of trouble, each healed at its end. Returns the steps, and what has come up.
 fn run<P: Command>(seeds: Range<u64>, steps: u64) -> (u64, Vec<Seen>) {
@@ -66,7 +67,7 @@ fn no_guarantee_is_broken_with_payloads_of_any_length() {
 #[test]
 fn no_guarantee_is_broken_in_heavy_worlds() {
     let (mut steps, mut seen) = (0, Vec::new());
-    for seed in 0..20 {
+    for seed in seeds_or(0..20) {
         let heavy = HeavyWorld::of_seed(seed);
         let mut world = heavy.start::<Box<[u8]>>(seed, None);
         let verdict = world
@@ -107,7 +108,7 @@ fn healed_worlds_elect_commit_and_become_equal() {
 #[test]
 fn what_a_snapshot_has_swallowed_is_unknown() {
     let mut unknown = 0;
-    for seed in 0..200 {
+    for seed in seeds_or(0..200) {
         let mut options = Options::calm(5, 5);
         options.fault_every_us = 600_000;
         options.client_every_us = 5_000;
@@ -138,7 +139,7 @@ fn a_seed_is_a_whole_run() {
         let disks: Vec<_> = servers.map(|it| format!("{:?}", it.disk())).collect();
         (world.counts(), world.now_us(), disks)
     };
-    for seed in 0..10 {
+    for seed in seeds_or(0..10) {
         assert_eq!(run(seed), run(seed));
     }
 }

@@ -4,6 +4,7 @@
 #[expect(dead_code, reason = "`main` belongs to the example")]
 mod example;
 
+use crate::seeds::seeds_or;
 use example::{Order, run_worlds};
 
 #[test]
@@ -16,7 +17,7 @@ fn a_store_and_a_transport_of_ones_own_pass() {
 #[test]
 fn who_sends_before_syncing_is_caught_and_told_again_by_the_seed() {
     let mut caught = 0;
-    for seed in 1_000..1_100 {
+    for seed in seeds_or(1_000..1_100) {
         let run = || run_worlds(Order::SendThenSync, seed..seed + 1);
         // A cluster that never has a second server sends nothing, so nobody relies on anything.
         let Err(broken) = run() else { continue };

@@ -5,6 +5,7 @@ use raftbare_service::engine::{Cause, Change, LeaderChange};
 use raftbare_sim::service::cluster::Thread;
 
 use super::cluster::{Cluster, servers, work};
+use crate::seeds::seeds_or;
 
 const CAUSES: [Cause; 10] = [
     Cause::Disk,
@@ -67,7 +68,7 @@ fn sentences(cluster: &mut Cluster, id: u64, term: u64) -> Vec<LeaderChange> {
 fn the_cause_is_never_wrong_and_known_in_95_of_100_incidents() {
     // For each cause: right, wrong, unknown, and incidents that the leader has survived.
     let mut table = [[0; 4]; CAUSES.len()];
-    for seed in 80..120 {
+    for seed in seeds_or(80..120) {
         let mut cluster = servers(seed, [3, 3, 5][seed as usize % 3]);
         for round in 0..CAUSES.len() {
             let kind = (round * [1, 3, 7, 9][seed as usize % 4] + seed as usize) % CAUSES.len();
@@ -140,7 +141,7 @@ fn the_sentence_is_completed_when_the_former_leader_is_back() {
 /// With some seeds, the successor's vote request is the leader's first input after the handover has begun.
 #[test]
 fn a_leader_that_is_removed_hands_over_for_the_operator() {
-    for seed in 0..24 {
+    for seed in seeds_or(0..24) {
         let mut cluster = servers(seed, 3);
         let engine = cluster.engine(1);
         engine.change_members(Change::Remove(1), 1_000).unwrap();
@@ -200,7 +201,7 @@ fn late_pulses_do_not_hide_the_direction_of_a_lost_link() {
 
 #[test]
 fn no_link_is_blamed_if_the_followers_stood_still() {
-    for seed in 0..3 {
+    for seed in seeds_or(0..3) {
         let mut cluster = servers(seed, 3);
         for (thread, ms) in [(Thread::Stopped, 4_000), (Thread::Runs, 10_000)] {
             (2..=3).for_each(|id| cluster.process(id).thread = thread);

@@ -6,6 +6,7 @@ use raftbare_service::control_plane::Subscribers;
 use raftbare_sim::service::cluster::Thread;
 
 use super::cluster::{Cluster, config, control, servers, work};
+use crate::seeds::seeds_or;
 
 fn subscribe(cluster: &mut Cluster, subscribers: Subscribers) {
     for host in cluster.hosts.values_mut() {
@@ -46,7 +47,7 @@ fn followers_of_a_quiet_service_apply_a_write_without_waiting_for_a_heartbeat() 
 
 #[test]
 fn only_a_node_without_a_quorum_reports_its_loss() {
-    for seed in 0..10 {
+    for seed in seeds_or(0..10) {
         let mut cluster = servers(seed, 3);
         let watches = true;
         subscribe(
@@ -84,7 +85,7 @@ fn lease_term(cluster: &Cluster, id: u64, lease_ms: u64) -> Option<u64> {
 #[test]
 fn leases_never_overlap() {
     let mut handovers = 0;
-    for seed in 0..20 {
+    for seed in seeds_or(0..20) {
         let mut cluster = servers(seed, 3);
         let leases = true;
         subscribe(
@@ -159,7 +160,7 @@ fn commits(cluster: &mut Cluster) -> bool {
 fn the_service_survives_the_loss_of_each_member_that_is_not_critical() {
     let mut spared = 0;
     let mut critical = 0;
-    for seed in 0..40 {
+    for seed in seeds_or(0..40) {
         let cluster = weakened(seed);
         let Some(leader) = cluster.leader() else {
             continue;

@@ -5,6 +5,7 @@ use raftbare_service::engine::Cause;
 use raftbare_sim::service::cluster::WITNESS;
 
 use super::cluster::{Cluster, config, control, work};
+use crate::seeds::seeds_or;
 
 const ROUND_TRIPS_MS: [u64; 2] = [300, 700];
 
@@ -65,7 +66,7 @@ fn a_forwarded_write_enters_the_log_once() {
 
 #[test]
 fn watches_outlast_a_failover_but_not_a_lost_quorum() {
-    for seed in 0..5 {
+    for seed in seeds_or(0..5) {
         let mut cluster = distant(seed, 300, &[1, 2, 3]);
         let is_lost = |cluster: &Cluster| {
             let mut ids = cluster.processes().map(|(id, _)| id);

@@ -5,7 +5,7 @@ use std::panic::catch_unwind;
 
 use raftbare_sim::progress::Exception;
 
-use crate::seeds::selected_seeds;
+use crate::seeds::{seeds_or, selected_seeds};
 
 /// The exception that a run has needed, or why it has failed.
 pub(crate) type Outcome = Result<Option<Exception>, String>;
@@ -16,7 +16,7 @@ pub(crate) fn search(name: &str, count: u64, run: fn(u64) -> Outcome) {
     let count = std::env::var_os("RAFTBARE_LONG").map_or(count, |_| 10 * count);
     let mut exceptions = BTreeMap::<Exception, u64>::new();
     let mut failures = Vec::new();
-    for seed in selected_seeds().unwrap_or(0..count) {
+    for seed in seeds_or(0..count) {
         match catch_unwind(|| run(seed)).unwrap_or_else(|_| Err("a panic".into())) {
             Ok(None) => {}
             Ok(Some(exception)) => *exceptions.entry(exception).or_default() += 1,
@@ -32,7 +32,7 @@ pub(crate) fn search(name: &str, count: u64, run: fn(u64) -> Outcome) {
     println!("{name}: exceptions: {exceptions:?}");
     assert!(
         failures.is_empty(),
-        "{}\nTo repeat one: RAFTBARE_SEEDS=<seed> cargo test -p raftbare-sim --test engine {name}",
+        "{}\nTo repeat one: RAFTBARE_SEED=<seed> cargo test -p raftbare-sim --test engine {name}",
         failures.join("\n")
     );
     // A condition that is too wide would hide faults.

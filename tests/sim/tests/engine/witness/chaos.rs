@@ -6,6 +6,7 @@ use raftbare::NodeId;
 use raftbare_sim::service::cluster::WITNESS;
 
 use super::site::Site;
+use crate::seeds::seeds_or;
 
 const IDS: [u64; 4] = [1, 2, 3, WITNESS];
 
@@ -132,7 +133,7 @@ fn a_follower_catches_up_although_compaction_outpaces_the_probes() {
 fn random_sites_lose_no_write_and_work_again_when_they_are_healed() {
     let seeds = std::env::var_os("RAFTBARE_LONG").map_or(60, |_| 600);
     let mut sums = [0; 6];
-    for seed in 0..seeds {
+    for seed in seeds_or(0..seeds) {
         let counts = catch_unwind(|| run(seed)).unwrap_or_else(|_| panic!("seed {seed}"));
         sums.iter_mut().zip(counts).for_each(|it| *it.0 += it.1);
     }

@@ -1,6 +1,7 @@
 //! A leader whose connectivity check fails gives way, but only if that can help.
 
 use super::site::Site;
+use crate::seeds::seeds_or;
 
 fn pull_cable(site: &mut Site, id: u64, result: Option<bool>) {
     site.network.cuts.extend([(1, 2), (2, 1)]);
@@ -29,7 +30,7 @@ fn the_other_server_takes_over_whenever_a_cable_is_pulled() {
 
 #[test]
 fn a_leader_that_only_cannot_send_gives_way_too() {
-    for seed in 0..10 {
+    for seed in seeds_or(0..10) {
         let mut site = Site::of_servers(seed, |it| it.clients.every_ms = 3);
         site.network.cuts.insert((1, 2));
         site.host(1).config.is_connected = Some(false);

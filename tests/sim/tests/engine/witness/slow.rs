@@ -4,6 +4,7 @@ use raftbare::NodeId;
 use raftbare_sim::service::cluster::{Thread, WITNESS};
 
 use super::site::Site;
+use crate::seeds::seeds_or;
 
 /// This many clients write at the leader as fast as they can, while the link to the follower carries about 100 writes per
 /// second. Returns when the follower has stalled once.
@@ -162,7 +163,7 @@ fn a_slow_voter_delays_one_election_but_not_the_next() {
 
 #[test]
 fn an_outage_does_not_delay_the_election_after_it() {
-    for seed in 0..5 {
+    for seed in seeds_or(0..5) {
         let mut site = Site::of_servers(seed, |_| {});
         site.stop(1);
         site.stop(WITNESS);
