@@ -39,10 +39,8 @@
 //! | `Flow::silent_timeouts` | the same | assumes a restart, and ends the backoff at the next reply |
 //! | `ResendTimer::since_reply` | a reply to a chunk | abandons the snapshot transfer |
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use core::num::NonZeroU8;
 
 use crate::quorum::{MatchIndexes, is_majority};
 use crate::{ClusterConfig, Log, LogEntries, LogIndex, LogPosition, MessageSeqNo, NodeId};
@@ -68,8 +66,7 @@ pub(crate) struct LeaderState {
     term_start: LogIndex,
     followers: Vec<Follower>,
     voters: MatchIndexes,
-    /// Boxed, because it exists only during joint consensus.
-    new_voters: Option<Box<MatchIndexes>>,
+    new_voters: Option<MatchIndexes>,
     /// See [`is_settled`](Self::is_settled).
     is_settled: bool,
     calls: Calls,
@@ -88,8 +85,8 @@ pub(crate) struct LeaderState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct LeadershipTransfer {
     target: NodeId,
-    /// The leader abandons the transfer at the last of these.
-    timeouts_left: NonZeroU8,
+    /// The leader abandons the transfer when this reaches zero.
+    timeouts_left: u8,
 }
 
 impl LeaderState {
@@ -143,7 +140,7 @@ impl LeaderState {
         self.voters = indexes_of(&config.voters, |follower| follower.is_voter);
         self.new_voters = config
             .is_joint_consensus()
-            .then(|| Box::new(indexes_of(&config.new_voters, |it| it.is_new_voter)));
+            .then(|| indexes_of(&config.new_voters, |follower| follower.is_new_voter));
         self.is_settled = !config.is_joint_consensus() && config.voters.contains(&self.id);
         self.followers = followers;
     }
@@ -257,11 +254,11 @@ impl LeaderState {
         self.transfer.map(|transfer| transfer.target)
     }
 
-    /// Begins a leadership transfer, which may take this number of the leader's timeouts, but at least one.
+    /// Begins a leadership transfer, which may take this number of the leader's timeouts.
     pub(crate) fn begin_transfer(&mut self, target: NodeId, timeouts: u8) {
         self.transfer = Some(LeadershipTransfer {
             target,
-            timeouts_left: NonZeroU8::new(timeouts).unwrap_or(NonZeroU8::MIN),
+            timeouts_left: timeouts,
         });
     }
 
@@ -273,11 +270,8 @@ impl LeaderState {
     /// Records a timeout of the leader. Returns the target of a transfer that has taken too long.
     pub(crate) fn on_transfer_timeout(&mut self) -> Option<NodeId> {
         let transfer = self.transfer.as_mut()?;
-        let Some(left) = NonZeroU8::new(transfer.timeouts_left.get().saturating_sub(1)) else {
-            return Some(transfer.target);
-        };
-        transfer.timeouts_left = left;
-        None
+        transfer.timeouts_left = transfer.timeouts_left.saturating_sub(1);
+        (transfer.timeouts_left == 0).then_some(transfer.target)
     }
 
     /// Returns whether a call that is sent now may delay the next timeout. It may not if no voter has answered since

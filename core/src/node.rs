@@ -107,6 +107,8 @@ pub struct Node {
     /// How much of [`NodeOptions::campaign_delay`] has passed. It restarts when a contact ends, a pre-vote fails, or
     /// this node leads.
     timeouts_sat_out: u8,
+    /// Whether the owner of this node measures time in its timeouts, so that calls must not postpone them.
+    has_periodic_timer: bool,
     role: RoleState,
     actions: Actions,
     options: NodeOptions,

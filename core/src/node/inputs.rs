@@ -31,6 +31,7 @@ impl Node {
             seqno: MessageSeqNo::ZERO,
             has_contact: false,
             timeouts_sat_out: 0,
+            has_periodic_timer: false,
             role: RoleState::Follower,
             actions: Actions::default(),
             options: NodeOptions::default(),
@@ -208,8 +209,7 @@ impl Node {
         self.end_contact();
         let has_storage = self.has_storage_to_campaign();
         if matches!(self.role, RoleState::Follower) && self.delays_campaign() {
-            // This is below the delay, so it cannot wrap.
-            self.timeouts_sat_out = self.timeouts_sat_out.wrapping_add(1);
+            self.timeouts_sat_out = self.timeouts_sat_out.saturating_add(1);
         } else if has_storage && self.may_campaign() && !self.declines_to_campaign() {
             match self.options.stable_leadership {
                 Some(_) => self.start_pre_vote(),

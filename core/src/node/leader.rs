@@ -457,7 +457,7 @@ impl Node {
     /// Not with stable leadership: there the leader measures silence in its own timeouts, so it needs them under load
     /// too, and while only a minority answers.
     fn postpone_timeout(&mut self) {
-        if self.options.stable_leadership.is_some() {
+        if self.options.stable_leadership.is_some() || self.has_periodic_timer {
             return;
         }
         if let RoleState::Leader(leader) = &mut self.role {
@@ -465,10 +465,8 @@ impl Node {
         }
     }
 
-    /// Keeps the replies so far from [postponing](Self::postpone_timeout) the next timeout of this leader.
-    pub(crate) fn keep_timeout(&mut self) {
-        if let RoleState::Leader(leader) = &mut self.role {
-            leader.take_timer_reset();
-        }
+    /// Lets this node time out in each heartbeat interval while it leads, however busy it is.
+    pub(crate) fn make_timer_periodic(&mut self) {
+        self.has_periodic_timer = true;
     }
 }

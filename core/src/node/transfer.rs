@@ -40,7 +40,7 @@ impl Node {
         if target == self.id || !voters.contains(&target) {
             return false;
         }
-        leader.begin_transfer(target, self.options.transfer_timeouts);
+        leader.begin_transfer(target, self.options.transfer_timeouts.max(1));
         self.continue_transfer();
         true
     }

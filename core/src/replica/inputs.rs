@@ -44,8 +44,6 @@ impl<P: Payload> Replica<P> {
             self.receive_message(message, payloads);
             self.drop_overtaken_snapshot();
         }
-        // Retransmissions of chunks and repairs count the leader's timeouts, so a busy leader must reach them too.
-        self.node.keep_timeout();
         self.continue_change();
         Ok(())
     }

@@ -65,6 +65,8 @@ impl<P: Payload> Replica<P> {
 
     fn new(mut node: Node, options: ReplicaOptions, snapshot: Option<Snapshot>) -> Self {
         node.set_options(options.node);
+        // Retransmissions of chunks and repairs count the leader's timeouts.
+        node.make_timer_periodic();
         let start = node.log().snapshot_position().index;
         Self {
             node,
