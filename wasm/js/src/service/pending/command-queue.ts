@@ -32,7 +32,15 @@ export interface Submission<Command> extends Pick<Entry<Command>, "id" | "comman
 
 export type Outcome<State> = { readonly state: State } | { readonly failure: Failure };
 
+/** The epochs in which this host and the host before it have opened a store that tabs share. */
+export interface Epochs {
+  readonly epoch: number;
+  readonly previousEpoch: number;
+}
+
 export interface CommandQueueEvents<State> {
+  /** Calls `begin` when this host may apply a command, in the order of these calls. Returns whether it has done so. */
+  admit(id: string, begin: () => void): boolean;
   onOutcome(id: string, outcome: Outcome<State>): void;
   /** {@link CommandQueue.pending} has changed. */
   onChange(): void;
@@ -45,6 +53,7 @@ export class CommandQueue<State, Command> {
   readonly #journal: Journal<Command>;
   readonly #member: Member<State, Command>;
   readonly #events: CommandQueueEvents<State>;
+  readonly #epochs: Epochs | undefined;
   /** The commands that are stored but not confirmed, by ID. */
   readonly #visible = new Map<string, PendingData<Command>>();
   /** The cached values of `#visible`. */
@@ -53,15 +62,24 @@ export class CommandQueue<State, Command> {
   #waiting = 0;
 
   /** Retries the commands that an earlier node has left in the journal. */
-  constructor(journal: Journal<Command>, member: Member<State, Command>, events: CommandQueueEvents<State>) {
+  constructor(
+    journal: Journal<Command>,
+    member: Member<State, Command>,
+    events: CommandQueueEvents<State>,
+    epochs?: Epochs,
+  ) {
     this.#journal = journal;
     this.#member = member;
     this.#events = events;
+    this.#epochs = epochs;
     for (const entry of journal.entries.values()) {
       this.#show(entry);
       if (entry.status !== "waiting") continue;
       this.#waiting += 1;
-      this.#send(entry, true);
+      const isDecided = member.resultOf({ writer: journal.writer, serial: entry.serial }) !== undefined;
+      const isUnsent = epochs !== undefined && entry.heldIn === epochs.previousEpoch;
+      if (isDecided) this.#send(entry, true);
+      else this.#schedule(entry, !isUnsent);
     }
   }
 
@@ -79,10 +97,21 @@ export class CommandQueue<State, Command> {
     if (this.#waiting >= MAX_WAITING) return this.#events.onOutcome(written.id, { failure: BUSY });
     const entry = this.#journal.add(written);
     this.#waiting += 1;
-    this.#afterSave(() => {
-      this.#show(entry);
-      this.#send(entry, false);
+    this.#afterSave(() => this.#show(entry));
+    this.#schedule(entry, false);
+  }
+
+  /** Sends a command once it is stored and admitted. */
+  #schedule({ heldIn: _, ...entry }: Entry<Command>, isRepeat: boolean): void {
+    const journal = this.#journal;
+    const hasBegun = this.#events.admit(entry.id, () => {
+      if (journal.entries.get(entry.id)?.heldIn !== undefined) journal.put(entry);
+      this.#afterSave(() => this.#send(entry, isRepeat));
     });
+    if (hasBegun || isRepeat) return;
+    // The next host can then still refuse or withdraw the command.
+    journal.put({ ...entry, heldIn: this.#epochs?.epoch });
+    this.#afterSave(() => {});
   }
 
   #repeatOutcome(entry: Entry<Command>): void {

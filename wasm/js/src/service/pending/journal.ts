@@ -17,6 +17,11 @@ export interface Entry<Command> {
   readonly command: Command;
   readonly status: "waiting" | "done" | "discarded" | "refused" | "unknown";
   readonly failure?: Failure;
+  /**
+   * The epoch of a host that has held this command back, up to which no node has sent it. A flag would not do: releases
+   * up to 0.1.7 send the command, and leave this field as it is.
+   */
+  readonly heldIn?: number | undefined;
 }
 
 /** The row at `FIRST_KEY`: this machine's writer ID and last serial, by which the cluster deduplicates commands. */

@@ -1,10 +1,12 @@
 import { type ServiceError, errorOf } from "../error.js";
-import type { CallResult, Call, Request } from "./protocol.js";
+import type { CallResult, Call, Request, Write } from "./protocol.js";
 
 type WithoutId<T> = T extends unknown ? Omit<T, "id"> : never;
 
 interface OpenCall<State, Command> {
   call: Call<Command>;
+  /** The writes of another tab that are sent before this call. */
+  readonly adopted: readonly Write<Command>[];
   /** The tab to whose host the call was last sent. */
   sentTo?: string | undefined;
   readonly result: Promise<CallResult<State>>;
@@ -22,23 +24,20 @@ export class Calls<State, Command> {
   #acknowledged: string[] = [];
   #queue: Request<Command>[] = [];
   #send: (requests: readonly Request<Command>[]) => void = () => {};
-  /** Defined if the host must not get this guest's writes. */
-  #takeOver: (() => void) | undefined;
-  #isWithholding = false;
-
-  /** Whether a write waits for the next host. So do all later calls, to keep their order. */
-  get isWithholding(): boolean {
-    return this.#isWithholding;
-  }
+  /** Defined while the page is left. */
+  #sendToTabs: ((writes: readonly Write<Command>[]) => void) | undefined;
+  /**
+   * The IDs of the writes that several tabs can submit. They are never acknowledged, so the journal recognizes each
+   * duplicate.
+   */
+  readonly #shared = new Set<string>();
 
   get isEmpty(): boolean {
     return this.#open.size === 0;
   }
 
-  /** Switches to a new host, which runs in the tab of the guest `tab`. With `takeOver`, a write calls that instead. */
-  connect(tab: string, send: (requests: readonly Request<Command>[]) => void, takeOver?: () => void): void {
-    this.#takeOver = takeOver;
-    this.#isWithholding = false;
+  /** Switches to a new host, which runs in the tab of the guest `tab`. */
+  connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
     this.#tab = tab;
     this.#send = send;
     this.#queue = [];
@@ -46,27 +45,50 @@ export class Calls<State, Command> {
     for (const open of this.#open.values()) this.#submit(open);
   }
 
-  begin(request: WithoutId<Call<Command>>): { readonly id: string; readonly result: Promise<CallResult<State>> } {
+  begin(
+    request: WithoutId<Call<Command>>,
+    adopted: readonly Write<Command>[] = [],
+  ): { readonly id: string; readonly result: Promise<CallResult<State>> } {
     this.#count += 1;
     const call = { ...request, id: `${this.guest}:${this.#count}` };
     let resolvers!: Pick<OpenCall<State, Command>, "resolve" | "reject">;
     const result = new Promise<CallResult<State>>((resolve, reject) => {
       resolvers = { resolve, reject };
     });
-    const open = { call, result, ...resolvers };
+    const open = { call, adopted, result, ...resolvers };
     this.#open.set(call.id, open);
     this.#submit(open);
+    if (call.type === "write") this.#sendToTabs?.(this.#share(open));
     return { id: call.id, result };
+  }
+
+  /**
+   * Passes the writes that may not be stored yet to `send`, and each later write too. A page that is left cannot resend
+   * them if the host changes, so the other tabs {@link adopt} them. `undefined` ends this.
+   */
+  entrust(send: ((writes: readonly Write<Command>[]) => void) | undefined): void {
+    this.#sendToTabs = send;
+    send?.([...this.#open.values()].flatMap((open) => this.#share(open)));
+  }
+
+  #share(open: OpenCall<State, Command>): readonly Write<Command>[] {
+    if (open.call.type !== "write" || open.call.wasStored) return open.adopted;
+    open.call = { ...open.call, wasElsewhere: true };
+    this.#shared.add(open.call.id);
+    return [open.call];
+  }
+
+  /** Sends the writes of another tab to each host, until they are stored. */
+  adopt(writes: readonly Write<Command>[]): void {
+    if (writes.length === 0) return;
+    for (const { id } of writes) this.#shared.add(id);
+    // Their answers go to the writer. But hosts of all releases answer `discard` only when earlier writes are stored.
+    this.begin({ type: "discard", target: "" }, writes).result.catch(() => {});
   }
 
   #submit(open: OpenCall<State, Command>): void {
     const { call, sentTo = this.#tab } = open;
-    if (this.#isWithholding) return;
-    if (call.type === "write" && this.#takeOver !== undefined) {
-      this.#isWithholding = true;
-      this.#takeOver();
-      return;
-    }
+    for (const write of open.adopted) this.#enqueue(write);
     if (call.type === "write" && sentTo !== this.#tab) open.call = { ...call, wasElsewhere: true };
     open.sentTo = this.#tab;
     this.#enqueue(open.call);
@@ -91,7 +113,7 @@ export class Calls<State, Command> {
   settle(answers: readonly CallResult<State>[]): string[] {
     // A failure that no call waits for stays among the pending commands.
     const acknowledged = answers
-      .filter(({ id, failure }) => failure === undefined || this.#open.has(id))
+      .filter(({ id, failure }) => (failure === undefined || this.#open.has(id)) && !this.#shared.has(id))
       .map(({ id }) => id);
     for (const result of answers) {
       const { id, failure } = result;

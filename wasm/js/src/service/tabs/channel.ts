@@ -1,4 +1,4 @@
-import type { Frame, Request } from "./protocol.js";
+import type { Frame, Request, Write } from "./protocol.js";
 import type { OptionsSummary } from "./takeover.js";
 
 /**
@@ -20,20 +20,24 @@ export interface Here {
   readonly epoch: number;
   /** The epoch in which the state was last deleted. */
   readonly deletedEpoch?: number | undefined;
-  readonly options?: OptionsSummary;
+  readonly options?: OptionsSummary | undefined;
   /** Whether the host answers `drain`, which releases up to 0.1.6 do not. */
   readonly drains?: boolean;
   readonly count?: Count | undefined;
 }
 
-export type Message<Command> = { readonly count?: Count | undefined } & (
-  | { readonly type: "hello" | "ping" | "bye"; readonly epoch?: number }
-  | Here
-  // A guest asks the host to drain, and the host answers that the guest may take the node.
-  | { readonly type: "drain" | "drained"; readonly epoch: number }
-  | { readonly type: "requests"; readonly epoch: number; readonly requests: readonly Request<Command>[] }
-  | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> }
-);
+/** Releases up to 0.1.7 send `options` only with `here`. */
+export type Message<Command> = Pick<Here, "count" | "options"> &
+  (
+    | { readonly type: "hello" | "ping" | "bye"; readonly epoch?: number }
+    | Here
+    // A page was left, or its service has stopped. The other tabs see to it that these writes are stored.
+    | { readonly type: "left"; readonly epoch: number; readonly writes: readonly Write<Command>[] }
+    // A guest asks the host to drain, and the host answers that the guest may take the node.
+    | { readonly type: "drain" | "drained"; readonly epoch: number }
+    | { readonly type: "requests"; readonly epoch: number; readonly requests: readonly Request<Command>[] }
+    | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> }
+  );
 
 type Envelope<Command> = Message<Command> & {
   readonly format: number;

@@ -14,26 +14,17 @@ export class HostConnection<State, Command> {
   readonly #host: string;
   readonly #epoch: number;
   readonly #send: (message: Message<Command>) => void;
-  readonly #takeOver: (() => void) | undefined;
   #connection = 0;
   #sent = 0;
   #received = 0;
   #unanswered = 0;
   #isUncounted = false;
 
-  /** With `takeOver`, the guest sends no writes, and calls that function instead. */
-  constructor(
-    guest: Guest<State, Command>,
-    host: string,
-    epoch: number,
-    send: (message: Message<Command>) => void,
-    takeOver: (() => void) | undefined,
-  ) {
+  constructor(guest: Guest<State, Command>, host: string, epoch: number, send: (message: Message<Command>) => void) {
     this.#guest = guest;
     this.#host = host;
     this.#epoch = epoch;
     this.#send = send;
-    this.#takeOver = takeOver;
   }
 
   /** Opens a new connection, whose first frame has the whole view. */
@@ -46,7 +37,7 @@ export class HostConnection<State, Command> {
       this.#sent += 1;
       this.#send({ type: "requests", epoch: this.#epoch, requests, count: [this.#connection, this.#sent] });
     };
-    this.#guest.connect(this.#host, send, this.#takeOver);
+    this.#guest.connect(this.#host, send);
   }
 
   ping(): void {

@@ -56,6 +56,8 @@ export class FencedStore implements Store {
   #commitsEarly = false;
   /** The size of the node's rows in the last failed write. The node needs this much space to continue. */
   failedBytes = 0;
+  /** The epoch that this one has ended, or 0. Known once the store is open. */
+  previousEpoch = 0;
   /** The epoch in which the state was last deleted. Known once the store is open. */
   deletedEpoch: number | undefined;
   /** All databases of the site. Known once the store is open. */
@@ -129,6 +131,7 @@ export class FencedStore implements Store {
     request.onsuccess = () => {
       this.deletedEpoch = deleted.result;
       const last = request.result ?? 0;
+      this.previousEpoch = last;
       this.#epoch = Math.max(last + 1, this.#epoch + 1, Date.now());
       if (!this.#isReadOnly) {
         fence.delete(IDBKeyRange.upperBound(last - RETENTION_MS));

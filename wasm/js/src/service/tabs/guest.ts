@@ -10,7 +10,7 @@ import type { WriteOptions } from "../options.js";
 import { withGracePeriod } from "../grace-period.js";
 import { type Pending, withAge } from "../pending/pending.js";
 import { Calls } from "./calls.js";
-import type { Frame, Request } from "./protocol.js";
+import type { Frame, Request, Write } from "./protocol.js";
 
 const CATCHING_UP = "this tab is catching up with the other tabs";
 const MAX_BYTES = 1 << 20;
@@ -71,14 +71,19 @@ export class Guest<State, Command> implements Backend<State, Command> {
     return this.#status === undefined || !this.#calls.isEmpty;
   }
 
-  /** Whether a write waits until this tab has taken the node over. */
-  get isWithholding(): boolean {
-    return this.#calls.isWithholding;
+  /** See {@link Calls.entrust}. */
+  entrust(send: ((writes: readonly Write<Command>[]) => void) | undefined): void {
+    this.#calls.entrust(send);
+  }
+
+  /** See {@link Calls.adopt}. */
+  adopt(writes: readonly Write<Command>[]): void {
+    this.#calls.adopt(writes);
   }
 
   /** Switches to a new host; see {@link Calls.connect}. */
-  connect(tab: string, send: (requests: readonly Request<Command>[]) => void, takeOver?: () => void): void {
-    this.#calls.connect(tab, send, takeOver);
+  connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
+    this.#calls.connect(tab, send);
     this.setCurrent(false);
   }
 

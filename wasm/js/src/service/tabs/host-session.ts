@@ -5,13 +5,13 @@ import { withGracePeriod } from "../grace-period.js";
 import { Journal } from "../pending/journal.js";
 import { openSplit } from "../pending/split-store.js";
 import type { Store } from "../store.js";
-import { Host, type HostEvents } from "./host.js";
+import { Host, type HostEvents, type Sharing } from "./host.js";
 
 /** The abort reason for a graceful stop of a session, in which the node first transfers its leadership. */
 export const STOP = "stop";
 
 /** The part of a host that its tab uses. */
-export type HostHandle<State, Command> = Pick<Host<State, Command>, "receive" | "removeGuest" | "handOver">;
+export type HostHandle<State, Command> = Pick<Host<State, Command>, "receive" | "removeGuest" | "handOver" | "onLeft">;
 
 /** One run of a node and its host, from opening the store to closing it. */
 export interface HostSession<State, Command> extends Pick<HostEvents<State, Command>, "send"> {
@@ -20,6 +20,7 @@ export interface HostSession<State, Command> extends Pick<HostEvents<State, Comm
   readonly controller: AbortController;
   /** Rejects if another tab has taken the store. */
   readonly fence?: () => Promise<void>;
+  readonly sharing?: Sharing;
   onReady(host: HostHandle<State, Command>): void;
 }
 
@@ -43,6 +44,7 @@ async function run<State, Command>({
   options,
   controller,
   fence,
+  sharing,
   send,
   onReady,
 }: HostSession<State, Command>): Promise<void> {
@@ -69,7 +71,7 @@ async function run<State, Command>({
     member = await Member.start({ ...options, store: store.node, onChange, fence });
     onChange();
     if (signal.aborted) return;
-    host = new Host(member, journal, { send, onFailure });
+    host = new Host(member, journal, { send, onFailure }, sharing);
     onReady(host);
     await ended;
     if (signal.reason === STOP) await Promise.all([journal.save(), withGracePeriod(member.stop())]);

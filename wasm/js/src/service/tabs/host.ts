@@ -1,9 +1,17 @@
 import { failureOf } from "../error.js";
 import type { Member } from "../member.js";
-import { CommandQueue } from "../pending/command-queue.js";
+import { CommandQueue, type Epochs } from "../pending/command-queue.js";
 import type { Journal } from "../pending/journal.js";
 import { Handover } from "./handover.js";
-import { type CallResult, type Call, type Frame, type Request, type ServiceView, guestOf } from "./protocol.js";
+import {
+  type CallResult,
+  type Call,
+  type Frame,
+  type Request,
+  type ServiceView,
+  type Write,
+  guestOf,
+} from "./protocol.js";
 
 const PARTS = ["state", "status", "pending"] as const;
 
@@ -23,9 +31,19 @@ export interface HostEvents<State, Command> {
   onFailure(error: unknown): void;
 }
 
+/** What a host knows of the tabs that share its store. */
+export interface Sharing {
+  readonly epochs: Epochs;
+  /** Returns whether a guest is known to be open. */
+  isOpen(guest: string): boolean;
+  /** Returns whether a guest will take the node to apply its own writes. */
+  hostsOwnWrites(guest: string): boolean;
+}
+
 /** Serves the guests of a node: executes their calls, and sends them the changes. */
 export class Host<State, Command> {
   readonly #member: Member<State, Command>;
+  readonly #journal: Journal<Command>;
   readonly #queue: CommandQueue<State, Command>;
   readonly #events: HostEvents<State, Command>;
   readonly #guests = new Map<string, GuestState<State>>();
@@ -33,7 +51,9 @@ export class Host<State, Command> {
   readonly #operations = new Map<string, Promise<CallResult<State>>>();
   /** The IDs of the writes whose answers are in no frame yet. */
   readonly #unansweredWrites = new Set<string>();
-  readonly #handover = new Handover();
+  /** The answers to the commands of earlier hosts, until their guests have connected and ask again. */
+  readonly #earlyAnswers = new Map<string, CallResult<State>>();
+  readonly #handover = new Handover(() => this.wake());
   #view: ServiceView<State, Command> | undefined;
   #revision = 0;
   /** The revision in which each part of the view has last changed. */
@@ -41,14 +61,32 @@ export class Host<State, Command> {
   #isFlushQueued = false;
   #isEnded = false;
 
-  constructor(member: Member<State, Command>, journal: Journal<Command>, events: HostEvents<State, Command>) {
+  constructor(
+    member: Member<State, Command>,
+    journal: Journal<Command>,
+    events: HostEvents<State, Command>,
+    sharing?: Sharing,
+  ) {
     this.#member = member;
+    this.#journal = journal;
     this.#events = events;
-    this.#queue = new CommandQueue(journal, member, {
-      onOutcome: (id, outcome) => this.#respond({ id, ...outcome }),
-      onChange: () => this.wake(),
-      onFailure: events.onFailure,
-    });
+    for (const { id, status, heldIn } of journal.entries.values()) {
+      if (status === "waiting" && heldIn !== undefined && sharing?.isOpen(guestOf(id))) this.#unansweredWrites.add(id);
+    }
+    this.#queue = new CommandQueue(
+      journal,
+      member,
+      {
+        admit: (id, begin) => {
+          if (sharing?.hostsOwnWrites(guestOf(id))) this.#handover.claim(guestOf(id));
+          return this.#handover.admit(id, begin);
+        },
+        onOutcome: (id, outcome) => this.#respond({ id, ...outcome }),
+        onChange: () => this.wake(),
+        onFailure: events.onFailure,
+      },
+      sharing?.epochs,
+    );
   }
 
   receive(guest: string, requests: readonly Request<Command>[]): void {
@@ -63,20 +101,27 @@ export class Host<State, Command> {
         }
         guestState.isPolling = true;
         this.wake();
+      } else if (request.type === "write") {
+        this.#submit(guest, request);
+      } else if (request.type === "read") {
+        this.#begin(request);
       } else {
-        this.#handover.admit(() => this.#begin(request));
+        this.#handover.admit(request.id, () => this.#begin(request));
       }
     }
   }
 
-  #begin(call: Call<Command>): void {
+  #submit(sender: string, { type: _, ...submission }: Write<Command>): void {
+    const { id } = submission;
+    const early = this.#earlyAnswers.get(id);
+    this.#earlyAnswers.delete(id);
+    if (guestOf(id) === sender) this.#unansweredWrites.add(id);
+    if (early === undefined) this.#queue.submit(submission);
+    else this.#respond(early);
+  }
+
+  #begin(call: Exclude<Call<Command>, { type: "write" }>): void {
     const { id } = call;
-    if (call.type === "write") {
-      const { type: _, ...submission } = call;
-      this.#unansweredWrites.add(id);
-      this.#queue.submit(submission);
-      return;
-    }
     const operation = this.#operations.get(id) ?? this.#execute(call);
     if (call.type !== "read") this.#operations.set(id, operation);
     operation.then(
@@ -85,9 +130,12 @@ export class Host<State, Command> {
     );
   }
 
-  /** Begins no more calls. Calls `onDrained` when the writes in progress are answered, or cannot be committed for now. */
+  /**
+   * Applies no further writes. Calls `onDrained` when those are stored, and the writes in progress are answered or cannot
+   * be committed for now.
+   */
   handOver(successor: string, onDrained: () => void): void {
-    this.#handover.request(successor, onDrained);
+    this.#handover.request(successor, () => void this.#journal.save().then(onDrained, this.#events.onFailure));
     this.wake();
   }
 
@@ -102,7 +150,9 @@ export class Host<State, Command> {
   }
 
   #respond(result: CallResult<State>): void {
-    this.#guests.get(guestOf(result.id))?.answers.push(result);
+    const guest = this.#guests.get(guestOf(result.id));
+    if (guest !== undefined) guest.answers.push(result);
+    else if (this.#unansweredWrites.has(result.id)) this.#earlyAnswers.set(result.id, result);
     this.wake();
   }
 
@@ -135,12 +185,23 @@ export class Host<State, Command> {
       for (const { id } of answers) this.#unansweredWrites.delete(id);
     }
     const canCommit = status.condition === "ready" || status.condition === "joining";
-    if (this.#unansweredWrites.size === 0 || !canCommit) this.#handover.recordDrained();
+    this.#handover.proceed(canCommit ? this.#unansweredWrites : []);
   }
 
   /** Forgets a guest that has stopped. */
   removeGuest(guest: string): void {
     this.#guests.delete(guest);
+    this.#forgetWrites(guest);
+  }
+
+  /** Stops waiting for a guest that has left, and applies its writes. */
+  onLeft(guest: string): void {
+    this.#forgetWrites(guest);
+    this.#handover.withdraw(guest);
+    this.wake();
+  }
+
+  #forgetWrites(guest: string): void {
     for (const id of this.#unansweredWrites) if (guestOf(id) === guest) this.#unansweredWrites.delete(id);
   }
 

@@ -7,9 +7,11 @@ import type { MemberStatus } from "../members/status.js";
 import type { Submission } from "../pending/command-queue.js";
 import type { PendingData } from "../pending/pending.js";
 
+export type Write<Command> = { readonly type: "write" } & Submission<Command>;
+
 /** A request that gets a {@link CallResult}. Its ID starts with the guest's ID and a colon. */
 export type Call<Command> =
-  | ({ readonly type: "write" } & Submission<Command>)
+  | Write<Command>
   | { readonly type: "writeForClient"; readonly id: string; readonly command: Command; readonly client: ClientWrite }
   | { readonly type: "discard"; readonly id: string; readonly target: string }
   | { readonly type: "read" | ClusterOperation; readonly id: string };

@@ -9,23 +9,18 @@ import { findFormerStores } from "./former-stores.js";
 import type { Guest, HostLink } from "./guest.js";
 import { TabLock } from "./lock.js";
 import { ALL, HOST, type Count, type Here, type Message, TabChannel } from "./channel.js";
-import { type Frame, mapStates } from "./protocol.js";
+import { type Frame, type Write, guestOf, mapStates } from "./protocol.js";
 import { runRestartLoop } from "./restart-loop.js";
 import { type HostHandle, STOP, type HostSession } from "./host-session.js";
-import {
-  type OptionsSummary,
-  assumedHost,
-  hasOtherApply,
-  mustHostWrites,
-  orderAfter,
-  summarize,
-  supersedes,
-} from "./takeover.js";
+import { Neighbors } from "./neighbors.js";
+import type { OptionsSummary } from "./takeover.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
 /** A tab repeats `drain` with each ping, and takes the node anyway after this many: about two seconds. */
 const MAX_DRAIN_REQUESTS = 8;
+/** A host that ignores `drain` gets the time of a ping to store the write. */
+const IGNORED_DRAIN_REQUESTS = 2;
 
 /** Returns the name of a state's lock, database and channels. */
 export const sharedName = (name: string): string => `raftbare-tabs:${name}`;
@@ -40,7 +35,7 @@ interface Hosted<State, Command> {
 /** Links a guest to the tab that holds the lock of its name, and runs the node while this tab holds it. */
 export class Tab<State, Command> implements HostLink {
   readonly #options: NamedOptions<State, Command>;
-  #summary: OptionsSummary;
+  readonly #neighbors: Neighbors<State, Command>;
   readonly #name: string;
   readonly #guest: Guest<State, Command>;
   readonly #channel: TabChannel<Command>;
@@ -49,14 +44,18 @@ export class Tab<State, Command> implements HostLink {
   readonly #watchdog: Watchdog;
   /** The epoch of the newest host. Earlier hosts are ignored. */
   #epoch = 0;
+  /** The epoch of the last deletion that this tab knows of. */
+  #deletedEpoch = 0;
   /** Defined while this tab holds the lock. Aborting the controller releases the lock. */
   #holding: AbortController | undefined;
   /** The host in this tab, while it runs. */
   #hosted: Hosted<State, Command> | undefined;
   /** Defined while the newest host is in another tab. */
   #connection: HostConnection<State, Command> | undefined;
-  /** The tabs whose options this tab has replaced. It does so only once, or a slow tab would never keep the node. */
-  readonly #superseded = new Set<string>();
+  /** Whether this tab has asked the newest host for the node. */
+  #wantsNode = false;
+  /** Whether the page is unloading, or in the back-forward cache. */
+  #hasLeft = false;
   /** How often this tab may still ask the newest host to drain. */
   #drainRequestsLeft = 0;
   readonly #ended = new AbortController();
@@ -64,14 +63,14 @@ export class Tab<State, Command> implements HostLink {
   constructor(options: NamedOptions<State, Command>, guest: Guest<State, Command>) {
     this.#options = options;
     this.#name = sharedName(options.name);
-    this.#summary = summarize(options);
+    this.#neighbors = new Neighbors(options, () => guest.status);
     this.#guest = guest;
     this.#channel = new TabChannel(this.#name, options.machine.version ?? 1, guest.id, {
       onMessage: (from, message) => this.#receive(from, message),
       onNewer: () => guest.fail(new ServiceError("stopped", OUTDATED, undefined, "outdated")),
     });
     this.#unlisten = [ALL, guest.id].map((address) => this.#channel.listen(address));
-    this.#channel.send(ALL, { type: "hello" });
+    this.#channel.send(ALL, { type: "hello", options: this.#neighbors.own });
     this.#lock = new TabLock(this.#name, (holding) => this.#hold(holding));
     this.#lock.released.catch((error: unknown) => this.#fail(error));
     this.#watchdog = new Watchdog(
@@ -80,7 +79,8 @@ export class Tab<State, Command> implements HostLink {
     );
     const { signal } = this.#ended;
     onPageCache("pagehide", () => guest.setCurrent(false), signal);
-    onPageCache("pageshow", () => this.#onResume(), signal);
+    globalThis.addEventListener?.("pagehide", () => this.#onLeave(), { signal });
+    onPageCache("pageshow", () => this.#onReturn(), signal);
     globalThis.document?.addEventListener("resume", () => this.#onResume(), { signal });
   }
 
@@ -95,6 +95,8 @@ export class Tab<State, Command> implements HostLink {
 
   /** Takes the node for this tab's writes, if possible after the host has answered those of the other tabs. */
   #requestHandover(): void {
+    if (this.#hasLeft) return;
+    this.#wantsNode = true;
     if (this.#drainRequestsLeft === 0) return this.#steal();
     this.#drainRequestsLeft -= 1;
     this.#channel.send(HOST, { type: "drain", epoch: this.#epoch });
@@ -106,6 +108,22 @@ export class Tab<State, Command> implements HostLink {
     if (this.#connection === undefined) this.#channel.send(HOST, { type: "ping" });
     else this.#connection.ping();
     return this.#needsHost;
+  }
+
+  #onLeave(): void {
+    this.#hasLeft = true;
+    if (!this.#neighbors.isEmpty) this.#guest.entrust((writes) => this.#sendLeft(writes));
+  }
+
+  #sendLeft(writes: readonly Write<Command>[]): void {
+    this.#channel.send(ALL, { type: "left", epoch: this.#epoch, writes });
+  }
+
+  #onReturn(): void {
+    this.#hasLeft = false;
+    this.#guest.entrust(undefined);
+    this.#channel.send(ALL, { type: "hello", options: this.#neighbors.own });
+    this.#onResume();
   }
 
   /** While this page was suspended, it may have missed frames, or lost the node. */
@@ -120,14 +138,23 @@ export class Tab<State, Command> implements HostLink {
   }
 
   #receive(from: string, message: Message<Command>): void {
-    const { count } = message;
+    const { count, options } = message;
     const hosted = message.epoch === this.#hosted?.store.epoch ? this.#hosted : undefined;
+    if (options !== undefined) this.#neighbors.add(from, options);
     switch (message.type) {
       case "hello":
       case "ping":
         return whenAwake(() => {
           if (this.#lock.isHeld) this.#announce(from, count && hosted?.guests.compare(from, count));
+          // Any tab can become the host, and must then know whose stored commands to hold.
+          else if (message.type === "hello") this.#channel.send(from, { type: "ping", options: this.#neighbors.own });
         });
+      case "left":
+        this.#neighbors.remove(from);
+        this.#hosted?.host.onLeft(from);
+        // A write from before a deletion must not reach the new state.
+        if (this.#epoch > 0 && message.epoch >= this.#deletedEpoch) this.#guest.adopt(message.writes);
+        return;
       case "bye":
         return this.#hosted?.host.removeGuest(from);
       case "requests":
@@ -148,7 +175,7 @@ export class Tab<State, Command> implements HostLink {
 
   #announce(to: string, count?: Count): void {
     const { epoch = 0, deletedEpoch } = this.#hosted?.store ?? {};
-    this.#channel.send(to, { type: "here", epoch, deletedEpoch, options: this.#summary, drains: true, count });
+    this.#channel.send(to, { type: "here", epoch, deletedEpoch, options: this.#neighbors.own, drains: true, count });
   }
 
   #onHostAlive(from: string, { epoch, deletedEpoch, options, drains, count }: Here): void {
@@ -156,38 +183,35 @@ export class Tab<State, Command> implements HostLink {
     if (epoch === 0 || epoch < this.#epoch) return;
     const deleted = deletionError(this.#epoch, deletedEpoch);
     if (deleted !== undefined) return this.#fail(deleted);
-    if (options !== undefined && this.#epoch === 0) this.#summary = orderAfter(this.#summary, options);
-    if (options !== undefined && this.#takeOver(from, options)) return;
+    this.#deletedEpoch = deletedEpoch ?? 0;
+    if (options !== undefined) {
+      if (this.#epoch === 0) this.#neighbors.onFirstHost(options);
+      const mayTakeOver = this.#needsHost || options.page === this.#neighbors.own.page;
+      if (mayTakeOver && this.#neighbors.supersede(from, options)) return this.#steal();
+    }
     if (epoch === this.#epoch) {
-      if (this.#guest.isWithholding) this.#requestHandover(); // The last attempt has not ended this host.
+      if (this.#wantsNode) this.#requestHandover(); // The last attempt has not ended this host.
       return this.#connection?.onAlive(count);
     }
     this.#epoch = epoch;
-    this.#drainRequestsLeft = drains ? MAX_DRAIN_REQUESTS : 0;
-    const send = (message: Message<Command>): void => this.#channel.send(HOST, message);
-    const host = options ?? assumedHost(this.#summary);
-    const takeOver = mustHostWrites(this.#summary, host) ? () => this.#requestHandover() : undefined;
-    this.#connection = new HostConnection(this.#guest, from, epoch, send, takeOver);
+    this.#wantsNode = false;
+    this.#drainRequestsLeft = drains ? MAX_DRAIN_REQUESTS : IGNORED_DRAIN_REQUESTS;
+    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#sendToHost(message, options));
     this.#connection.open();
     // The store is fenced, even if the browser has not reported the loss of the lock.
     if (this.#hosted !== undefined) this.#holding?.abort();
   }
 
-  /** Takes the node from a host whose options this tab supersedes. Returns whether it does. */
-  #takeOver(host: string, options: OptionsSummary): boolean {
-    const own = this.#summary;
-    if (this.#superseded.has(host) || !(this.#needsHost || own.page === options.page)) return false;
-    if (!supersedes(own, options, this.#guest.status?.condition)) return false;
-    if (own.address !== undefined && hasOtherApply(own, options)) {
-      console.warn(
-        `raftbare: "${this.#options.name}" has another \`apply\` with the same \`version\`, which now replays the log, ` +
-          "so its state can differ from that of other machines. Before you deploy a change, raise `version`, and keep " +
-          "the old behaviour while `context.version` is lower.",
-      );
-    }
-    this.#superseded.add(host);
-    this.#steal();
-    return true;
+  /** A write goes to the host even if this tab will apply it, because the page can be gone before it has the node. */
+  #sendToHost(message: Message<Command>, host: OptionsSummary | undefined): void {
+    if (message.type !== "requests") return this.#channel.send(HOST, message);
+    // Unlike `hello`, the first message of a connection is repeated after a loss.
+    const isFirst = message.count?.[1] === 1 && !this.#hasLeft;
+    this.#channel.send(HOST, isFirst ? { ...message, options: this.#neighbors.own } : message);
+    const hasOwnWrite = message.requests.some(
+      (request) => request.type === "write" && guestOf(request.id) === this.#guest.id,
+    );
+    if (hasOwnWrite && !this.#wantsNode && this.#neighbors.takesOverAtWrite(host)) this.#requestHandover();
   }
 
   #show(frame: Frame<unknown, Command>): void {
@@ -243,6 +267,11 @@ export class Tab<State, Command> implements HostLink {
       },
       controller,
       fence: () => store.check(),
+      sharing: {
+        epochs: store,
+        isOpen: (tab) => tab === guest.id || this.#neighbors.has(tab),
+        hostsOwnWrites: (tab) => this.#neighbors.hostsOwnWrites(tab),
+      },
       send: (to, frame) => {
         const { epoch } = store;
         if (to !== guest.id)
@@ -261,6 +290,7 @@ export class Tab<State, Command> implements HostLink {
         this.#announce(ALL);
         if (store.epoch < this.#epoch) return holding.abort();
         this.#epoch = store.epoch;
+        this.#deletedEpoch = store.deletedEpoch ?? 0;
         this.#connection = undefined;
         return guest.connect(guest.id, (requests) => host.receive(guest.id, requests));
       },
@@ -277,6 +307,7 @@ export class Tab<State, Command> implements HostLink {
       this.#watchdog.end();
       this.#unlisten.forEach((end) => end());
       this.#channel.send(HOST, { type: "bye" });
+      this.#sendLeft([]);
       this.#lock.end();
       this.#holding?.abort(STOP);
     }

@@ -1,5 +1,5 @@
 // The node runs with the options of its host. A tab that starts later takes the node over: at once if its options
-// are known to differ, and otherwise before it writes.
+// are known to differ, and otherwise to apply its first write.
 import type { Condition } from "../members/status.js";
 import type { NamedOptions } from "../options.js";
 
@@ -15,6 +15,8 @@ export interface OptionsSummary {
   readonly ticket: string | undefined;
   /** The address of the transport: empty if it is unknown, and `undefined` without a transport. */
   readonly address: string | undefined;
+  /** Whether the tab, as a host, stores a write without applying it. Releases up to 0.1.7 cannot. */
+  readonly holdsWrites?: boolean;
 }
 
 let page: number | undefined;
@@ -27,7 +29,17 @@ export function summarize<State, Command>(options: NamedOptions<State, Command>)
   page ??= Math.random();
   const address = transport && String(transport.address ?? "");
   const [applySource, { rejectOnError }] = [String(machine.apply), machine];
-  return { startedAt: Date.now(), page, applyId, applySource, rejectOnError, label, ticket, address };
+  return {
+    startedAt: Date.now(),
+    page,
+    applyId,
+    applySource,
+    rejectOnError,
+    label,
+    ticket,
+    address,
+    holdsWrites: true,
+  };
 }
 
 /** Returns whether a guest's options should replace those of its host, whose node is in this condition. */
@@ -42,7 +54,7 @@ export function supersedes(own: OptionsSummary, host: OptionsSummary, condition:
 }
 
 /**
- * Returns whether a guest must run the node itself before it writes. An earlier page can have older code even if its
+ * Returns whether a guest must run the node itself to apply its writes. An earlier page can have older code even if its
  * `apply` has the same source, and would store the wrong result.
  */
 export function mustHostWrites(own: OptionsSummary, host: OptionsSummary): boolean {
@@ -54,7 +66,7 @@ export function mustHostWrites(own: OptionsSummary, host: OptionsSummary): boole
 
 /** Stands for a host of release 0.1.4, which sends no options: another page that started long ago with the same ones. */
 export function assumedHost(own: OptionsSummary): OptionsSummary {
-  return { ...own, startedAt: 0, applyId: Number.NaN };
+  return { ...own, startedAt: 0, applyId: Number.NaN, holdsWrites: false };
 }
 
 /** Returns the summary of a tab that meets its first host. A start in the future shows that the clock was set back. */

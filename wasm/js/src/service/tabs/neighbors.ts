@@ -1,0 +1,78 @@
+import type { NamedOptions } from "../options.js";
+import {
+  type OptionsSummary,
+  assumedHost,
+  hasOtherApply,
+  mustHostWrites,
+  orderAfter,
+  summarize,
+  supersedes,
+} from "./takeover.js";
+import type { MemberStatus } from "../members/status.js";
+
+/** The other tabs of a service, and how their options compare with those of this tab. */
+export class Neighbors<State, Command> {
+  readonly #name: string;
+  readonly #status: () => MemberStatus | undefined;
+  #own: OptionsSummary;
+  /** The tabs that have sent their options, and have not left. A tab that has crashed stays. */
+  readonly #open = new Map<string, OptionsSummary>();
+  /** The tabs whose options this tab has replaced. It does so only once, or a slow tab would never keep the node. */
+  readonly #superseded = new Set<string>();
+
+  constructor(options: NamedOptions<State, Command>, status: () => MemberStatus | undefined) {
+    this.#name = options.name;
+    this.#status = status;
+    this.#own = summarize(options);
+  }
+
+  get own(): OptionsSummary {
+    return this.#own;
+  }
+
+  get isEmpty(): boolean {
+    return this.#open.size === 0;
+  }
+
+  has(tab: string): boolean {
+    return this.#open.has(tab);
+  }
+
+  add(tab: string, options: OptionsSummary): void {
+    this.#open.set(tab, options);
+  }
+
+  remove(tab: string): void {
+    this.#open.delete(tab);
+  }
+
+  onFirstHost(host: OptionsSummary): void {
+    this.#own = orderAfter(this.#own, host);
+  }
+
+  /** Returns whether a tab takes the node from this tab to apply a write that it has sent. */
+  hostsOwnWrites(tab: string): boolean {
+    const guest = this.#open.get(tab);
+    return guest?.holdsWrites === true && mustHostWrites(guest, this.#own);
+  }
+
+  /** Returns whether this tab takes the node from a host when it writes. */
+  takesOverAtWrite(host = assumedHost(this.#own)): boolean {
+    return mustHostWrites(this.#own, host);
+  }
+
+  /** Returns whether this tab must take the node at once, because its options replace those of the host. */
+  supersede(tab: string, host: OptionsSummary): boolean {
+    const own = this.#own;
+    if (this.#superseded.has(tab) || !supersedes(own, host, this.#status()?.condition)) return false;
+    if (own.address !== undefined && hasOtherApply(own, host)) {
+      console.warn(
+        `raftbare: "${this.#name}" has another \`apply\` with the same \`version\`, which now replays the log, ` +
+          "so its state can differ from that of other machines. Before you deploy a change, raise `version`, and keep " +
+          "the old behaviour while `context.version` is lower.",
+      );
+    }
+    this.#superseded.add(tab);
+    return true;
+  }
+}
