@@ -14,8 +14,12 @@ export interface NamedOptions<State, Command, Saved = unknown> extends Joining {
    * another `apply`, `rejectOnError` or `label`, or the first `transport`. Another `ticket` takes over only while the
    * node is `refused`, and another address only while it is `offline`.
    *
-   * Otherwise the later service takes over before it writes, because its code can be newer. If the node has a transport,
-   * that requires the same address, `ticket` and `label`, so that the node can connect again.
+   * Otherwise the later service takes over to apply its first write, because its code can be newer. If the node has a
+   * transport, that requires the same address, `ticket` and `label`, so that the node can connect again. In a standalone
+   * service, tabs whose `apply` has different source warn, and each takes over for its own writes, whenever it started.
+   *
+   * The command is stored before that takeover. If its tab is left, or does not respond for three seconds, the tab with
+   * the node applies the command.
    *
    * If the tab with the node freezes, the visible tab takes over after about a second, and fences it off from the
    * store. A hidden tab takes over later, and only if it has a call waiting. A tab that has missed messages, as in the

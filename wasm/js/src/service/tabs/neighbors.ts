@@ -1,6 +1,7 @@
 import type { NamedOptions } from "../options.js";
 import {
   type OptionsSummary,
+  areRivals,
   assumedHost,
   hasOtherApply,
   mustHostWrites,
@@ -19,6 +20,7 @@ export class Neighbors<State, Command> {
   readonly #open = new Map<string, OptionsSummary>();
   /** The tabs whose options this tab has replaced. It does so only once, or a slow tab would never keep the node. */
   readonly #superseded = new Set<string>();
+  #hasWarnedOfRival = false;
 
   constructor(options: NamedOptions<State, Command>, status: () => MemberStatus | undefined) {
     this.#name = options.name;
@@ -40,6 +42,18 @@ export class Neighbors<State, Command> {
 
   add(tab: string, options: OptionsSummary): void {
     this.#open.set(tab, options);
+    if (this.#hasWarnedOfRival || !this.#isRival(options)) return;
+    this.#hasWarnedOfRival = true;
+    console.warn(
+      `raftbare: another tab runs "${this.#name}" with another \`apply\` and the same \`version\`, so the tabs take ` +
+        "turns to apply their own writes. Reload the older tab, and raise `version` whenever you deploy a change.",
+    );
+  }
+
+  #isRival(other: OptionsSummary): boolean {
+    // A member without its transport may be unable to commit, so its tabs would take turns forever.
+    const hasPeers = (this.#status()?.peers.length ?? 0) > 1;
+    return !hasPeers && areRivals(this.#own, other);
   }
 
   remove(tab: string): void {
@@ -53,12 +67,17 @@ export class Neighbors<State, Command> {
   /** Returns whether a tab takes the node from this tab to apply a write that it has sent. */
   hostsOwnWrites(tab: string): boolean {
     const guest = this.#open.get(tab);
-    return guest?.holdsWrites === true && mustHostWrites(guest, this.#own);
+    return guest?.holdsWrites === true && (this.#isRival(guest) || mustHostWrites(guest, this.#own));
   }
 
   /** Returns whether this tab takes the node from a host when it writes. */
   takesOverAtWrite(host = assumedHost(this.#own)): boolean {
-    return mustHostWrites(this.#own, host);
+    return this.#isRival(host) || mustHostWrites(this.#own, host);
+  }
+
+  /** Returns whether this tab takes the node before it writes, because the host would apply the write with other code. */
+  takesOverInAdvance(host: OptionsSummary | undefined): boolean {
+    return host !== undefined && !host.holdsWrites && this.#isRival(host);
   }
 
   /** Returns whether this tab must take the node at once, because its options replace those of the host. */

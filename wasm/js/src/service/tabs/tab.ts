@@ -190,7 +190,8 @@ export class Tab<State, Command> implements HostLink {
       if (mayTakeOver && this.#neighbors.supersede(from, options)) return this.#steal();
     }
     if (epoch === this.#epoch) {
-      if (this.#wantsNode) this.#requestHandover(); // The last attempt has not ended this host.
+      // A request is repeated until it has ended this host.
+      if (this.#wantsNode || (this.#needsHost && this.#neighbors.takesOverInAdvance(options))) this.#requestHandover();
       return this.#connection?.onAlive(count);
     }
     this.#epoch = epoch;

@@ -1,5 +1,5 @@
 // The node runs with the options of its host. A tab that starts later takes the node over: at once if its options
-// are known to differ, and otherwise to apply its first write.
+// are known to differ, and otherwise to apply its first write. Rivals take it for each write, whenever they started.
 import type { Condition } from "../members/status.js";
 import type { NamedOptions } from "../options.js";
 
@@ -62,6 +62,15 @@ export function mustHostWrites(own: OptionsSummary, host: OptionsSummary): boole
   if (host.address === undefined) return true;
   // A takeover must not cut a member off from its cluster.
   return own.address !== "" && own.address === host.address && own.ticket === host.ticket && own.label === host.label;
+}
+
+/**
+ * Returns whether two pages without a transport are known to have different code. Their start times do not tell which
+ * code is newer: a cache can serve an old page at any time. Within one page they do, as after a hot reload.
+ */
+export function areRivals(own: OptionsSummary, other: OptionsSummary): boolean {
+  const hasTransport = own.address !== undefined || other.address !== undefined;
+  return !hasTransport && own.page !== other.page && own.applySource !== other.applySource;
 }
 
 /** Stands for a host of release 0.1.4, which sends no options: another page that started long ago with the same ones. */
