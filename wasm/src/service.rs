@@ -119,8 +119,14 @@ impl RawService {
     /// Makes the next turn request a snapshot, unless the last snapshot covers all applied entries.
     pub fn save_soon(&mut self) {
         if let Some(member) = &mut self.member {
+            member.engine.hold_snapshots(false);
             member.engine.save_soon();
         }
+    }
+
+    /// Abandons the snapshot that the last turn has requested. The log grows until [`save_soon`](Self::save_soon).
+    pub fn keep_log(&mut self) {
+        self.member.iter_mut().for_each(Member::keep_log);
     }
 
     /// Completes the snapshot that the last turn has requested, with the state in the buffer.

@@ -101,6 +101,14 @@ impl Member {
         }
     }
 
+    /// Abandons the pending snapshot, and holds back further snapshots.
+    pub(super) fn keep_log(&mut self) {
+        if let Some((new, _)) = self.pending_snapshot.take() {
+            self.engine.reject_snapshot(new);
+            self.engine.hold_snapshots(true);
+        }
+    }
+
     /// Writes the unsaved metadata.
     pub(super) fn unsaved(&mut self, items: &mut Vec<u8>) {
         if self.is_new_store || self.engine.applied() > self.stored_commit {

@@ -3,6 +3,7 @@ import { describe, isBytes } from "../check.js";
 import { warnOfUnknown } from "../warn.js";
 import { reason } from "./error.js";
 import { InvalidValue, checkJson, copyJson, findLoss, freezeJson } from "./json.js";
+import { type SnapshotDefect, loadFails, saveFails } from "./snapshot-defect.js";
 import { checkVersions } from "./versions.js";
 
 /** The context in which a command is applied. It is the same on every node. */
@@ -106,7 +107,9 @@ export interface Machine<State, Command, Saved = unknown> {
    * has returned the old object. Above 64 kB, it can notify them of a command that has changed nothing, and `write`
    * resolves to the object that later commands mutate.
    *
-   * If that copy differs from the state, a standalone service warns, and keeps its log for up to 1,000 commands.
+   * Save the whole state: a field that is not to be saved belongs outside it. If the copy differs from the state, a
+   * standalone service keeps its log for up to 1,000 commands. While `save` or `load` throws, it keeps its whole log. It
+   * reports both in `status.problems`.
    * **It cannot see a private field or a closure that `save` omits.**
    */
   readonly save?: (state: State) => Saved;
@@ -153,8 +156,6 @@ type CheckedMachine<State, Command> = Machine<State, Command> & { readonly owner
 
 export const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
-/** With a forgotten `version`, a conversion also gets the states that it has already converted. */
-export const RAISE_VERSION = "(if `load` converts an old state, raise `version`)";
 
 let isApplying = false;
 
@@ -222,14 +223,27 @@ export class Application<State, Command> {
     return this.#check(state, "the loaded state", "load");
   }
 
-  /** Loads the result of `save`. A failure only warns: the node can run until it must take a snapshot. */
-  tryCopy(save: () => SavedState): State | undefined {
+  /** Loads the result of `save`. A failure only warns: the node can run without snapshots. */
+  roundTrip(save: () => SavedState): { readonly copy: State } | SnapshotDefect {
+    let saved: SavedState | undefined;
     try {
-      return this.load(save());
+      saved = save();
+      return { copy: this.load(saved) };
     } catch (error) {
-      this.warn(`\`save\` or \`load\` fails, which will stop this node at or after a snapshot ${RAISE_VERSION}`, error);
-      return undefined;
+      return this.report(saved === undefined ? saveFails(error) : loadFails(error));
     }
+  }
+
+  /** Returns the copy of {@link roundTrip}, if there is one. */
+  tryCopy(save: () => SavedState): State | undefined {
+    const result = this.roundTrip(save);
+    return "copy" in result ? result.copy : undefined;
+  }
+
+  /** Warns of a defect, and returns it. */
+  report(defect: SnapshotDefect): SnapshotDefect {
+    this.warn(defect.problem, defect.cause);
+    return defect;
   }
 
   /** Logs each kind of problem once. */

@@ -86,3 +86,13 @@ export function findDifference(state: unknown, restored: unknown): string | unde
   }
   return undefined;
 }
+
+/** Returns a structured clone, if that equals the state. It stands in for a copy through a `save` that throws. */
+export function cloneExactly<State>(state: State): State | undefined {
+  try {
+    const clone = structuredClone(state);
+    return findDifference(state, clone) === undefined ? clone : undefined;
+  } catch {
+    return undefined;
+  }
+}

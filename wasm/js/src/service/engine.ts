@@ -162,6 +162,11 @@ export class Engine {
     this.#raw.save();
   }
 
+  /** Declines a `save` item. The engine requests no further snapshot until {@link saveSoon}. */
+  keepLog(): void {
+    this.#raw.keep_log();
+  }
+
   /** Returns the status, which stays the same object while nothing changes. */
   status(nowMs: number, version: number, moreProblems: readonly string[]): Status {
     const status = readStatus(this.#read(this.#raw.status(nowMs)), version);

@@ -137,7 +137,8 @@ export class EventLoop<State, Command> {
   }
 
   #statusAt(nowMs: number): Status {
-    return this.#engine.status(nowMs, this.#machine.versions.current, this.#consistency.problems);
+    const problems = [...(this.#standalone?.problems ?? []), ...this.#consistency.problems];
+    return this.#engine.status(nowMs, this.#machine.versions.current, problems);
   }
 
   /** Schedules a run of the loop. */
@@ -237,6 +238,7 @@ export class EventLoop<State, Command> {
       case "store":
         return this.#onChanges(item.changes, item.isBatch);
       case "save":
+        if (this.#standalone?.declineSnapshot()) return this.#engine.keepLog();
         return this.#engine.save(this.#machine.save());
       case "stop":
         throw stopError(item.reason, item.version, this.#machine.versions);

@@ -1,9 +1,9 @@
-import { type Application, RAISE_VERSION, type SavedState, parseSaved } from "./application.js";
-import { findDifference } from "./difference.js";
+import { type Application, type SavedState, parseSaved } from "./application.js";
+import { cloneExactly, findDifference } from "./difference.js";
+import { type SnapshotDefect, loadChanges, saveOmits } from "./snapshot-defect.js";
 
 /** Up to this saved length, a state is cheap enough to be saved after each change. */
 const SMALL_LENGTH = 1 << 16;
-const NOT_RESTORED = `\`load\` does not restore the state that was saved, so a snapshot changes it ${RAISE_VERSION}`;
 
 function isSame(a: SavedState, b: SavedState | undefined): boolean {
   if (typeof a === "string" || typeof b !== "object") return a === b;
@@ -95,24 +95,27 @@ export class LiveState<State, Command> {
     return this.#trySave() !== undefined;
   }
 
-  /** Returns a copy through `save` and `load`. If they fail or change the state, warns and returns `undefined`. */
-  exactCopy(): State | undefined {
-    const copy = this.#application.tryCopy(() => this.save());
-    const path = copy === undefined ? undefined : findDifference(this.#state, copy);
-    if (path === undefined) return copy;
-    this.#application.warn(NOT_RESTORED, `state${path}`);
-    return undefined;
+  /** Returns a copy through `save` and `load`. If they fail or change the state, warns and returns why. */
+  exactCopy(): { readonly copy: State } | SnapshotDefect {
+    const result = this.#application.roundTrip(() => this.save());
+    if (!("copy" in result)) return result;
+    const path = findDifference(this.#state, result.copy);
+    if (path === undefined) return result;
+    const defect = this.#savesLike(result.copy) ? saveOmits : loadChanges;
+    return this.#application.report(defect(`state${path}`));
   }
 
-  /** Returns whether `save` and `load` restore the state, and warns otherwise. */
-  survivesLoad(): boolean {
-    const application = this.#application;
-    const copy = this.exactCopy();
-    if (copy === undefined) return false;
+  /** Returns why `save` and `load` do not restore the state, and warns of that. */
+  findDefect(): SnapshotDefect | undefined {
+    const result = this.exactCopy();
+    if (!("copy" in result)) return result;
     // Only `save` can see private fields.
-    if (!application.isMutable || new LiveState(application, copy).savesAs(this.save())) return true;
-    application.warn(NOT_RESTORED, "`save` has another result for the loaded state");
-    return false;
+    if (!this.#application.isMutable || this.#savesLike(result.copy)) return undefined;
+    return this.#application.report(loadChanges("`save` has another result for the loaded state"));
+  }
+
+  #savesLike(copy: State): boolean {
+    return new LiveState(this.#application, copy).savesAs(this.save());
   }
 
   /** The state for the application: a new object after each change. */
@@ -124,7 +127,7 @@ export class LiveState<State, Command> {
       const saved = this.#trySave();
       if (saved === undefined || !isSame(saved, this.#shown?.saved)) {
         const copy = saved === undefined ? this.copy() : this.#application.tryCopy(() => saved);
-        this.#shown = { state: copy ?? this.#state, saved };
+        this.#shown = { state: copy ?? cloneExactly(this.#state) ?? this.#state, saved };
       }
     }
     this.#change = "none";

@@ -17,6 +17,7 @@ import { LiveState } from "./live-state.js";
 import { Rejections } from "./rejections.js";
 import { ReplayCheck } from "./replay-check.js";
 import { Serials } from "./serials.js";
+import { type SnapshotDefect, jsonChanges } from "./snapshot-defect.js";
 import { Versions, versionUpTo } from "./versions.js";
 
 export { type Backup, type Context, type Machine, checkMachine, checkNotApplying } from "./application.js";
@@ -156,15 +157,16 @@ export class MachineState<State, Command> {
     const loss = application.findLoss(live.value, before);
     if (loss === undefined) return;
     this.#mayHaveLoss = true;
-    application.warn("a snapshot will change the state", loss);
+    application.report(jsonChanges(loss));
   }
 
-  /** Returns whether a snapshot would restore the state. Otherwise, only the log has all the data. */
-  survivesSnapshot(): boolean {
+  /** Returns why a snapshot would not restore the state. Only the log then has all the data. */
+  findSnapshotDefect(): SnapshotDefect | undefined {
     const live = this.#live;
-    this.#mayHaveLoss &&= this.#application.findLoss(live.value) !== undefined;
-    if (this.#mayHaveLoss) return false;
-    return this.#machine.load === undefined ? live.canBeSaved : live.survivesLoad();
+    const loss = this.#mayHaveLoss ? this.#application.findLoss(live.value) : undefined;
+    this.#mayHaveLoss = loss !== undefined;
+    const defect = this.#machine.load === undefined && live.canBeSaved ? undefined : live.findDefect();
+    return loss === undefined || defect?.isFatal ? defect : jsonChanges(loss);
   }
 
   /** Returns whether `load` has changed the state that it has just loaded. */

@@ -1,6 +1,7 @@
 import { BACKUP_KEY, decodeBackup, encodeBackup } from "./backup.js";
 import type { Changes } from "./items.js";
 import type { MachineState } from "./machine.js";
+import { type SnapshotDefect, describeDefect } from "./snapshot-defect.js";
 
 /** The key of the snapshot; see `wasm/src/service/disk.rs`. */
 const SNAPSHOT_KEY = -1;
@@ -26,10 +27,19 @@ export class Standalone<State, Command> {
   #changes = new Map<number, Uint8Array | undefined>();
   /** When the state has last changed, until a snapshot was attempted. A new store lacks even `initial`. */
   #changedMs: number | undefined = 0;
+  /** The result of the last check of the state. */
+  #defect: SnapshotDefect | undefined;
+  #isStateChecked = false;
+  /** Whether the last snapshot that the engine has requested was declined. */
+  #isOverdue = false;
 
   constructor(machine: MachineState<State, Command>, storedBackup: Uint8Array | undefined) {
     this.#machine = machine;
     this.#storedBackup = storedBackup;
+  }
+
+  get problems(): readonly string[] {
+    return this.#defect === undefined ? [] : [describeDefect(this.#defect)];
   }
 
   /** Loads the stored snapshot. A conversion alone is not stored, so a corrected `load` gets the same state again. */
@@ -41,6 +51,7 @@ export class Standalone<State, Command> {
 
   onCommand(nowMs: number): void {
     this.#changedMs = nowMs;
+    this.#isStateChecked = false;
   }
 
   /** Returns whether the node must take a snapshot now. It does so at most once for each state. */
@@ -51,7 +62,23 @@ export class Standalone<State, Command> {
     const hasPaused = isStopping || nowMs - this.#changedMs >= Math.max(MIN_PAUSE_MS, savedLength / BYTES_PER_MS);
     if (savedLength > MAX_EAGER_LENGTH && !hasPaused) return false;
     this.#changedMs = undefined;
-    return this.#machine.survivesSnapshot();
+    const defect = this.#checkState();
+    return defect === undefined || (this.#isOverdue && !defect.isFatal);
+  }
+
+  /**
+   * Returns whether the node must keep its log although the engine requests a snapshot. A lossy snapshot is taken then,
+   * because applications omit caches on purpose, and their logs must not grow forever.
+   */
+  declineSnapshot(): boolean {
+    this.#isOverdue = this.#checkState()?.isFatal === true;
+    return this.#isOverdue;
+  }
+
+  #checkState(): SnapshotDefect | undefined {
+    if (!this.#isStateChecked) this.#defect = this.#machine.findSnapshotDefect();
+    this.#isStateChecked = true;
+    return this.#defect;
   }
 
   /** Adds changes to the write of the current run. */

@@ -40,6 +40,11 @@ export class Neighbors<State, Command> {
     return this.#open.has(tab);
   }
 
+  /** Clones in frames came in the same release as held writes. */
+  readsClones(tab: string): boolean {
+    return this.#open.get(tab)?.holdsWrites === true;
+  }
+
   add(tab: string, options: OptionsSummary): void {
     this.#open.set(tab, options);
     if (this.#hasWarnedOfRival || !this.#isRival(options)) return;

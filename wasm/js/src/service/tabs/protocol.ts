@@ -1,8 +1,11 @@
 // The protocol between tabs. The tab that holds the lock is the host, and runs the node. Every service is a guest of
 // that host, including the service in the host's own tab. The field names are sent between tabs.
+import type { Machine } from "../application.js";
 import type { ClusterOperation } from "../backend.js";
+import { cloneExactly } from "../difference.js";
 import type { ClientWrite } from "../engine.js";
 import type { Failure } from "../error.js";
+import { freezeJson } from "../json.js";
 import type { MemberStatus } from "../members/status.js";
 import type { Submission } from "../pending/command-queue.js";
 import type { PendingData } from "../pending/pending.js";
@@ -38,17 +41,42 @@ export interface Frame<State, Command> extends Partial<ServiceView<State, Comman
   /** The host's applied index. */
   readonly applied: number;
   readonly answers: readonly CallResult<State>[];
+  /** Between tabs: whether the states are structured clones instead of results of `save`. */
+  readonly isCloned?: boolean;
 }
 
 export function guestOf(id: string): string {
   return id.slice(0, id.indexOf(":"));
 }
 
+/** Prepares a frame for another tab. If `save` throws, a tab that `readsClones` gets a clone, where that is exact. */
+export function saveFrame<State, Command>(
+  frame: Frame<State, Command>,
+  { save }: Machine<State, Command>,
+  readsClones: boolean,
+): Frame<unknown, Command> {
+  try {
+    return save === undefined ? frame : mapStates(frame, save);
+  } catch (error) {
+    const checked = mapStates(frame, (state) => {
+      if (!readsClones || cloneExactly(state) === undefined) throw error;
+      return state;
+    });
+    return { ...checked, isCloned: true };
+  }
+}
+
+/** Reverses {@link saveFrame}. A state is frozen as it is in the tab of the node. */
+export function loadFrame<State, Command>(
+  frame: Frame<unknown, Command>,
+  { load, version = 1 }: Machine<State, Command>,
+): Frame<State, Command> {
+  if (frame.isCloned) return frame as Frame<State, Command>;
+  return mapStates(frame, (saved) => (load ? load(saved, version) : freezeJson(saved as State, "the state", "")));
+}
+
 /** Converts the states in a frame, each of them once. */
-export function mapStates<From, To, Command>(
-  frame: Frame<From, Command>,
-  convert: (state: From) => To,
-): Frame<To, Command> {
+function mapStates<From, To, Command>(frame: Frame<From, Command>, convert: (state: From) => To): Frame<To, Command> {
   const converted = new Map<From, To>();
   const withState = <Rest>({ state, ...rest }: Rest & { readonly state?: From }) => {
     if (state === undefined) return rest;

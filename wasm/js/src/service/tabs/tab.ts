@@ -1,5 +1,4 @@
 import { ServiceError, reason } from "../error.js";
-import { freezeJson } from "../json.js";
 import type { NamedOptions } from "../options.js";
 import { onPageCache } from "../page-lifecycle.js";
 import { storageError } from "../storage-error.js";
@@ -9,7 +8,7 @@ import { findFormerStores } from "./former-stores.js";
 import type { Guest, HostLink } from "./guest.js";
 import { TabLock } from "./lock.js";
 import { ALL, HOST, type Count, type Here, type Message, TabChannel } from "./channel.js";
-import { type Frame, type Write, guestOf, mapStates } from "./protocol.js";
+import { type Frame, type Write, guestOf, loadFrame, saveFrame } from "./protocol.js";
 import { runRestartLoop } from "./restart-loop.js";
 import { type HostHandle, STOP, type HostSession } from "./host-session.js";
 import { Neighbors } from "./neighbors.js";
@@ -216,13 +215,9 @@ export class Tab<State, Command> implements HostLink {
   }
 
   #show(frame: Frame<unknown, Command>): void {
-    const { load, version = 1 } = this.#options.machine;
     this.#watchdog.reset();
     try {
-      // `freezeJson` freezes the state, as it is in the tab of the node.
-      this.#guest.receive(
-        mapStates(frame, (saved) => (load ? load(saved, version) : freezeJson(saved as State, "the state", ""))),
-      );
+      this.#guest.receive(loadFrame(frame, this.#options.machine));
     } catch (error) {
       this.#guest.fail(new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error));
     }
@@ -280,7 +275,7 @@ export class Tab<State, Command> implements HostLink {
             type: "frame",
             epoch,
             count: guests.countFrame(to),
-            frame: mapStates(frame, machine.save ?? ((it) => it)),
+            frame: saveFrame(frame, machine, this.#neighbors.readsClones(to)),
           });
         else if (epoch === this.#epoch) guest.receive(frame);
       },
