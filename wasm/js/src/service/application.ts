@@ -116,15 +116,16 @@ export interface Machine<State, Command, Saved = unknown> {
   /**
    * Returns the state that `save` was given. `version` is the version of the application that saved it.
    *
-   * Without `save`, it gets the state as JSON, and can convert the state of an earlier version. It must be
-   * deterministic, and must not change a state of the current version: the service also calls it to make copies.
+   * Without `save`, it gets the state as JSON, and can convert the state of an earlier version. It must not change a
+   * state of the current version: the service also calls it to make copies.
    *
-   * A standalone service stores the converted state with the next write, or when {@link needsVersion} finalizes the
+   * A standalone service runs a conversion twice. If the results differ, as with random IDs, it stores the first result
+   * at once. Otherwise it stores the converted state with the next write, or when {@link needsVersion} finalizes the
    * version. It keeps the original until the next conversion, and passes it as `backup` whenever `version` is an earlier
    * one. So a new version can repair a faulty conversion. That repair is itself a conversion, and replaces the backup.
    *
-   * In a cluster, there is no backup, and each node converts at a different log index. So give new fields their initial
-   * values, and leave them unchanged until their version is finalized.
+   * In a cluster, `load` must be deterministic. There is no backup, and each node converts at a different log index. So
+   * give new fields their initial values, and leave them unchanged until their version is finalized.
    */
   readonly load?: (saved: Saved, version: number, backup?: Backup) => State;
 }

@@ -174,6 +174,19 @@ export class MachineState<State, Command> {
     return this.#machine.load !== undefined && !this.#live.savesAs(saved);
   }
 
+  /** Returns whether a second run of `load` gives another state than it has just loaded, as with random IDs. */
+  loadsDifferently(original: VersionedState, readBackup: () => VersionedState | undefined): boolean {
+    try {
+      return !this.#live.savesAs(this.#application.save(this.#convert(original, readBackup)));
+    } catch {
+      return false; // There is nothing to compare.
+    }
+  }
+
+  #convert({ saved, version }: VersionedState, readBackup?: () => VersionedState | undefined): State {
+    return this.#application.load(saved, version, version < this.versions.own ? readBackup?.() : undefined);
+  }
+
   checksum(): Checksum {
     return checksumOf(this.#application, () => this.#live.save());
   }
@@ -246,7 +259,7 @@ export class MachineState<State, Command> {
     this.#replayCheck.reset();
     try {
       const saved = flags & IS_BYTES ? content : new TextDecoder().decode(content);
-      const state = this.#application.load(saved, version, version < this.versions.own ? readBackup?.() : undefined);
+      const state = this.#convert({ saved, version }, readBackup);
       this.#live = new LiveState(this.#application, state, content.length);
       return { saved, version };
     } catch (error) {

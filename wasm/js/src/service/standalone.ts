@@ -24,6 +24,8 @@ export class Standalone<State, Command> {
   readonly #storedBackup: Uint8Array | undefined;
   /** The backup that must be stored together with the next snapshot, which overwrites the unconverted state. */
   #nextBackup: Uint8Array | undefined;
+  /** Whether the state comes from a conversion that is not stored, and that the next start would not reproduce. */
+  #isConversionUnique = false;
   #changes = new Map<number, Uint8Array | undefined>();
   /** When the state has last changed, until a snapshot was attempted. A new store lacks even `initial`. */
   #changedMs: number | undefined = 0;
@@ -42,11 +44,16 @@ export class Standalone<State, Command> {
     return this.#defect === undefined ? [] : [describeDefect(this.#defect)];
   }
 
-  /** Loads the stored snapshot. A conversion alone is not stored, so a corrected `load` gets the same state again. */
+  /** Loads the stored snapshot. A reproducible conversion is not stored, so that the previous version can return. */
   load(snapshot: Uint8Array): void {
-    const original = this.#machine.load(snapshot, () => this.#storedBackup && decodeBackup(this.#storedBackup));
-    if (this.#machine.wasConvertedFrom(original.saved)) this.#nextBackup = encodeBackup(original);
+    const readBackup = () => this.#storedBackup && decodeBackup(this.#storedBackup);
+    const original = this.#machine.load(snapshot, readBackup);
+    if (this.#machine.wasConvertedFrom(original.saved)) {
+      this.#nextBackup = encodeBackup(original);
+      this.#isConversionUnique = this.#machine.loadsDifferently(original, readBackup);
+    }
     this.#changedMs = undefined;
+    this.#isStateChecked = false;
   }
 
   onCommand(nowMs: number): void {
@@ -54,9 +61,10 @@ export class Standalone<State, Command> {
     this.#isStateChecked = false;
   }
 
-  /** Returns whether the node must take a snapshot now. It does so at most once for each state. */
+  /** Returns whether the node must take a snapshot now. */
   pollSnapshot(nowMs: number, isStopping: boolean): boolean {
     const { versions, savedLength } = this.#machine;
+    if (this.#isConversionUnique && this.#checkState() === undefined) return true;
     // The previous version cannot read a snapshot of this version, which would prevent a rollback.
     if (this.#changedMs === undefined || versions.current < versions.own) return false;
     const hasPaused = isStopping || nowMs - this.#changedMs >= Math.max(MIN_PAUSE_MS, savedLength / BYTES_PER_MS);
@@ -87,6 +95,7 @@ export class Standalone<State, Command> {
     if (this.#nextBackup === undefined || !changes.has(SNAPSHOT_KEY)) return;
     this.#changes.set(BACKUP_KEY, this.#nextBackup);
     this.#nextBackup = undefined;
+    this.#isConversionUnique = false;
   }
 
   takeChanges(): Changes {
