@@ -265,6 +265,7 @@ export class EventLoop<State, Command> {
       if (typeof id !== "number") return reject(callError(id as Exclude<Outcome, "done">));
       const complete = (index: number): void => {
         const error = command && this.#machine.rejections.errorOf(UNTAGGED, index);
+        if (client !== undefined) this.#standalone?.onClientWrite(client, index, error !== undefined);
         if (error !== undefined) return this.report({ deliver: () => reject(error), reject });
         const state = command === undefined ? this.#machine.state : this.#machine.result;
         this.report({ deliver: () => resolve(state), reject });

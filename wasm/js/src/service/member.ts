@@ -8,6 +8,7 @@ import type { Node } from "./members/node.js";
 import { Outbox, type CommandId, type WriteResult, resultIn } from "./members/outbox.js";
 import type { MemberStatus } from "./members/status.js";
 import type { Rows } from "./members/member-store.js";
+import type { Rejections } from "./rejections.js";
 
 export type { MemberOptions, CommandId, WriteResult };
 
@@ -68,6 +69,12 @@ export class Member<State, Command> {
   /** Returns the result of a command, if this member has applied or rejected it. */
   resultOf(commandId: CommandId): ReturnType<typeof resultIn<State, Command>> {
     return resultIn(this.#supervisor.node.machine, commandId);
+  }
+
+  /** The rejections of a standalone node, which each write stores again. In a cluster, only the log may change them. */
+  get localRejections(): Pick<Rejections, "serialsOf" | "forget"> | undefined {
+    const { isStandalone, machine } = this.#supervisor.node;
+    return isStandalone ? machine.rejections : undefined;
   }
 
   /** Returns the state as bytes, for `MachineState.load` in another tab. */

@@ -2,7 +2,7 @@ import { ServiceError, rejectionOf } from "./error.js";
 import type { CommandTag } from "./serials.js";
 
 /** As many as a node can have requests in flight. */
-const MAX_REJECTIONS = 4_096;
+export const MAX_REJECTIONS = 4_096;
 const MAX_MESSAGE_LENGTH = 1_000;
 
 /** The writer of commands without a tag. The engine deduplicates them, and their log index serves as their serial. */
@@ -41,9 +41,23 @@ export class Rejections {
     return new ServiceError("timed-out", unknown, undefined, "unknown");
   }
 
+  /** Returns the serials of a writer's rejections. */
+  serialsOf(writer: number): number[] {
+    const prefix = `${writer}:`;
+    return [...this.#messages.keys()]
+      .filter((key) => key.startsWith(prefix))
+      .map((key) => Number(key.slice(prefix.length)));
+  }
+
+  /** Drops a rejection. Its writer must never ask again, because the command then counts as applied. */
+  forget(writer: number, serial: number): void {
+    this.#messages.delete(`${writer}:${serial}`);
+    this.#causes.delete(`${writer}:${serial}`);
+  }
+
   /** Encodes the table as JSON. Without rejections, the result is empty. */
   save(): Uint8Array {
-    if (this.#messages.size === 0) return new Uint8Array();
+    if (this.#messages.size === 0 && this.#evicted.size === 0) return new Uint8Array();
     return new TextEncoder().encode(JSON.stringify([[...this.#messages], [...this.#evicted]]));
   }
 

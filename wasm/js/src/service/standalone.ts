@@ -1,6 +1,8 @@
 import { BACKUP_KEY, decodeBackup, encodeBackup } from "./backup.js";
+import type { ClientWrite } from "./engine.js";
 import type { Changes } from "./items.js";
 import type { MachineState } from "./machine.js";
+import { MAX_REJECTIONS, UNTAGGED } from "./rejections.js";
 import { type SnapshotDefect, describeDefect } from "./snapshot-defect.js";
 
 /** The key of the snapshot; see `wasm/src/service/disk.rs`. */
@@ -34,6 +36,8 @@ export class Standalone<State, Command> {
   #isStateChecked = false;
   /** Whether the last snapshot that the engine has requested was declined. */
   #isOverdue = false;
+  /** The rejected writes that their clients can still retry, by log index. */
+  readonly #rejectedClientWrites = new Map<number, ClientWrite>();
 
   constructor(machine: MachineState<State, Command>, storedBackup: Uint8Array | undefined) {
     this.#machine = machine;
@@ -59,6 +63,18 @@ export class Standalone<State, Command> {
   onCommand(nowMs: number): void {
     this.#changedMs = nowMs;
     this.#isStateChecked = false;
+  }
+
+  /** Records the outcome of a client's write, and forgets the rejections that this write acknowledges. */
+  onClientWrite(write: ClientWrite, index: number, isRejected: boolean): void {
+    const rejected = this.#rejectedClientWrites;
+    for (const [earlierIndex, { session, number }] of rejected) {
+      if (session !== write.session || number >= write.openFrom) continue;
+      rejected.delete(earlierIndex);
+      this.#machine.rejections.forget(UNTAGGED, earlierIndex);
+    }
+    if (isRejected) rejected.set(index, write);
+    if (rejected.size > MAX_REJECTIONS) rejected.delete(rejected.keys().next().value!);
   }
 
   /** Returns whether the node must take a snapshot now. */

@@ -46,6 +46,7 @@ export class Node<State, Command> {
   readonly machine: MachineState<State, Command>;
   readonly loop: EventLoop<State, Command>;
   readonly discovery: Discovery;
+  readonly isStandalone: boolean;
 
   private constructor(context: NodeContext, engine: Engine, machine: MachineState<State, Command>) {
     const { link, store, fence, options } = context;
@@ -59,6 +60,7 @@ export class Node<State, Command> {
     const hooks = { mayRun: () => fence.isOpen(), onError: () => {} };
     // In a cluster, early snapshots would make a difference between the members' code permanent.
     const hasPeers = link.hasTransport || this.#view.members.some(({ id }) => id !== this.#view.id);
+    this.isStandalone = !hasPeers;
     const standalone = hasPeers ? undefined : new Standalone(machine, store.backup);
     this.loop = new EventLoop(engine, machine, store.forNode, transport, () => this.#onRun(), hooks, standalone);
   }

@@ -81,6 +81,18 @@ export class CommandQueue<State, Command> {
       if (isDecided) this.#send(entry, true);
       else this.#schedule(entry, !isUnsent);
     }
+    this.#forgetRecordedRejections();
+  }
+
+  /** Only a command that waits in the stored journal needs the node to remember its rejection. */
+  #forgetRecordedRejections(): void {
+    const { entries, writer } = this.#journal;
+    const rejections = this.#member.localRejections;
+    if (rejections === undefined) return;
+    const waiting = new Set(
+      [...entries.values()].filter(({ status }) => status === "waiting").map(({ serial }) => serial),
+    );
+    for (const serial of rejections.serialsOf(writer)) if (!waiting.has(serial)) rejections.forget(writer, serial);
   }
 
   /** The pending commands. The list stays the same object while nothing changes. */
@@ -139,6 +151,7 @@ export class CommandQueue<State, Command> {
             : { ...entry, status: written.outcome, failure: failureOf(written.error) };
         this.#journal.put(ended);
         return this.#afterSave(() => {
+          this.#member.localRejections?.forget(this.#journal.writer, serial);
           this.#show(ended);
           this.#events.onOutcome(id, { failure: ended.failure });
         });
