@@ -58,11 +58,12 @@ export function invalidCommand(error: unknown, advice = ""): ServiceError {
 /** How the JavaScript engines report a change to a frozen object. */
 const FROZEN = /read.?only|not extensible|non-(writable|configurable)|(cannot|unable to) delete/i;
 const MAX_SHOWN_LENGTH = 200;
+const ADD_FIELD = "If the saved state lacks a field, raise `version` anew, and add it in `load`";
 
 /** Returns the sentence to append to an exception of `apply`. */
 export function applyAdvice(
   error: unknown,
-  otherwise = ". If that is meant to reject the command, `apply` must throw a `Rejection`",
+  otherwise = `. If that is meant to reject the command, \`apply\` must throw a \`Rejection\`. ${ADD_FIELD}`,
 ): string {
   if (error instanceof InvalidValue) return "";
   return error instanceof TypeError && FROZEN.test(error.message)
@@ -99,7 +100,7 @@ export const CHANGED_APPLY =
 
 /** The warning for an exception that has rejected a command. */
 export const KEEP_REJECTING =
-  "an exception has rejected a command. If the saved state lacks a field, raise `version` anew, and add it in `load`. " +
+  `an exception has rejected a command. ${ADD_FIELD}. ` +
   "If commands are replayed, as in a cluster, a corrected `apply` applies it. " +
   "To prevent that, raise `version`, and keep rejecting such commands of earlier versions";
 
