@@ -23,13 +23,10 @@ const contents = `
     if (text === "tea" && items.includes(text)) throw new raftbare.Rejection("tea is listed");
     return [...items, text === "eggs" ? text + (globalThis.suffix ?? "") : text];
   }
-  globalThis.start = async ({ age, isEarliest }) => {
+  globalThis.start = async ({ age, isEdited }) => {
     globalThis.raftbare = { released, today }[age];
-    const { now } = Date;
-    if (isEarliest) Date.now = () => 0; // A later tab would take over for its writes.
-    const started = raftbare.Service.start({ name: "list", machine: { initial: [], apply } });
-    Date.now = now;
-    globalThis.list = await started;
+    const edited = (items, text) => [...items, text + "?"];
+    globalThis.list = await raftbare.Service.start({ name: "list", machine: { initial: [], apply: isEdited ? edited : apply } });
   };
   globalThis.outcome = (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message }));`;
 const { outputFiles } = await build({
@@ -39,19 +36,25 @@ const { outputFiles } = await build({
   plugins: [todaysModule],
 });
 
-/** Opens one tab for each age. The first tab is the host, and the others take over only where the test lets them. */
-async function open(t, ...ages) {
+/** Opens a host and a guest. The guest has started first, so it takes over only where the test lets it. */
+async function open(t, hostAge, guestAge) {
   const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
   const tabs = [];
-  for (const age of ages) {
+  for (const age of [guestAge, hostAge]) {
     const tab = await browser.blankTab();
     await tab.evaluate(() => {
       const query = navigator.locks.query.bind(navigator.locks);
       navigator.locks.query = async () => (globalThis.maySteal ? query() : { held: [] });
     });
-    tabs.push(await browser.start(tab, { age, isEarliest: true }));
+    tabs.push(await browser.start(tab, { age }));
   }
-  return tabs;
+  const [guest, host] = tabs;
+  await host.evaluate(() => navigator.locks.request("raftbare-tabs:list", { steal: true }, () => {}));
+  await allowSteal(host); // `isHost` needs to see the locks.
+  await until(() => isHost(host));
+  await host.evaluate("globalThis.maySteal = false");
+  for (const tab of tabs) await read(tab);
+  return [host, guest];
 }
 
 /** The releases have this function in different files. */
@@ -76,16 +79,38 @@ async function keepWriting(tab) {
   return () => tab.evaluate("globalThis.isEnough = true; writing");
 }
 
-test("a later tab takes over from a released tab for its write, and the released tab continues", async (t) => {
+test("a later tab takes over from a released tab after its first write, and the released tab continues", async (t) => {
   const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
   const old = await browser.tab({ age: "released" });
   await hide(old);
   await write(old, "milk");
   const later = await browser.blankTab();
   await later.evaluate("globalThis.suffix = '!'");
-  assert.deepEqual(await write(await browser.start(later, { age: "today" }), "eggs"), ["milk", "eggs!"]);
+  await write(await browser.start(later, { age: "today" }), "tea");
+  await until(() => isHost(later));
+  assert.deepEqual(await write(later, "eggs"), ["milk", "tea", "eggs!"]);
   await later.close();
-  assert.deepEqual(await write(old, "rice"), ["milk", "eggs!", "rice"]);
+  assert.deepEqual(await write(old, "rice"), ["milk", "tea", "eggs!", "rice"]);
+});
+
+test("a released tab stores what a later tab writes in `pagehide`", { timeout: 120_000 }, async (t) => {
+  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const old = await browser.tab({ age: "released" });
+  const later = await browser.tab({ age: "today" });
+  await later.evaluate(() => addEventListener("pagehide", () => list.write("draft")));
+  await later.reload();
+  await show([old], "draft");
+});
+
+test("a tab takes the node back from a released page with other code", {
+  timeout: 120_000,
+  ...SINCE_0_1_5,
+}, async (t) => {
+  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const edited = await browser.tab({ age: "today", isEdited: true });
+  await hide(await browser.tab({ age: "released" }));
+  await until(() => isHost(edited));
+  assert.deepEqual(await write(edited, "milk"), ["milk?"]);
 });
 
 for (const [first, second] of [
@@ -139,6 +164,7 @@ for (const [first, second] of [
         await isReady(guest);
         if (wake === undefined) return;
         await wake();
+        await allowSteal(host);
         assert.deepEqual(await write(host, "milk"), [...written, "milk"]);
         await guest.close();
         assert.deepEqual(await write(host, "eggs"), [...written, "milk", "eggs"]);

@@ -7,6 +7,7 @@ import { World, pass } from "./members.mjs";
 import { importReleased } from "./tools.mjs";
 
 const released = await importReleased("e9ae809", "api.ts");
+const release017 = await importReleased("3f581065", "api.ts");
 
 /** Returns a function that ends the open page at once, and opens a page with another machine on the same disk. */
 function user(t, disk = new Disk()) {
@@ -126,7 +127,7 @@ test("a larger state is stored when writes pause, and at a stop", async (t) => {
 });
 
 describe("`load`", () => {
-  test("converts once, and the old version can return until the first write", async (t) => {
+  test("converts at one start, and the old version can return until the first write", async (t) => {
     const open = user(t);
     await write(await open(list), "milk");
     const load = t.mock.fn(todos.load);
@@ -136,8 +137,33 @@ describe("`load`", () => {
     assert.deepEqual(await write(await open(list), "eggs"), ["milk", "eggs"]);
     await write(await open({ ...todos, load }), "tea");
     assert.deepEqual((await open({ ...todos, load })).state, ["milk", "eggs", "tea"].map(todo));
-    assert.equal(conversions(), 1);
+    assert.equal(conversions(), 2, "the second run only checks the first");
     await assert.rejects(open(list), { detail: "outdated" });
+  });
+
+  for (const [name, text, more] of [
+    ["a small state", "milk", {}],
+    ["a large state", "X".repeat(200_000), {}],
+    ["`needsVersion`", "milk", { needsVersion: () => 1 }],
+  ]) {
+    test(`creates IDs once, and keeps a backup, with ${name}`, async (t) => {
+      const open = user(t);
+      await write(await open({ ...list, ...more }), text);
+      const withId = (item) => ({ ...todo(item), id: crypto.randomUUID() });
+      const machine = { ...todos, ...more, load: (items, version) => (version < 2 ? items.map(withId) : items) };
+      const [{ id }] = (await open(machine)).state;
+      assert.equal((await open(machine)).state[0].id, id);
+      const repaired = await open({ ...machine, version: 3, load: (items, _, backup) => backup?.saved ?? items });
+      assert.deepEqual(repaired.state, [text]);
+    });
+  }
+
+  test("rolls back after writes under a higher version, as the guide says", async (t) => {
+    const open = user(t);
+    await write(await open(list), "milk");
+    await write(await open(todos), "eggs");
+    const load = (items, version) => (version === 2 ? items.map(({ text }) => text) : items);
+    assert.deepEqual(await write(await open({ ...list, version: 3, load }), "tea"), ["milk", "eggs", "tea"]);
   });
 
   for (const [name, more, faultyVersion] of [
@@ -205,12 +231,72 @@ describe("the log", () => {
       const apply = (all, command, { timeMs }) => (command === "add" ? parts(timeMs) : [...all]);
       const page = await open({ initial: [], apply, ...more });
       await pass(100);
-      for (const command of ["add", "keep"]) await write(page, command);
+      await write(page, "add");
+      assert.match(page.status.problems[0], /snapshot/);
+      await write(page, "keep");
       await pass(1_000);
       assert.match(console.warn.mock.calls[0].arguments[0], /snapshot/);
       assert.deepEqual((await open(list)).state, ["add", "keep"]);
     });
   }
+
+  const logLength = (disk) => [...disk.rows.keys()].filter((key) => key > 0).length;
+  const stamps = {
+    initial: new Map(),
+    apply: (map, key) => (key === "clear" ? new Map() : map.set("last", new Date(Number(map.get("last") ?? 0) + 1))),
+    save: (map) => [...map],
+    load: (all) => new Map(all.map(([key, date]) => [key, new Date(date)])),
+  };
+  const asText = (map) => [...map].map(([key, date]) => [key, date.toJSON()]);
+
+  for (const [name, more, problem] of [
+    ["`save`", {}, /cannot be saved.*belongs outside the state.*is a Date/],
+    [
+      "`load`",
+      { save: asText, load: (all) => (all.length > 0 ? assert.fail("typo") : new Map()) },
+      /`load` fails.*typo/,
+    ],
+  ]) {
+    test(`stays beyond 1,000 commands while ${name} throws, and goes when it works again`, async (t) => {
+      const disk = new Disk();
+      const open = user(t, disk);
+      await write(await open({ ...stamps, ...more }), ...Array(2_100).keys());
+      const page = await open({ ...stamps, ...more });
+      assert.match(page.status.problems.join(), problem);
+      assert.deepEqual((await write(page, 0)).get("last"), new Date(2_101));
+      assert.ok(logLength(disk) > 2_100);
+      await write(page, "clear");
+      assert.deepEqual([page.status.problems, logLength(disk)], [[], 0]);
+    });
+  }
+
+  for (const [name, release] of Object.entries({ "0.1.6": released, "0.1.7": release017 })) {
+    test(`opens after release ${name} has stopped at a \`save\` that throws`, async (t) => {
+      const open = user(t);
+      await assert.rejects(write(await open(stamps, { release }), ...Array(1_100).keys()), /cannot be saved/);
+      assert.deepEqual((await write(await open(stamps), 0)).get("last"), new Date(1_101));
+      const corrected = await open({ ...stamps, save: asText });
+      assert.deepEqual([corrected.state.get("last"), corrected.status.problems], [new Date(1_101), []]);
+    });
+  }
+
+  test("goes after 1,000 commands if `save` omits a field, and the problem says where that belongs", async (t) => {
+    const disk = new Disk();
+    const page = await user(
+      t,
+      disk,
+    )({
+      initial: { sum: 0 },
+      apply: ({ sum }) => ({ sum: sum + 1, undo: sum }),
+      save: ({ sum }) => sum,
+      load: (sum) => ({ sum }),
+    });
+    await write(page, 0);
+    assert.match(page.status.problems[0], /belongs outside the state.*state\.undo/);
+    assert.doesNotMatch(page.status.problems[0], /version/);
+    await write(page, ...Array(1_100).keys());
+    assert.ok(logLength(disk) < 1_000);
+  });
 
   test("goes for a Map of Dates that `save` and `load` restore", async (t) => {
     const open = user(t);
@@ -252,6 +338,41 @@ describe("the log", () => {
   });
 });
 
+describe("a write does not store old rejections", () => {
+  const machine = {
+    initial: 0,
+    apply(sum, more) {
+      if (more < 0) throw new Rejection("the amount must not be negative");
+      return sum + more;
+    },
+  };
+  const hasRejections = (disk) => new TextDecoder().decode(disk.rows.get(-1)).includes("negative");
+
+  for (const release of [undefined, release017]) {
+    test(release ? "of release 0.1.7" : "of its own page", async (t) => {
+      const disk = new Disk();
+      const open = user(t, disk);
+      const page = await open(machine, { release });
+      await ended(Promise.allSettled(Array.from({ length: 100 }, () => page.write(-1))));
+      assert.ok(hasRejections(disk));
+      await write(release ? await open(machine) : page, 1);
+      assert.ok(!hasRejections(disk));
+    });
+  }
+
+  test("that a client has acknowledged", async (t) => {
+    const disk = new Disk();
+    const page = await user(t, disk)(machine);
+    const send = (more, session, number, openFrom) => ended(page.writeForClient(more, { session, number, openFrom }));
+    await assert.rejects(send(-1, 7, 1, 1), Rejection);
+    await send(1, 7, 2, 1);
+    for (const number of [1, 2]) await send(1, 8, number, number);
+    await assert.rejects(send(-1, 7, 1, 1), Rejection);
+    for (const number of [3, 4]) await send(1, 7, number, number);
+    assert.ok(!hasRejections(disk));
+  });
+});
+
 const warnings = () => console.warn.mock.calls.map((call) => call.arguments[0]).join("\n");
 
 test("a conversion with a forgotten `version` warns of that, and a raised `version` converts once", async (t) => {
@@ -270,6 +391,7 @@ test("a new field with a forgotten `load` is repaired as the warning says", asyn
   await write(await open({ initial: { sum: 0 }, apply: ({ sum }, more) => ({ sum: sum + more }) }), 7);
   const apply = (state, tag) => ({ ...state, tags: [...state.tags, tag] });
   const machine = { version: 2, rejectOnError: true, initial: { sum: 0, tags: [] }, apply };
+  await assert.rejects(write(await open({ ...machine, rejectOnError: false }), "a"), /add it in `load`/);
   await assert.rejects(write(await open(machine), "a"), Rejection);
   assert.match(warnings(), /raise `version` anew, and add it in `load`/);
   const page = await open({ ...machine, version: 3, load: (state) => ({ tags: [], ...state }) });

@@ -1,5 +1,8 @@
 // Services in one process, with a simulated clock and seeded random numbers: each run is the same.
 import { Service, memory } from "raftbare/service";
+import { randomFrom } from "./random.mjs";
+
+export { randomFrom };
 
 let nowMs = 0;
 let timers = [];
@@ -54,15 +57,6 @@ export async function ended(promise) {
   promise.then(note, note);
   await until(() => isSettled);
   return promise;
-}
-
-/** Numbers that follow from a seed: `random(n)` is below n. */
-export function randomFrom(seed) {
-  let state = seed;
-  return (end) => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    return Math.floor((state / 2 ** 32) * end);
-  };
 }
 
 /** A `getRandomValues` that follows from a seed. */

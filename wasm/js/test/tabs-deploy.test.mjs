@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { TIMEOUT } from "./browser.mjs";
-import { Browser, hide, isHost, read, write } from "./tabs.mjs";
+import { Browser, hide, isHost, read, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 /** Opens a tab with the machine that `create` returns. As with Immer, the source of `apply` is always the same. */
@@ -74,11 +74,111 @@ describe("deployments", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
       () =>
         new Promise((resolve) => {
           navigator.locks.query = () => new Promise(() => resolve());
-          void list.write({ add: "never stored" });
+          void list.write({ add: "milk" });
         }),
     );
     await fresh.close();
-    assert.deepEqual(await write(old, { add: "tea" }), ["tea"]);
+    assert.deepEqual(await write(old, { add: "tea" }), ["milk", "tea"]);
+  });
+
+  test("a write is stored while its tab takes over, and the host applies it if that tab fails to", async (t) => {
+    const browser = await Browser.open(t);
+    const old = await deploy(browser, adding);
+    const fresh = await deploy(browser, adding);
+    const shownAtTakeover = await fresh.evaluate(
+      () =>
+        new Promise((resolve) => {
+          navigator.locks.query = () =>
+            new Promise(() => {
+              void list.read().then((items) => resolve([items, list.pending.map(({ command }) => command)]));
+            });
+          void list.write({ add: "milk" });
+        }),
+    );
+    assert.deepEqual(shownAtTakeover, [[], [{ add: "milk" }]]);
+    await show([old, fresh], "milk");
+  });
+
+  test("a write in `pagehide` is kept although no tab runs the node just then", async (t) => {
+    const browser = await Browser.open(t);
+    const old = await browser.tab();
+    await hide(old);
+    const fresh = await browser.tab();
+    await fresh.evaluate(
+      () =>
+        new Promise((resolve) => {
+          indexedDB.open = () => {
+            resolve();
+            return {}; // This tab has the lock, and its store is slow to open.
+          };
+          addEventListener("pagehide", () => list.write("draft"));
+          void list.write("milk");
+        }),
+    );
+    await fresh.reload();
+    await show([old], "milk", "draft");
+  });
+
+  test("a command that has waited for its tab's takeover is known to be refused", async (t) => {
+    const browser = await Browser.open(t);
+    await hide(await browser.tab());
+    const fresh = await browser.blankTab();
+    await fresh.evaluate(() => start({ machine: { ...machine, needsVersion: () => 9 } }));
+    assert.equal((await write(fresh, "milk")).code, "invalid");
+  });
+
+  test("tabs with different source warn, and apply their own writes while all of them write", async (t) => {
+    const browser = await Browser.open(t);
+    const tabs = [];
+    for (const at of [0, 1, 2]) {
+      const tab = await browser.blankTab();
+      await tab.evaluate(`globalThis.warnings = [];
+        console.warn = (text) => warnings.push(text);
+        machine.apply = (items, text) => [...items, text + " by ${at}"];
+        start()`);
+      tabs.push(tab);
+    }
+    // No tab pauses until each tab has made progress.
+    const keepWriting = async (at) => {
+      const written = [];
+      while (![0, 1, 2].every((tab) => list.state.some((item) => item.startsWith(`${tab}.3`)))) {
+        const text = `${at}.${written.length}`;
+        await list.write(text);
+        written.push(`${text} by ${at}`);
+      }
+      return written;
+    };
+    const written = await Promise.all(tabs.map((tab, at) => tab.evaluate(keepWriting, at)));
+    assert.deepEqual((await read(tabs[0])).sort(), written.flat().sort());
+    for (const tab of tabs) assert.match(await tab.evaluate(() => warnings.join()), /another `apply`/);
+  });
+
+  test("tabs with the same source do not take turns", async (t) => {
+    const browser = await Browser.open(t);
+    const tabs = [];
+    while (tabs.length < 2) {
+      // No tab takes the node from a slow host.
+      tabs.push(await deploy(browser, adding, "setInterval = () => 0; undefined"));
+    }
+    for (const at of [1, 0, 1, 0]) {
+      await write(tabs[at], { add: "milk" });
+      assert.ok(await isHost(tabs[1]));
+    }
+  });
+
+  test("a state at which `save` throws reaches the other tabs", async (t) => {
+    const browser = await Browser.open(t);
+    const tabs = [await browser.blankTab(), await browser.blankTab()];
+    for (const tab of tabs) {
+      await tab.evaluate(() => {
+        const apply = (all, amount) => Object.assign(all, { [all.length]: BigInt(amount) });
+        return start({
+          machine: { initial: [], apply, save: (all) => JSON.stringify(all), load: (text) => JSON.parse(text) },
+        });
+      });
+    }
+    for (const at of [0, 1, 1]) await tabs[at].evaluate(async (amount) => void (await list.write(amount)), at);
+    for (const tab of tabs) await until(() => tab.evaluate(() => `${list.state}` === "0,1,1"));
   });
 
   test("the data of the first day outlasts five deployments", async (t) => {

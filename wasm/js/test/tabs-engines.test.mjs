@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { ENGINE, TIMEOUT, needs } from "./browser.mjs";
-import { Browser, show, write } from "./tabs.mjs";
+import { Browser, lastHosts, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 const timeout = 3 * TIMEOUT;
@@ -10,7 +10,7 @@ const timeout = 3 * TIMEOUT;
 for (const role of ["guest", "host"]) {
   test(`a ${role} that returns by the Back button catches up, and can write`, { timeout }, async (t) => {
     const browser = await Browser.open(t);
-    const tabs = [await browser.tab(), await browser.tab({ isEarliest: true })];
+    const tabs = await lastHosts(await browser.tab(), await browser.tab());
     const [leaving, staying] = role === "host" ? tabs : tabs.toReversed();
     await write(leaving, "milk");
     await leaving.goto(`${leaving.url()}?elsewhere`);
@@ -39,7 +39,7 @@ test("after the storage process is killed, tabs ask for a reload and keep their 
   ...needs("storage-process"),
 }, async (t) => {
   const browser = await Browser.open(t);
-  const tabs = [await browser.tab(), await browser.tab({ isEarliest: true })];
+  const tabs = await lastHosts(await browser.tab(), await browser.tab());
   await write(tabs[1], "milk");
   browser.context.killStorageProcess();
   // WebKit never reconnects a page that has used IndexedDB.

@@ -100,6 +100,16 @@ describe("everyday use", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
     assert.match(await (await browser.start(edited)).evaluate(() => globalThis.warning), /keep the old behaviour/);
   });
 
+  test("the second tab of a member keeps a write in `pagehide`", async (t) => {
+    const { service, url } = await server(t);
+    const browser = await Browser.open(t, { relay: `${url}/good`, ticket: "good" });
+    await write(await browser.tab(), "milk");
+    const second = await browser.tab();
+    await second.evaluate(() => addEventListener("pagehide", () => list.write("draft")));
+    await second.reload();
+    await until(() => `${service.state}` === "milk,draft");
+  });
+
   test("the address, ticket and label of a later tab take effect", async (t) => {
     const { service, url } = await server(t);
     const browser = await Browser.open(t, { relay: `${url}/good` });

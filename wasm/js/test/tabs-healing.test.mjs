@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { TIMEOUT } from "./browser.mjs";
-import { Browser, hide, read, show, write } from "./tabs.mjs";
+import { Browser, hide, lastHosts, read, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 const reach = (tab, condition) => until(async () => (await tab.evaluate(() => list.status.condition)) === condition);
@@ -26,12 +26,12 @@ async function lossyTab(browser, steals = false) {
       return [...items, text];
     };
   }, steals);
-  return browser.start(tab, { isEarliest: !steals });
+  return browser.start(tab);
 }
 
 async function pair(t) {
   const browser = await Browser.open(t);
-  return [await lossyTab(browser), await lossyTab(browser)];
+  return lastHosts(await lossyTab(browser), await lossyTab(browser));
 }
 
 const drop = (tab, ...all) =>
@@ -62,6 +62,7 @@ describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       const browser = await Browser.open(t);
       const tabs = [];
       for (let at = 0; at < 3; at += 1) tabs.push(await lossyTab(browser, seed === 3));
+      if (seed !== 3) await lastHosts(...tabs);
       const won = await Promise.all(tabs.map((tab, at) => tab.evaluate(bookAmidLosses, 1_000 * seed + at)));
       const items = await read(tabs[0]);
       assert.equal(items.length, 24);

@@ -31,7 +31,7 @@ async function patientTab(browser) {
   await tab.evaluate(() => {
     navigator.locks.query = async () => ({ held: [] }); // A tab steals only a lock that is held.
   });
-  return browser.start(tab, { isEarliest: true });
+  return browser.start(tab);
 }
 
 /** Takes all room away. Chromium asks for the quota again only when a write is larger than the room that it remembers. */
@@ -97,12 +97,13 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       assert.deepEqual([await read(late), codes(await write(late, "eggs"))], [["milk"], ["busy", "storage-full"]]);
       await browser.setQuota(tab, 1e9);
       await reach(late, "ready");
+      await late.evaluate(() => delete navigator.locks.query);
       assert.deepEqual(await write(late, "rice"), ["milk", "rice"]);
       await show([tab], "milk", "rice");
     },
   );
 
-  test("a write for which a later tab takes over a full store is known to be refused", needs("quota"), async (t) => {
+  test("a later tab's write to a full store is known to be refused", needs("quota"), async (t) => {
     const { browser, tab } = await cramped(t);
     await fill(browser, tab);
     await hide(tab);
@@ -139,7 +140,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     ...needs("quota", "freeze"),
   }, async (t) => {
     const { browser, tab } = await cramped(t);
-    const other = await browser.tab({ isEarliest: true });
+    const other = await browser.tab();
     await fill(browser, tab);
     await hide(other); // So it takes over only after its call.
     await freeze(tab);

@@ -5,22 +5,15 @@ import { here, serve, tool, until } from "./tools.mjs";
 /** The options of a test that only a long run executes. */
 export const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "slow: set RAFTBARE_LONG=1" };
 
-/**
- * The page. `start(options)` sets `list`; `outcome(promise)` returns a result or an error as plain data. With
- * `isEarliest`, a tab seems to have started before all others, so it sends its writes to any host.
- */
+/** The page. `start(options)` sets `list`; `outcome(promise)` returns a result or an error as plain data. */
 const PROGRAM = `
   import * as raftbare from "raftbare/service";
   const machine = { initial: [], apply: (items, text) => [...items, text] };
   Object.assign(globalThis, raftbare, {
     machine,
-    async start({ relay, version = 1, isEarliest, ...options } = {}) {
+    async start({ relay, version = 1, ...options } = {}) {
       const transport = relay && raftbare.webSocket(relay);
-      const { now } = Date;
-      if (isEarliest) Date.now = () => 0;
-      const started = raftbare.Service.start({ name: "list", machine: { ...machine, version }, transport, ...options });
-      Date.now = now;
-      globalThis.list = await started;
+      globalThis.list = await raftbare.Service.start({ name: "list", machine: { ...machine, version }, transport, ...options });
     },
     outcome: (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message })),
   });`;
@@ -113,11 +106,24 @@ export function show(pages, ...items) {
 export function isHost(page) {
   return page.evaluate(() =>
     navigator.locks.request(`${Math.random()}`, async (own) => {
-      const { held } = await navigator.locks.query();
+      const { held } = await LockManager.prototype.query.call(navigator.locks); // Some tests replace the method.
       const { clientId } = held.find(({ name }) => name === own.name);
       return held.some((lock) => lock.name === "raftbare-tabs:list" && lock.clientId === clientId);
     }),
   );
+}
+
+/**
+ * Moves the node to the tab that has started last, as its first write would. The other tabs then stay guests when they
+ * write. Returns the tabs with the host first.
+ */
+export async function lastHosts(...tabs) {
+  const host = tabs.at(-1);
+  while (!(await isHost(host))) {
+    await host.evaluate(() => navigator.locks.request("raftbare-tabs:list", { steal: true }, () => {}));
+    for (const tab of tabs) await read(tab);
+  }
+  return tabs.toReversed();
 }
 
 /** Makes a page believe that it is in the background. Headless Chromium shows all its pages. */

@@ -11,6 +11,7 @@ import {
   freeze,
   hide,
   isHost,
+  lastHosts,
   read,
   show,
   site,
@@ -81,9 +82,9 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const first = await browser.tab();
     const [second] = await Promise.all([first.waitForEvent("popup"), first.evaluate(() => void open(location.href))]);
     await second.waitForLoadState();
-    await write(await browser.start(second, { isEarliest: true }), { text: "milk" });
+    await write(await browser.start(second), { text: "milk" });
     assert.deepEqual(await read(first), [{ text: "milk" }]);
-    assert.ok(await second.evaluate(() => Object.isFrozen(list.state[0])));
+    for (const tab of [first, second]) assert.ok(await tab.evaluate(() => Object.isFrozen(list.state[0])));
   });
 
   test("a state that is no JSON reaches the other tabs", async (t) => {
@@ -135,16 +136,16 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
 
   test("a hidden tab without timers keeps the node, and serves the visible one", async (t) => {
     const browser = await Browser.open(t);
-    const hidden = await browser.tab();
-    await hide(hidden);
-    await hidden.evaluate(() => {
-      globalThis.setTimeout = globalThis.setInterval = () => 0;
-    });
     const visible = await browser.blankTab();
     await visible.evaluate(() => {
       globalThis.setInterval = () => 0;
     }); // It cannot help itself by taking over.
-    assert.deepEqual(await write(await browser.start(visible, { isEarliest: true }), "milk"), ["milk"]);
+    const [hidden] = await lastHosts(await browser.start(visible), await browser.tab());
+    await hide(hidden);
+    await hidden.evaluate(() => {
+      globalThis.setTimeout = globalThis.setInterval = () => 0;
+    });
+    assert.deepEqual(await write(visible, "milk"), ["milk"]);
     await show([hidden], "milk");
   });
 
@@ -154,7 +155,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   ]) {
     test(`no command is lost or doubled when the tab with the node is ${name} amid writes`, options, async (t) => {
       const browser = await Browser.open(t);
-      const [host, other] = [await browser.tab(), await browser.tab({ isEarliest: true })];
+      const [host, other] = await lastHosts(await browser.tab(), await browser.tab());
       const [endHost, endOther] = [await keepWriting(host, "host"), await keepWriting(other, "other")];
       const wake = await interrupt(host);
       await write(other, "meanwhile");
@@ -174,10 +175,10 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     async (t) => {
       const address = await site(t);
       const [host, other] = [await freezableTab(t, address), await freezableTab(t, address)];
-      await host.run("start()");
-      await other.run("start({ isEarliest: true })");
+      await other.run("start()");
+      await host.run("start().then(() => list.write(0))");
       await host.run(`document.onfreeze = () => { globalThis.wasFrozen = true; };
-      const writing = (async () => { for (let at = 0; !globalThis.isEnough; at += 1) await list.write(at); })();
+      const writing = (async () => { for (let at = 1; !globalThis.isEnough; at += 1) await list.write(at); })();
       list.read()`);
       await host.setLifecycle("frozen");
       await other.run(`list.write("meanwhile")`);

@@ -22,7 +22,7 @@ use std::{
 
 const JS: &str = "wasm/js";
 
-/// This test runs the short examples, and checks that each program of the pages is part of an example.
+/// This test runs the short examples, such as `conversion.mjs`, and checks that each program of the pages is part of an example.
 const README_TEST: &str = "readme.test.mjs";
 
 /// The tests in `tests/released/javascript` that run released code beside today's, and the source that a release must have.
@@ -42,10 +42,11 @@ const REPLAYS: [(&str, &str, &str); 2] = [
     ("tabs-everyday.test.mjs", "after Vite's hot reload", "\"new a\""),
 ];
 
-/// The tests for the examples that need servers or a browser, and the files of these examples.
+/// The tests for the other examples, most of which need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &[&str]); 15] = [
+const EXAMPLES: [(&str, &[&str]); 16] = [
     ("booking.test.mjs", &["booking.html", "booking.mjs", "seats.js"]),
+    ("catch-up.test.mjs", &["envelope.js"]),
     ("client.test.mjs", &["poll.html"]),
     ("frameworks.test.mjs", &["frameworks/seats.ts", "frameworks/react/App.tsx", "frameworks/svelte/App.svelte", "frameworks/vue/App.vue"]),
     ("frameworks.test.mjs", &["frameworks/react/App.test.tsx", "frameworks/svelte/Seats.svelte"]),
