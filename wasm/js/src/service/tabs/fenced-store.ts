@@ -3,6 +3,7 @@ import { ROWS, commit, openDatabase, putRows, readRows, result } from "../stores
 import type { Changes } from "../items.js";
 import { isNodeKey } from "../pending/split-store.js";
 import type { Store } from "../store.js";
+import { PageCacheGuard } from "./page-cache-guard.js";
 
 /** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */
 const FENCE = "fence";
@@ -49,6 +50,7 @@ export class FencedStore implements Store {
   readonly #name: string;
   readonly #onLost: () => void;
   #database!: IDBDatabase;
+  #guard: PageCacheGuard | undefined;
   /** One function for each open transaction, which rejects its promise. */
   readonly #rejecters = new Set<(error: Error) => void>();
   #epoch: number;
@@ -64,7 +66,8 @@ export class FencedStore implements Store {
   databases: readonly IDBDatabaseInfo[] = [];
 
   /**
-   * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared.
+   * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, the data is cleared,
+   * or the page enters the back-forward cache amid a write.
    *
    * A store that `isReadOnly` opens without any write: it does not store its epoch, and ends no other one.
    */
@@ -83,15 +86,14 @@ export class FencedStore implements Store {
     const knownEpoch = this.#epoch;
     const database = await openDatabase(this.#name, [ROWS, FENCE]);
     this.#database = database;
+    this.#guard = new PageCacheGuard(this.#onLost);
     database.onversionchange = this.#onLost;
     database.onclose = () => {
       this.#onLost();
       this.#rejecters.forEach((reject) => reject(new Error("the browser has closed the store")));
     };
     try {
-      await this.#whileOpen(
-        commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE))),
-      );
+      await this.#commit([FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE)));
       const deleted = deletionError(knownEpoch, this.deletedEpoch);
       if (deleted !== undefined) throw deleted;
       if (!this.#isReadOnly) this.#commitsEarly = await this.#whileOpen(abortsAfterCommit(database));
@@ -99,7 +101,7 @@ export class FencedStore implements Store {
       if (indexedDB.databases !== undefined) this.databases = await this.#whileOpen(indexedDB.databases());
       return await this.#whileOpen(readRows(database));
     } catch (error) {
-      database.close();
+      await this.close();
       // A clearing can fail a request before the `close` event. The name of that error would mean forbidden storage.
       if (error instanceof DOMException && error.name === "InvalidStateError")
         throw new DOMException(`the browser has closed the store: ${error.message}`, "AbortError");
@@ -114,6 +116,15 @@ export class FencedStore implements Store {
       transaction.objectStore(ROWS).clear();
       this.#beginEpoch(transaction.objectStore(FENCE), [NEWEST, DELETED]);
     }).finally(() => database.close());
+  }
+
+  #commit(tables: readonly string[], fill: (transaction: IDBTransaction) => void): Promise<void> {
+    return this.#whileOpen(
+      commit(this.#database, tables, (transaction) => {
+        fill(transaction);
+        this.#guard?.watch(transaction);
+      }),
+    );
   }
 
   /** Rejects when the data is cleared. Chromium never ends a transaction that has begun while it closes the database. */
@@ -143,15 +154,13 @@ export class FencedStore implements Store {
   }
 
   write(changes: Changes): Promise<void> {
-    return this.#whileOpen(
-      commit(this.#database, [ROWS, FENCE], (transaction) => {
-        // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
-        transaction.objectStore(FENCE).add(true, this.#epoch);
-        transaction.objectStore(FENCE).delete(this.#epoch);
-        putRows(transaction, changes);
-        if (this.#commitsEarly) transaction.commit();
-      }),
-    ).catch(async (error: unknown) => {
+    return this.#commit([ROWS, FENCE], (transaction) => {
+      // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
+      transaction.objectStore(FENCE).add(true, this.#epoch);
+      transaction.objectStore(FENCE).delete(this.#epoch);
+      putRows(transaction, changes);
+      if (this.#commitsEarly) transaction.commit();
+    }).catch(async (error: unknown) => {
       this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (isNodeKey(key) ? (row?.length ?? 0) : 0), 0);
       await this.check();
       throw error;
@@ -192,6 +201,7 @@ export class FencedStore implements Store {
   }
 
   async close(): Promise<void> {
+    this.#guard?.end();
     this.#database?.close(); // It can have failed to open.
   }
 }
