@@ -47,7 +47,7 @@ const REPLAYS: [(&str, &str, &str); 2] = [
 const EXAMPLES: [(&str, &[&str]); 16] = [
     ("booking.test.mjs", &["booking.html", "booking.mjs", "seats.js"]),
     ("catch-up.test.mjs", &["envelope.js"]),
-    ("client.test.mjs", &["poll.html"]),
+    (CLIENT_TEST, &["poll.html"]),
     ("frameworks.test.mjs", &["frameworks/seats.ts", "frameworks/react/App.tsx", "frameworks/svelte/App.svelte", "frameworks/vue/App.vue"]),
     ("frameworks.test.mjs", &["frameworks/react/App.test.tsx", "frameworks/svelte/Seats.svelte"]),
     ("members-example.test.mjs", &["members.mjs"]),
@@ -62,6 +62,9 @@ const EXAMPLES: [(&str, &[&str]); 16] = [
     ("ways-servers.test.mjs", &["client.mjs", "servers.mjs"]),
     (WEB_RTC_TEST, &["direct.html", "invite.html", "signal.mjs"]),
 ];
+
+/// This test needs a server in Rust, which takes long to build.
+const CLIENT_TEST: &str = "client.test.mjs";
 
 /// This test needs a network namespace.
 const WEB_RTC_TEST: &str = "ways-web-rtc.test.mjs";
@@ -98,7 +101,6 @@ const LONG: [(&str, &str); 3] = [
 pub(crate) fn test() -> Result<()> {
     let browser = find_browser()?;
     let packed = pack_all()?;
-    let poll = workspace::example("poll")?;
     // `cargo xtask npm` runs today's examples.
     let mut seen = HashSet::new();
     tests_of_new_examples(&root(), &mut seen);
@@ -111,6 +113,9 @@ pub(crate) fn test() -> Result<()> {
             let mut tests = tests_of_new_examples(&sources, &mut seen);
             if !has_network_namespaces() && tests.remove(WEB_RTC_TEST) {
                 console::note(NO_NAMESPACES);
+            }
+            if tests.contains(CLIENT_TEST) {
+                node.env("RAFTBARE_POLL", workspace::example("poll")?);
             }
             node.args(tests);
         } else {
@@ -125,7 +130,6 @@ pub(crate) fn test() -> Result<()> {
             }
         }
         node.env("RAFTBARE_JS", sources.join(JS))
-            .env("RAFTBARE_POLL", &poll)
             .env("RAFTBARE_ROOT", &sources)
             .env("RAFTBARE_TOOLS", root().join(JS));
         run(&mut node)
