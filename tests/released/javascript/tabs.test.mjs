@@ -79,18 +79,19 @@ async function keepWriting(tab) {
   return () => tab.evaluate("globalThis.isEnough = true; writing");
 }
 
-test("a later tab takes over from a released tab after its first write, and the released tab continues", async (t) => {
+test("a later tab takes over from a released tab for its write, and the released tab continues", async (t) => {
   const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
   const old = await browser.tab({ age: "released" });
   await hide(old);
   await write(old, "milk");
   const later = await browser.blankTab();
   await later.evaluate("globalThis.suffix = '!'");
-  await write(await browser.start(later, { age: "today" }), "tea");
+  // Up to 0.1.6, the released tab applies the command first, and the later tab replays it.
+  await write(await browser.start(later, { age: "today" }), "eggs");
   await until(() => isHost(later));
-  assert.deepEqual(await write(later, "eggs"), ["milk", "tea", "eggs!"]);
+  assert.deepEqual(await read(later), ["milk", "eggs!"]);
   await later.close();
-  assert.deepEqual(await write(old, "rice"), ["milk", "tea", "eggs!", "rice"]);
+  assert.deepEqual(await write(old, "rice"), ["milk", "eggs!", "rice"]);
 });
 
 test("a released tab stores what a later tab writes in `pagehide`", { timeout: 120_000 }, async (t) => {
@@ -109,8 +110,9 @@ test("a tab takes the node back from a released page with other code", {
   const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
   const edited = await browser.tab({ age: "today", isEdited: true });
   await hide(await browser.tab({ age: "released" }));
+  await write(edited, "milk");
   await until(() => isHost(edited));
-  assert.deepEqual(await write(edited, "milk"), ["milk?"]);
+  assert.deepEqual(await read(edited), ["milk?"]);
 });
 
 for (const [first, second] of [

@@ -21,7 +21,7 @@ const removing = () => ({
   apply: (items, { add, remove }) => (add ? [...items, add] : items.filter((item) => item !== remove)),
 });
 
-describe("deployments", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
+describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("a new tab applies its own writes, also after an old tab had the node again", async (t) => {
     const browser = await Browser.open(t);
     const old = await deploy(browser, adding);

@@ -109,7 +109,7 @@ export interface Machine<State, Command, Saved = unknown> {
    *
    * Save the whole state: a field that is not to be saved belongs outside it. If the copy differs from the state, a
    * standalone service keeps its log for up to 1,000 commands. While `save` or `load` throws, it keeps its whole log. It
-   * reports both in `status.problems`.
+   * reports both in `status.problems`. Tabs share the state through these functions too, so it may then run in only one.
    * **It cannot see a private field or a closure that `save` omits.**
    */
   readonly save?: (state: State) => Saved;

@@ -40,8 +40,8 @@ export class Neighbors<State, Command> {
     return this.#open.has(tab);
   }
 
-  /** Clones in frames came in the same release as held writes. */
-  readsClones(tab: string): boolean {
+  /** Returns whether a tab is of release 0.1.8 or later, so that it holds writes and reads cloned states. */
+  isRecent(tab: string): boolean {
     return this.#open.get(tab)?.holdsWrites === true;
   }
 
@@ -78,11 +78,6 @@ export class Neighbors<State, Command> {
   /** Returns whether this tab takes the node from a host when it writes. */
   takesOverAtWrite(host = assumedHost(this.#own)): boolean {
     return this.#isRival(host) || mustHostWrites(this.#own, host);
-  }
-
-  /** Returns whether this tab takes the node before it writes, because the host would apply the write with other code. */
-  takesOverInAdvance(host: OptionsSummary | undefined): boolean {
-    return host !== undefined && !host.holdsWrites && this.#isRival(host);
   }
 
   /** Returns whether this tab must take the node at once, because its options replace those of the host. */

@@ -4,7 +4,7 @@ import type { Machine } from "../application.js";
 import type { ClusterOperation } from "../backend.js";
 import { cloneExactly } from "../difference.js";
 import type { ClientWrite } from "../engine.js";
-import type { Failure } from "../error.js";
+import { type Failure, ServiceError, reason } from "../error.js";
 import { freezeJson } from "../json.js";
 import type { MemberStatus } from "../members/status.js";
 import type { Submission } from "../pending/command-queue.js";
@@ -59,8 +59,9 @@ export function saveFrame<State, Command>(
     return save === undefined ? frame : mapStates(frame, save);
   } catch (error) {
     const checked = mapStates(frame, (state) => {
-      if (!readsClones || cloneExactly(state) === undefined) throw error;
-      return state;
+      if (readsClones && cloneExactly(state) !== undefined) return state;
+      const message = `the state cannot be saved for another tab: ${reason(error)}. Close the other tabs, and reload`;
+      throw new ServiceError("stopped", message, error);
     });
     return { ...checked, isCloned: true };
   }

@@ -163,7 +163,9 @@ export class Tab<State, Command> implements HostLink {
       case "drain":
         return hosted?.host.handOver(from, () => this.#channel.send(from, { type: "drained", epoch: message.epoch }));
       case "drained":
-        if (message.epoch === this.#epoch) this.#steal();
+        // A host of release 0.1.7 has the write only in memory, and stores it unless this tab takes over. So this tab
+        // uses up its requests first, in case its page is being left.
+        if (message.epoch === this.#epoch && this.#neighbors.isRecent(from)) this.#steal();
         return;
       case "here":
         return this.#onHostAlive(from, message);
@@ -190,7 +192,7 @@ export class Tab<State, Command> implements HostLink {
     }
     if (epoch === this.#epoch) {
       // A request is repeated until it has ended this host.
-      if (this.#wantsNode || (this.#needsHost && this.#neighbors.takesOverInAdvance(options))) this.#requestHandover();
+      if (this.#wantsNode) this.#requestHandover();
       return this.#connection?.onAlive(count);
     }
     this.#epoch = epoch;
@@ -207,11 +209,14 @@ export class Tab<State, Command> implements HostLink {
     if (message.type !== "requests") return this.#channel.send(HOST, message);
     // Unlike `hello`, the first message of a connection is repeated after a loss.
     const isFirst = message.count?.[1] === 1 && !this.#hasLeft;
-    this.#channel.send(HOST, isFirst ? { ...message, options: this.#neighbors.own } : message);
     const hasOwnWrite = message.requests.some(
       (request) => request.type === "write" && guestOf(request.id) === this.#guest.id,
     );
-    if (hasOwnWrite && !this.#wantsNode && this.#neighbors.takesOverAtWrite(host)) this.#requestHandover();
+    const takesOver = hasOwnWrite && !this.#wantsNode && this.#neighbors.takesOverAtWrite(host);
+    // A host of release 0.1.7 defers only the writes that follow the request.
+    if (takesOver && !host?.holdsWrites) this.#requestHandover();
+    this.#channel.send(HOST, isFirst ? { ...message, options: this.#neighbors.own } : message);
+    if (takesOver && host?.holdsWrites) this.#requestHandover();
   }
 
   #show(frame: Frame<unknown, Command>): void {
@@ -275,7 +280,7 @@ export class Tab<State, Command> implements HostLink {
             type: "frame",
             epoch,
             count: guests.countFrame(to),
-            frame: saveFrame(frame, machine, this.#neighbors.readsClones(to)),
+            frame: saveFrame(frame, machine, this.#neighbors.isRecent(to)),
           });
         else if (epoch === this.#epoch) guest.receive(frame);
       },
