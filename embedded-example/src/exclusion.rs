@@ -4,8 +4,8 @@
 
 use raftbare::replica::{Payload, Problem, Replica};
 
-/// The text of the problem. `Display` would bring the texts of all problems into the firmware.
-pub(crate) const TEXT: &str = "this node has lost data and is excluded: remove it at another node. After that has succeeded, \
+/// Continues "node 1 ...". `Display` would bring the texts of all problems into the firmware.
+pub(crate) const TEXT: &str = "has lost data and is excluded: remove it at another node. After that has succeeded, \
                                erase its store with `format yes`, and let it join as a new node";
 
 pub(crate) fn is_excluded<P: Payload>(replica: &Replica<P>) -> bool {

@@ -6,13 +6,18 @@
 //! A sector erase stalls most chips completely, so the node erases one sector at a time, after it has responded. If an
 //! erase of the leader takes close to the election timeout, another node may be elected, and no data is lost.
 //!
-//! May import `store`, `link`, `identity`, `options` and `crash`.
+//! Between jobs, the worker [scrubs](Scrub) the store. A running node hardly reads its flash, so damage would otherwise show
+//! only at the next boot.
+//!
+//! May import `store`, `link`, `identity`, `log`, `options` and `crash`.
 
 use alloc::vec::Vec;
 use core::cell::Cell;
 
+use embassy_futures::select::{Either, select};
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
 use embassy_sync::channel::Channel;
+use embassy_time::{Duration, Instant, Timer};
 use embedded_storage_async::nor_flash::NorFlash;
 use raftbare::NodeId;
 use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Payload, Snapshot, Stored};
@@ -21,8 +26,18 @@ use raftbare_service::driver;
 use crate::crash::{Crash, back_off};
 use crate::identity::Identity;
 use crate::link::{MAX_PAYLOAD, payload};
+use crate::log::log;
 use crate::options::OPTIONS;
-use crate::store::{Metadata, OpenError, Store, StoreError};
+use crate::store::{Metadata, OpenError, Scrub, Store, StoreError};
+
+/// The pause between two passes of the scrub. With the pass itself, damage shows within a day.
+const SCRUB_INTERVAL: Duration = Duration::from_secs(23 * 60 * 60);
+
+/// The same for a damaged store, whose writes can leave the damage behind.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The pause between two steps of a pass.
+const STEP_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A job for the flash.
 #[allow(
@@ -69,6 +84,7 @@ pub(crate) struct Jobs<P> {
     jobs: Channel<NoopRawMutex, Job<P>, 1>,
     done: Channel<NoopRawMutex, Done<P>, 1>,
     laps: Cell<u32>,
+    is_damaged: Cell<bool>,
 }
 
 impl<P: Payload> Jobs<P> {
@@ -77,6 +93,7 @@ impl<P: Payload> Jobs<P> {
             jobs: Channel::new(),
             done: Channel::new(),
             laps: Cell::new(0),
+            is_damaged: Cell::new(false),
         }
     }
 
@@ -88,6 +105,11 @@ impl<P: Payload> Jobs<P> {
     /// See [`Store::laps`].
     pub(crate) fn laps(&self) -> u32 {
         self.laps.get()
+    }
+
+    /// See [`Store::is_damaged`].
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.is_damaged.get()
     }
 
     /// Waits for the end of the job.
@@ -121,9 +143,32 @@ impl<P: Payload> Jobs<P> {
             opened = Err(OpenError::Blank);
         }
         self.done.send(Done::Opened(opened)).await;
+        let mut scrub = None;
+        let mut scrubbed_at = Instant::now();
         loop {
             self.laps.set(store.laps());
-            let done = match self.jobs.receive().await {
+            let was_damaged = self.is_damaged.replace(store.is_damaged());
+            if store.is_damaged() && !was_damaged {
+                log!(
+                    warn,
+                    "the store is damaged: keep the power on until all other members work, then replace this board"
+                );
+                // The pass may be beyond the damage that a job has found.
+                scrub = None;
+            }
+            let pause = match scrub {
+                Some(_) => STEP_INTERVAL,
+                None if store.is_damaged() => RECHECK_INTERVAL,
+                None => SCRUB_INTERVAL,
+            };
+            let Either::First(job) =
+                select(self.jobs.receive(), Timer::at(scrubbed_at + pause)).await
+            else {
+                scrub = store.scrub(scrub.unwrap_or(Scrub::START)).await;
+                scrubbed_at = Instant::now();
+                continue;
+            };
+            let done = match job {
                 Job::Replica(job) => perform(&mut store, job).await,
                 Job::Erase => Done::Erased(store.erase().await),
                 Job::SaveMetadata(metadata) => {

@@ -27,7 +27,7 @@ use core::num::NonZeroU32;
 use raftbare::{Node, NodeId};
 
 pub(crate) use announcement::Subject;
-pub(crate) use sightings::{Sighting, Stranger};
+pub(crate) use sightings::{NOT_ERASED, Sighting, Stranger};
 
 use crate::identity::{Identity, address, generation, raft_id, random};
 use crate::link::{Kind, Network, NodeSet, Stamp};
@@ -47,6 +47,8 @@ pub(crate) struct Gate<'a, N> {
     confirmed: NodeSet,
     next_round_ms: u64,
     pub(crate) sightings: Sightings,
+    /// Whether announcements report that the store of this node is damaged.
+    pub(crate) is_damaged: bool,
 }
 
 /// What a payload means for the node.
@@ -73,7 +75,28 @@ impl<'a, N: Network> Gate<'a, N> {
             confirmed: NodeSet::EMPTY,
             next_round_ms: 0,
             sightings: Sightings::NONE,
+            is_damaged: false,
         }
+    }
+
+    /// Makes other boards refuse this one, whose store is unusable: it claims a cluster of its own.
+    pub(crate) fn announce_stranger(network: &'a N, address: u8, seed: u64, boards: NodeSet) {
+        let identity = Identity {
+            cluster: Some(random(seed)),
+            is_final: true,
+            generation: 0,
+        };
+        let gate = Self::new(network, address, seed, identity);
+        boards.iter().for_each(|to| gate.tell(to, Subject::Term(0)));
+    }
+
+    /// Like [`Sightings::tick`], and renews the sightings of strangers, which may speak only when they are asked.
+    pub(crate) fn tick(&mut self, node: &Node, now_ms: u64) -> bool {
+        let is_due = self.sightings.tick(now_ms);
+        if is_due && !self.is_blank(Some(node)) {
+            self.ask(Some(node), self.sightings.strangers());
+        }
+        is_due
     }
 
     pub(crate) fn identity(&self) -> Identity {
@@ -130,6 +153,7 @@ impl<'a, N: Network> Gate<'a, N> {
             identity,
             subject,
             is_request,
+            is_damaged,
         } = announcement;
         if is_request {
             self.introduce(node, from);
@@ -148,6 +172,9 @@ impl<'a, N: Network> Gate<'a, N> {
             _ if self.admit(node, from, identity) => {
                 let generation = identity.generation;
                 self.sightings.record(from, Sighting::Peer { generation });
+                if is_damaged {
+                    self.sightings.record_damage(from);
+                }
                 if identity.cluster == self.stored.cluster && subject == self.introduction(node) {
                     self.confirmed.insert(from);
                 }
@@ -216,6 +243,7 @@ impl<'a, N: Network> Gate<'a, N> {
                 identity,
                 subject,
                 is_request,
+                is_damaged: self.is_damaged,
             };
             self.network.send(to, Kind::Raft, announcement.encode());
         }

@@ -23,6 +23,7 @@ mod metadata;
 mod mount;
 mod ring;
 mod save;
+mod scrub;
 mod table;
 mod wear;
 pub(crate) mod witness;
@@ -34,10 +35,11 @@ use raftbare::NodeId;
 use raftbare::codec::Limits;
 use raftbare::replica::{Payload, Stored};
 
-pub(crate) use error::ERASE;
+pub(crate) use error::{DAMAGED, ERASE};
 pub use error::{OpenError, StoreError};
 pub use layout::Layout;
 pub(crate) use metadata::Metadata;
+pub(crate) use scrub::Scrub;
 
 use area::Area;
 use header::{Content, Owner};
@@ -191,7 +193,9 @@ impl<F: NorFlash> Store<F> {
     /// Reads bytes of the snapshot.
     pub async fn read_snapshot(&mut self, offset: u64, bytes: &mut [u8]) -> Result<(), StoreError> {
         self.check_open()?;
-        self.ring.read_snapshot(offset, bytes).await
+        let read = self.ring.read_snapshot(offset, bytes).await;
+        self.ring.is_damaged |= matches!(read, Err(StoreError::Damaged | StoreError::Flash(_)));
+        read
     }
 
     /// Erases the next sector, if it will be needed soon. Call this when no request is waiting, because an erase may

@@ -6,12 +6,14 @@
 //! | 1 | the variant of the [`Subject`], from 0, plus 0x80 for a request |
 //! | 4 | the value of the subject, little-endian |
 //! | 5 | the [`Identity`] |
+//! | 0 or 1 | flags, if any is set: 1 if the store of the sender is damaged. Release 0.1.7 ignores this byte |
 
 use crate::identity::Identity;
 use crate::link::{MAX_PAYLOAD, NodeSet};
 
 const TAG: u8 = 0x48;
 const REQUEST: u8 = 0x80;
+const DAMAGED: u8 = 1;
 
 #[derive(Clone, Copy)]
 pub(super) struct Announcement {
@@ -20,6 +22,7 @@ pub(super) struct Announcement {
     pub(super) subject: Subject,
     /// Whether the receiver must introduce itself, with `Term` or `Blank`.
     pub(super) is_request: bool,
+    pub(super) is_damaged: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -49,7 +52,11 @@ impl Announcement {
         bytes[1] = variant | if self.is_request { REQUEST } else { 0 };
         bytes[2..6].copy_from_slice(&value.to_le_bytes());
         bytes[6..].copy_from_slice(&self.identity.encode());
-        heapless::Vec::from_slice(&bytes).unwrap_or_default()
+        let mut payload = heapless::Vec::from_slice(&bytes).unwrap_or_default();
+        if self.is_damaged {
+            let _ = payload.push(DAMAGED);
+        }
+        payload
     }
 
     /// Returns `None` for any other message. Ignores further bytes, which a later version may add.
@@ -70,6 +77,9 @@ impl Announcement {
             identity: Identity::decode(*rest.first_chunk()?),
             subject,
             is_request: variant & REQUEST != 0,
+            is_damaged: rest
+                .get(Identity::LEN)
+                .is_some_and(|flags| flags & DAMAGED != 0),
         })
     }
 }

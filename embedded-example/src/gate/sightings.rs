@@ -23,6 +23,8 @@ pub(crate) struct Sightings {
     last: [Sighting; MAX_ADDRESS as usize + 1],
     /// An entry of `last` is valid while this is above 0.
     ticks_left: [u8; MAX_ADDRESS as usize + 1],
+    /// The same for a peer's report that its store is damaged.
+    damage_ticks_left: [u8; MAX_ADDRESS as usize + 1],
     next_tick_ms: u64,
 }
 
@@ -30,6 +32,7 @@ impl Sightings {
     pub(super) const NONE: Self = Self {
         last: [Sighting::Stranger; _],
         ticks_left: [0; _],
+        damage_ticks_left: [0; _],
         next_tick_ms: 0,
     };
 
@@ -40,13 +43,23 @@ impl Sightings {
         }
     }
 
+    pub(super) fn record_damage(&mut self, address: u8) {
+        if let Some(ticks) = self.damage_ticks_left.get_mut(usize::from(address)) {
+            *ticks = LIFE;
+        }
+    }
+
     /// Lets old sightings expire. Call this in each turn. Returns `true` about twice a second, when it is time to renew the
     /// sightings of other boards.
     pub(crate) fn tick(&mut self, now_ms: u64) -> bool {
         let is_due = now_ms >= self.next_tick_ms;
         if is_due {
             self.next_tick_ms = now_ms + TICK_MS;
-            for ticks in &mut self.ticks_left {
+            for ticks in self
+                .ticks_left
+                .iter_mut()
+                .chain(&mut self.damage_ticks_left)
+            {
                 *ticks = ticks.saturating_sub(1);
             }
         }
@@ -70,12 +83,23 @@ impl Sightings {
         self.matching(|it| matches!(it, Sighting::Stranger))
     }
 
+    pub(crate) fn damaged(&self) -> NodeSet {
+        (1..MAX_ADDRESS + 1)
+            .filter(|&address| self.damage_ticks_left[usize::from(address)] > 0)
+            .collect()
+    }
+
     fn matching(&self, matches: fn(Sighting) -> bool) -> NodeSet {
         (1..MAX_ADDRESS + 1)
             .filter(|&it| self.get(it).is_some_and(matches))
             .collect()
     }
 }
+
+/// The response to `format yes` at a voter that has a leader, is needed for the quorum, and hears a stranger. That voter
+/// has just advised the command for the stranger.
+pub(crate) const NOT_ERASED: &str = "not erased: a working cluster needs this board for its quorum. Did you mean the console \
+                                     of the board that this one ignores? To erase this board anyway, unplug its links first";
 
 /// The report on a [`Sighting::Stranger`] at this address. Neither side can know whose data matters: the single board can
 /// be the last survivor among two spares.
@@ -85,8 +109,8 @@ impl fmt::Display for Stranger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "node {} belongs to another cluster or was removed, and is ignored: either side can have the last copy, so read \
-             the data at both. Only at a board whose data you do not need: `format yes`",
+            "node {} belongs to another cluster or was removed, or cannot use its store, and is ignored: see its console. \
+             Either side can have the last copy, so read the data at both. Only at a board whose data you do not need: `format yes`",
             self.0
         )
     }

@@ -40,6 +40,12 @@ impl NodeSet {
         Self(self.0 & !other.0)
     }
 
+    /// Returns whether `id` is one of these voters, and the others have no majority while the `missing` ones do not work.
+    pub(crate) fn needs_for_quorum(self, id: u8, mut missing: Self) -> bool {
+        missing.insert(id);
+        self.contains(id) && 2 * self.without(missing).0.count_ones() <= self.0.count_ones()
+    }
+
     /// Returns whether a node is in the set.
     #[must_use]
     pub const fn contains(self, id: u8) -> bool {

@@ -5,6 +5,10 @@ use core::fmt;
 use crate::gate::Stranger;
 use crate::link::NodeSet;
 
+/// Ends the advice to join. This firmware keeps no record of removed nodes, and a board that returns would vote beside its
+/// successor.
+pub(super) const OR_UNUSED_ID: &str = ". Otherwise give this board an unused node ID";
+
 /// A node, and what it announces about its cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Member {
@@ -63,11 +67,12 @@ impl fmt::Display for Advice {
             Self::Bootstrap(id) => write!(
                 f,
                 "this node is in no cluster yet: for a new one, list all its nodes, as in `format 1 2 3`; to join one, \
-                 `add {id}` at its leader"
+                 only if it never had a node {id}, `add {id}` at its leader{OR_UNUSED_ID}"
             ),
             Self::Join(id) => write!(
                 f,
-                "this node has voted, but is in no cluster yet: see the other consoles, or `add {id}` at the leader"
+                "this node has voted, but is in no cluster yet: see the other consoles. To join a cluster, only if it never \
+                 had a node {id}, `add {id}` at its leader{OR_UNUSED_ID}"
             ),
             Self::FormatVoters(voters) => write!(
                 f,

@@ -11,9 +11,10 @@
 
 use raftbare::{LogIndex, Node, NodeId, Term};
 
-use super::advice::{Advice, Member};
+use super::advice::{Advice, Member, OR_UNUSED_ID};
 use super::event_loop::EventLoop;
 use crate::board::Board;
+use crate::gate::NOT_ERASED;
 use crate::identity::Identity;
 use crate::link::{MAX_ADDRESS, NodeSet};
 use crate::store::OpenError;
@@ -49,6 +50,9 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         {
             return self.refuse_second_cluster(member);
         }
+        if self.is_guarded() {
+            return self.handler.error(format_args!("{NOT_ERASED}"));
+        }
         self.initial_cluster = list.iter().map(|id| NodeId::new(id.into())).collect();
         match &mut self.driver {
             Ok(driver) if !is_certain => {
@@ -65,6 +69,23 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
+    /// Returns whether `format yes` gets the response [`NOT_ERASED`].
+    fn is_guarded(&self) -> bool {
+        let sightings = &self.handler.gate.sightings;
+        let mut refused = sightings.strangers();
+        if let Some(stranger) = self.find_stranger(|_| true) {
+            refused.insert(stranger.id);
+        }
+        let missing = refused
+            .union(sightings.blanks())
+            .union(self.unheard_voters());
+        self.node().is_some_and(|node| node.leader_id().is_some())
+            && !refused.is_empty()
+            && self
+                .voters()
+                .needs_for_quorum(self.config.address(), missing)
+    }
+
     fn refuse_second_cluster(&self, Member { id, voters, .. }: Member) {
         let own = self.config.address();
         let add = format_args!(", then `add {own}` at the leader");
@@ -73,7 +94,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             false => add,
         };
         self.handler.error(format_args!(
-            "node {id} already has a cluster, with the voters {voters}: to join it, type `format` alone{rest}"
+            "node {id} already has a cluster, with the voters {voters}: to join it, only if no other board was ever its \
+             node {own}, type `format` alone{rest}{OR_UNUSED_ID}"
         ));
     }
 
@@ -119,7 +141,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         if let Some(stranger) = self.find_stranger(|_| true) {
             return Some(Advice::TwoClusters(stranger));
         }
-        let (link, voters) = (self.handler.link, self.voters());
+        let voters = self.voters();
         if !gate.is_blank(Some(node))
             && let Some(id) = strangers.iter().next()
         {
@@ -134,10 +156,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         {
             return Some(Advice::EmptyVoter(id));
         }
-        // Releases up to 0.1.5 send no labels.
-        let is_unheard =
-            |&id: &u8| id != own && link.label_of(id).is_none() && link.way_to(id).is_none();
-        let unheard: NodeSet = voters.iter().filter(is_unheard).collect();
+        let unheard = self.unheard_voters();
         if self.has_had_leader() || node.leader_id().is_some() {
             let misses_voters = node.role().is_leader() && !unheard.is_empty();
             return misses_voters.then_some(Advice::CheckVoters(unheard));
@@ -178,6 +197,15 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     fn voters(&self) -> NodeSet {
         self.node()
             .map_or(NodeSet(0), |node| NodeSet::of(&node.config().voters))
+    }
+
+    fn unheard_voters(&self) -> NodeSet {
+        let own = self.config.address();
+        let link = self.handler.link;
+        // Releases up to 0.1.5 send no labels.
+        let is_unheard =
+            |&id: &u8| id != own && link.label_of(id).is_none() && link.way_to(id).is_none();
+        self.voters().iter().filter(is_unheard).collect()
     }
 
     /// Finds a node whose cluster has begun with other voters than this node's, or has no voter in common with it.

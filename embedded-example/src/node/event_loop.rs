@@ -201,7 +201,12 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             }
             Done::MetadataSaved(_, Err(error)) => return self.close(error.into()),
             Done::Erased(_) => return,
-            Done::Chunk(_, Err(error)) => return self.warn("send", error),
+            Done::Chunk(_, Err(error)) => {
+                if let Ok(driver) = &mut self.driver {
+                    driver.save_soon();
+                }
+                return self.warn("send", error);
+            }
             Done::Chunk(to, Ok(envelope)) => {
                 return self.handler.gate.send(to, Kind::Bulk, &envelope);
             }
@@ -294,7 +299,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             self.handler.complete_read(driver.state());
         }
         let gate = &mut self.handler.gate;
-        gate.sightings.tick(now_ms);
+        gate.tick(driver.replica().node(), now_ms);
         gate.agree(driver.replica().node(), now_ms);
         if !self.is_busy
             && let Some(identity) = gate.unsaved()
@@ -335,6 +340,9 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         if now_ms() >= self.next_advice_ms {
             self.next_advice_ms = now_ms() + ADVICE_MS;
             self.report_advice();
+            if !core::mem::replace(&mut self.handler.gate.is_damaged, self.flash.is_damaged()) {
+                self.say_damage();
+            }
         }
     }
 

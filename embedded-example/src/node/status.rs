@@ -13,6 +13,7 @@ use crate::board::Board;
 use crate::exclusion::{self, is_excluded};
 use crate::identity::address;
 use crate::link::LinkState;
+use crate::store::DAMAGED;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     pub(super) fn print_status(&self) {
@@ -20,6 +21,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         if let Some(advice) = self.advice() {
             self.handler.console.say(format_args!("* {advice}"));
         }
+        self.say_damage();
         let now = Instant::now().as_millis();
         let frames = self.handler.link.counters();
         let (heap, stack) = (self.board.heap_free(), self.board.stack_free());
@@ -35,7 +37,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                 if is_excluded(replica) {
                     self.handler
                         .console
-                        .say(format_args!("* {}", exclusion::TEXT));
+                        .say(format_args!("* this node {}", exclusion::TEXT));
                 }
                 if driver.state().len() * 5 >= MAX_SETTINGS * 4 {
                     let console = self.handler.console;
@@ -55,6 +57,15 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                     driver.state().len(),
                 ));
             }
+        }
+    }
+
+    pub(super) fn say_damage(&self) {
+        if self.handler.gate.is_damaged {
+            let id = self.config.id;
+            self.handler.console.say(format_args!(
+                "* node {id} {DAMAGED} `remove {id}` at the leader. After `ok`, add a board with an unused node ID"
+            ));
         }
     }
 

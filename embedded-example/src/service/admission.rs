@@ -6,12 +6,14 @@
 //! also works while a board is off, and between versions whose states differ in size.
 
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use raftbare::replica::Replica;
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{Admission, Error, Proposal, Rejection, Replicated};
 use raftbare_service::{FormatError, StateMachine};
 
+use super::config::MAX_SESSIONS;
 use super::panics::with_note;
 use super::status::Usage;
 use crate::board::{Board, now_ms};
@@ -32,6 +34,10 @@ const ENTRY: usize = 96;
 
 /// The most bytes that a `Presence` takes in a snapshot: a bit set, a length, and a node ID with a time for each board.
 const MAX_PRESENCE: usize = 3 + 1 + MAX_ADDRESS as usize * (1 + 10);
+
+/// The bytes of a snapshot that a growing state leaves for the sessions of later boots, each with a short answer. Most stores
+/// have that much room beyond the limit of the state.
+const SESSION_RESERVE: usize = MAX_SESSIONS * 32;
 
 /// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
 const BAN_MS: u64 = 60_000;
@@ -130,7 +136,8 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         [present, growth]: [usize; 2],
     ) -> Usage {
         let (bytes, head) = (state.state_len(), head_len(state));
-        let reserved = head + usize::from(self.tracks_presence) * MAX_PRESENCE;
+        let sessions = SESSION_RESERVE.min(self.capacity.snapshot / 2);
+        let reserved = head.max(sessions) + usize::from(self.tracks_presence) * MAX_PRESENCE;
         // The state and its view are resident. At the peak, the flash is writing one snapshot while a dry run decodes
         // its copy from another. Then a collection in the copy grows, and briefly holds both its old and its new
         // allocation.
@@ -166,18 +173,24 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         }
         with_note::<B, _>(&own, || {
             let before = copy.state_len();
+            let snapshot_before = head_len(&copy) + before;
             copy.apply(proposal.index(), &proposal.entry()).ok()?;
             let growth = taken().saturating_sub(present);
             let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
-            let is_over = match !self.roll.is_empty() && proposal.command == self.roll {
+            let snapshot = head_len(&copy) + usage.bytes;
+            let overflows = snapshot > self.capacity.snapshot;
+            let is_roll = !self.roll.is_empty() && proposal.command == self.roll;
+            let is_refused = match usage.bytes.cmp(&before) {
                 // A full state must not keep a failed board present, so only the physical limits apply.
-                true => {
-                    head_len(&copy) + usage.bytes > self.capacity.snapshot
-                        || (growth > 0 && usage.heap_bytes > usage.max_heap_bytes)
+                Ordering::Greater if is_roll => {
+                    overflows || (growth > 0 && usage.heap_bytes > usage.max_heap_bytes)
                 }
-                false => usage.percent() > 100,
+                Ordering::Greater => usage.percent() > 100,
+                // Long answers can exceed any reserve. A log that cannot be compacted must keep its room for deletions.
+                Ordering::Equal => overflows && snapshot >= snapshot_before && !is_roll,
+                Ordering::Less => false,
             };
-            if usage.bytes > before && is_over {
+            if is_refused {
                 return Some(Error::Full);
             }
             (usage.bytes <= self.max_copy && !is_decodable(copy)).then_some(Error::Unreadable)

@@ -16,7 +16,8 @@ pub enum BackgroundError {
     Presence(Error),
     /// The snapshot does not fit into the store, so the log is not compacted.
     SnapshotTooLong,
-    /// The leader cannot read its snapshot, so another node cannot catch up. This lasts until the next snapshot.
+    /// The leader cannot read its snapshot, so another node cannot catch up. It takes a new snapshot as soon as
+    /// it has applied an entry after the old one.
     SendSnapshot(StoreError),
     /// A snapshot of the state could not be decoded, so the log is not compacted. Writes time out once the log is full. A
     /// firmware with a corrected type replays the log, and loses nothing.
@@ -47,7 +48,7 @@ impl fmt::Display for BackgroundError {
         match self {
             Self::Presence(error) => write!(f, "cannot update the presence: {error}"),
             Self::SnapshotTooLong => f.write_str(
-                "cannot compact the log: the snapshot is too long. Remove data from the state, or extend the store",
+                "cannot compact the log: the snapshot is too long. Remove data from the state, or if that fails, enlarge the store",
             ),
             Self::StateUnreadable => {
                 f.write_str("cannot compact the log, so writes will stop: the state cannot be decoded")?;

@@ -34,13 +34,14 @@ impl<M: StateMachine> Service<M> {
     /// and node ID. Call this at any other member, while a majority runs.
     ///
     /// Returns when the new board votes and has the data. The old board is refused if it returns. After a power cut or
-    /// [`Error::TimedOut`], call this again. [`Refused`] has the limits.
+    /// [`Error::TimedOut`], call this again: until then, the cluster is not healthy. [`Refused`] has the limits.
     #[doc(alias("replace_member", "spare"))]
     pub async fn replace_node(&self, id: u8) -> Result<(), Error> {
         self.fill_seat(id, Seat::step_to_replace).await
     }
 
     /// Removes a node, whether it is running or not. Only [`replace_node`](Self::replace_node) can use its node ID again.
+    /// This also gives up an unfinished addition or replacement.
     ///
     /// Returns when the node can be switched off. After [`Error::TimedOut`], a second call continues the change.
     #[doc(alias = "remove_member")]
@@ -49,17 +50,17 @@ impl<M: StateMachine> Service<M> {
         if bit(id).is_none() {
             return Ok(());
         }
-        let removed = match self.seat(id).await {
-            Ok(seat) => {
-                self.change(Change::Remove(seat.id.get()), Instant::now())
-                    .await
-            }
-            Err(error) => Err(error),
-        };
-        match removed {
+        match self.clear_seat(id).await {
             Err(Error::Removed) if id == self.status().id => Ok(()),
             removed => removed,
         }
+    }
+
+    async fn clear_seat(&self, id: u8) -> Result<(), Error> {
+        for removal in self.seat(id).await?.steps_to_remove() {
+            self.change(removal, Instant::now()).await?;
+        }
+        Ok(())
     }
 
     async fn fill_seat(

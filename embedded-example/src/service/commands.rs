@@ -4,8 +4,9 @@ use alloc::string::String;
 
 use raftbare_service::StateMachine;
 
-use super::Service;
+use super::{Service, Status};
 use crate::console::{Console, MAX_ANSWER, parse_node_id};
+use crate::gate::NOT_ERASED;
 use crate::store::ERASE;
 
 /// Maximum length of a line in the response of an application.
@@ -23,6 +24,9 @@ impl<M: StateMachine> Service<M> {
                     Ok(id) => self.change_members(console, command, id).await,
                     Err(usage) => console.answer(format_args!("error {usage}")),
                 }
+            }
+            ("format", "yes") if self.is_guarded() => {
+                console.answer(format_args!("error {NOT_ERASED}"))
             }
             ("format", "yes") => {
                 console.say(format_args!("* erasing: keep the power on until `ok`"));
@@ -43,12 +47,30 @@ impl<M: StateMachine> Service<M> {
         true
     }
 
+    /// Returns whether `format yes` gets the response [`NOT_ERASED`].
+    fn is_guarded(&self) -> bool {
+        let Status {
+            id,
+            leader,
+            members,
+            ..
+        } = self.status();
+        let missing = members
+            .refused
+            .union(members.absent.unwrap_or(members.joining));
+        leader.is_some()
+            && !members.refused.is_empty()
+            && members.voters.needs_for_quorum(id, missing)
+    }
+
     async fn change_members(&self, console: &Console, command: &str, id: u8) {
         let (result, outcome) = match command {
             "add" => (self.add_node(id).await, "added"),
             "replace" => (self.replace_node(id).await, "replaced"),
             _ => match self.seat(id).await {
-                Ok(seat) if seat.is_occupied() => (self.remove_node(id).await, "removed"),
+                Ok(seat) if seat.is_occupied() || seat.is_vacant() => {
+                    (self.remove_node(id).await, "removed")
+                }
                 // `remove_node` would succeed, and hide the typo.
                 Ok(_) => {
                     return console.answer(format_args!(

@@ -9,7 +9,7 @@ use crate::options::{MAX_VOTERS, OPTIONS};
 
 /// The first write after each boot adds a session to the state, which deduplicates the board's writes. The session that
 /// was idle for longest is evicted, and its board opens another. All firmware of a cluster must have the same limit.
-const MAX_SESSIONS: usize = 32;
+pub(super) const MAX_SESSIONS: usize = 32;
 
 /// The settings of a node.
 #[derive(Debug, Clone)]

@@ -14,6 +14,8 @@ use super::{Members, Service, Status, VersionProblem};
 use crate::board::Light;
 use crate::console::{Console, WiringReporter};
 use crate::gate::Stranger;
+use crate::link::NodeSet;
+use crate::store::DAMAGED;
 
 const HELP: &str =
     "status | add NODE | replace NODE | remove NODE | format yes | echo on|off | help";
@@ -51,11 +53,29 @@ fn say_members(console: &Console, status: &Status, versions: Option<VersionProbl
         console.say(format_args!("* {}", Stranger(id)));
     }
     // Without a leader, no membership change can succeed.
-    let Some(absent) = members.absent else {
-        return;
-    };
-    for id in members.joining.iter() {
-        console.say(format_args!("* node {id} is new, and has no vote yet: type `replace {id}`, or `add {id}` for an unused node ID"));
+    if let Some(absent) = members.absent {
+        say_missing(console, status, absent, versions);
+    }
+    // These come last, because the missing boards must be replaced first.
+    for id in members.damaged.iter() {
+        console.say(format_args!(
+            "* node {id} {DAMAGED} `remove {id}`. After `ok`, swap it for a blank board, and type `replace {id}` at a member"
+        ));
+    }
+}
+
+fn say_missing(
+    console: &Console,
+    status: &Status,
+    absent: NodeSet,
+    versions: Option<VersionProblem>,
+) {
+    let members = status.members;
+    for id in members.joining.without(members.refused).iter() {
+        console.say(format_args!(
+            "* node {id} has no vote yet: with its blank board running, type `replace {id}` at a member, or `add NODE` for an \
+             unused node ID. To do without this node, unplug it, and type `remove {id}`"
+        ));
     }
     let mut explained = members.refused.union(members.joining);
     // A board without a state counts as absent, but needs other firmware and no replacement.
@@ -65,7 +85,7 @@ fn say_members(console: &Console, status: &Status, versions: Option<VersionProbl
     }
     for id in absent.without(explained).iter() {
         console.say(format_args!(
-            "* node {id} is absent: check its power, wires and console. If it is dead, plug in a blank board, and type \
+            "* node {id} is absent: check its power, wires and console. If it is dead, swap it for a blank board, and type \
              `replace {id}`"
         ));
     }
@@ -82,7 +102,8 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
     /// node waits for, a crash, a state that is nearly full, and why the node has stopped or needs another firmware.
     ///
     /// `add`, `replace` and `remove` change the members. `format yes` stops the node and
-    /// [erases its store](crate::store::Store::erase). So give only trusted people access.
+    /// [erases its store](crate::store::Store::erase). So give only trusted people access. While a working cluster needs this
+    /// board for its quorum, and [refuses](Members::refused) another board, `format yes` fails: it was probably meant for that board.
     pub async fn console(&self, reader: impl Read, writer: impl Write) -> ! {
         self.serve(reader, writer, "", async |_: &Console, _: &str| None)
             .await

@@ -11,6 +11,7 @@ use super::config::bit;
 use super::event_loop::EventLoop;
 use super::{STALE_MS, Stop, Waiting};
 use crate::board::{Board, now_ms};
+use crate::exclusion::is_excluded;
 use crate::identity::address;
 use crate::link::{Network, NodeSet};
 
@@ -85,6 +86,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let (own, first_nodes) = (address(node.id()), NodeSet(self.initial_cluster));
         if self.is_removed {
             return Some(Waiting::Removed);
+        }
+        if is_excluded(self.engine.replica()) {
+            return Some(Waiting::Excluded);
         }
         if self.bootstrap_state() == BootstrapState::New {
             let hears_cluster = !self.gate.sightings.strangers().is_empty();

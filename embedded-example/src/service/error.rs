@@ -30,7 +30,7 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 /// | `Busy` | no | try again later |
 /// | `NeedsVersion` | no | install the new firmware on all boards |
 /// | `Outdated` | no | install the new firmware on this board |
-/// | `StateTooLong` | no | remove data from the state |
+/// | `StateTooLong` | no | remove data from the state. If that fails too, enlarge the [store](crate::store::Layout) |
 /// | `Panicked` | no | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and call `replace_node` |
@@ -83,11 +83,14 @@ impl fmt::Display for Error {
             }
             Self::NeedsVersion(version) => engine::Error::NeedsVersion(*version).fmt(f),
             Self::Outdated => engine::Error::Outdated.fmt(f),
-            Self::Excluded => f.write_str(crate::exclusion::TEXT),
+            Self::Excluded => write!(f, "this node {}", crate::exclusion::TEXT),
             Self::Removed => f.write_str("this node was removed from its cluster: try at a member"),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
-            Self::StateTooLong => engine::Error::Full.fmt(f),
+            Self::StateTooLong => {
+                engine::Error::Full.fmt(f)?;
+                f.write_str(". If that fails too, enlarge the store in the firmware")
+            }
             Self::Panicked => engine::Error::Panics.fmt(f),
             Self::TimedOut => engine::Error::TimedOut.fmt(f),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
@@ -127,7 +130,7 @@ pub enum Refused {
     Impossible,
     /// The member to replace still responds.
     Answers,
-    /// The new board has the data of another cluster, or of a removed node.
+    /// The new board has the data of another cluster, or of a removed node, or cannot use its store.
     NotBlank,
     /// The cluster has no [ID](super::Members::cluster_id) yet, and another member is off or runs 0.1.6 or earlier.
     NotUpgraded,
@@ -140,8 +143,8 @@ impl fmt::Display for Refused {
         f.write_str(match self {
             Self::NumberUsed => "another board has had this node ID: use `replace NODE`, or a new node ID",
             Self::Silent => "the new node does not answer: check its power, wires, node ID, firmware and console",
-            Self::Answers => "that member still answers: see `status`, which shows whether it needs a blank board",
-            Self::NotBlank => "that board has other data, perhaps the last copy: read it. Only if you do not need it, type `format yes` there, and restart it",
+            Self::Answers => "that member still answers: check the node ID. To replace it anyway, first type `remove NODE`. After `ok`, swap it for a blank board, and try again",
+            Self::NotBlank => "that board has other data, perhaps the last copy: read it. Only if you do not need it, type `format yes` at its own console, and restart it",
             Self::NotUpgraded => "another member is off, or runs raftbare 0.1.6 or earlier: start, upgrade or remove it first",
             Self::TooManyReplacements => "this node ID was replaced 15 times: remove it, and add a new node ID",
             Self::Impossible => "the cluster would have no majority, or more than seven nodes",
@@ -192,6 +195,20 @@ pub enum Stop {
     },
     /// Somebody has typed `format yes` at the [console](super::Service::console).
     Erased,
+}
+
+impl Stop {
+    /// Returns whether the store has data that this firmware cannot use, so that the text offers to erase it.
+    pub(super) fn has_unusable_data(self) -> bool {
+        matches!(
+            self,
+            Self::Open(_)
+                | Self::Command(_)
+                | Self::Snapshot
+                | Self::Retired(_)
+                | Self::NoUpgrade { .. }
+        )
+    }
 }
 
 impl fmt::Display for Stop {

@@ -262,6 +262,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             }
             Done::Chunk(_, Err(error)) => {
                 service.raise_error(BackgroundError::SendSnapshot(error));
+                // The state in memory is intact.
+                self.engine.save_soon();
                 return Ok(());
             }
             Done::Chunk(to, Ok(envelope)) => {

@@ -15,11 +15,14 @@ pub struct Members {
     /// The voters that do not respond to the leader, or have no state. `None` without a leader, or if the leader runs 0.1.6
     /// or earlier.
     pub absent: Option<NodeSet>,
-    /// The boards that are blank or have not finished joining. They wait for [`add_node`](super::Service::add_node) or
-    /// [`replace_node`](super::Service::replace_node).
+    /// The boards that are blank or have not finished joining, even if they are off by now. They wait for
+    /// [`add_node`](super::Service::add_node) or [`replace_node`](super::Service::replace_node).
     pub joining: NodeSet,
-    /// The boards that are ignored, because they have the data of another cluster or of a removed node.
+    /// The boards that are ignored, because they have the data of another cluster or of a removed node, or cannot use their store.
     pub refused: NodeSet,
+    /// The members that work, but may not start again, because their store is damaged. Each board checks its store once a
+    /// day. Keep the power of a damaged board on until [`remove_node`](super::Service::remove_node) has succeeded.
+    pub damaged: NodeSet,
 }
 
 impl Members {
@@ -29,12 +32,18 @@ impl Members {
         absent: None,
         joining: NodeSet::EMPTY,
         refused: NodeSet::EMPTY,
+        damaged: NodeSet::EMPTY,
     };
 
-    /// Returns whether all voters are known to work, and no other board is heard.
+    /// Returns whether all voters are known to work and have no damage, no board is joining, and no other board is heard.
     #[must_use]
     pub fn is_healthy(&self) -> bool {
-        self.absent == Some(NodeSet::EMPTY) && self.joining.union(self.refused).is_empty()
+        self.absent == Some(NodeSet::EMPTY)
+            && self
+                .joining
+                .union(self.refused)
+                .union(self.damaged)
+                .is_empty()
     }
 
     /// Writes the voters and a verdict, which also covers the reporting node's own `has_error`.

@@ -6,7 +6,7 @@ use raftbare_service::engine::MemberState;
 
 use super::event_loop::EventLoop;
 use super::liveness::Liveness;
-use super::seat::Seat;
+use super::seat::{Seat, awaited_address, replacement_mark};
 use super::{Error, Members};
 use crate::board::{Board, now_ms};
 use crate::gate::{Received, Sighting, Subject};
@@ -111,12 +111,21 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             id,
             state: record.map(|it| it.standing),
             store: record.map(|it| it.store),
+            is_marked: membership.get(replacement_mark(id)).is_some(),
             is_voter: config.voters.contains(&id) || config.new_voters.contains(&id),
             is_absent: self.absent.is_some_and(|it| it.contains(at)),
             sighting: self.gate.sightings.get(at),
             observer: self.gate.identity(),
             are_others_upgraded: NodeSet::of_config(config).without(upgraded).is_empty(),
         }
+    }
+
+    fn vacant_seats(&self, members: NodeSet) -> NodeSet {
+        let records = self.engine.replicated().membership().members();
+        let awaited = records.iter().filter_map(awaited_address);
+        awaited
+            .filter(|&at| !members.contains(at) && self.seat(at).is_vacant())
+            .collect()
     }
 
     /// Returns a seat, and asks for the sightings that the next call needs.
@@ -134,7 +143,16 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let node = self.engine.replica().node();
         let voters = NodeSet::of(&node.config().voters);
         let all = NodeSet::of_config(node.config());
-        let is_due = self.gate.sightings.tick(now_ms);
+        let is_due = self.gate.tick(node, now_ms);
+        let mut damaged = self.gate.sightings.damaged();
+        self.gate.is_damaged = self.io.flash.is_damaged();
+        if self.gate.is_damaged {
+            damaged.insert(address(node.id()));
+            if is_due {
+                all.iter()
+                    .for_each(|to| self.gate.introduce(Some(node), to));
+            }
+        }
         if let Some(liveness) = liveness {
             let absent = voters.without(NodeSet(liveness.present));
             if self.absent.replace(absent) != Some(absent) {
@@ -173,14 +191,21 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             true => sightings.peers().without(all),
             false => NodeSet::EMPTY,
         };
+        let mut joining = all
+            .without(voters)
+            .union(sightings.blanks().without(working))
+            .union(self.vacant_seats(all));
+        // A new board has no configuration yet, or one with its predecessor.
+        if !node.config().voters.contains(&node.id()) {
+            joining.insert(address(node.id()));
+        }
         Members {
             cluster_id: self.gate.identity().final_cluster(),
             voters,
             absent: self.absent,
-            joining: all
-                .without(voters)
-                .union(sightings.blanks().without(working)),
+            joining,
             refused: sightings.strangers().union(removed),
+            damaged: NodeSet(damaged.0 & all.0),
         }
     }
 }

@@ -16,12 +16,16 @@ use super::panics::fatal_work;
 use super::start::run_node;
 use super::versions::Versions;
 use super::{Config, Error, Members, Service, Stop, Waiting};
-use crate::board::{Board, FEED_MS, Feeder, Led, Light};
+use crate::board::{Board, FEED_MS, Feeder, Led, Light, now_ms};
 use crate::crash::Crash;
 use crate::flash::Jobs;
-use crate::link::{Link, Network};
+use crate::gate::Gate;
+use crate::link::{Link, Network, NodeSet};
 use crate::log::log;
 use crate::store::Store;
+
+/// Several announcements of a stopped node fit into the life of a sighting.
+const ANNOUNCEMENT_INTERVAL_MS: u64 = 500;
 
 impl<M> Service<M> {
     pub(super) fn set_waiting(&self, waiting: Option<Waiting>) {
@@ -95,7 +99,7 @@ impl<M: StateMachine> Service<M> {
         let node = pin!(async {
             let erase = &self.control.erase;
             let ended = {
-                let node = pin!(run_node(io, config, capacity, heap, fatal));
+                let node = pin!(run_node(io, &config, capacity, heap, fatal));
                 select(erase.requested(), node).await
             };
             // The watchdog is also fed during an erase, which can take many seconds.
@@ -115,7 +119,9 @@ impl<M: StateMachine> Service<M> {
                 }
             });
             led.set(Light::Stopped);
-            join(erasing, self.refuse_calls(&board)).await.1
+            join(erasing, self.refuse_calls(&config, network, &board))
+                .await
+                .1
         });
         let stack = pin!(async {
             loop {
@@ -143,10 +149,19 @@ impl<M: StateMachine> Service<M> {
     }
 
     /// The event loop of a stopped node.
-    async fn refuse_calls(&self, board: &impl Board) -> ! {
+    async fn refuse_calls(&self, config: &Config, network: &impl Network, board: &impl Board) -> ! {
         let mut feeder = Feeder::default();
+        let mut next_announcement_ms = 0;
         loop {
             feeder.feed(board).await;
+            // The members would take a silent board for dead, and accept the `format yes` that is meant for this one.
+            if now_ms() >= next_announcement_ms
+                && self.stopped().is_some_and(Stop::has_unusable_data)
+                && let Ok(first_nodes) = config.checked_initial_cluster()
+            {
+                next_announcement_ms = now_ms() + ANNOUNCEMENT_INTERVAL_MS;
+                Gate::announce_stranger(network, config.id, config.seed, NodeSet(first_nodes));
+            }
             let pause = Timer::after_millis(FEED_MS);
             if let Either::First((id, _)) = select(self.calls.next(), pause).await
                 && let Some(stop) = self.stopped()

@@ -35,7 +35,7 @@ const LARGE_HEAP: usize = 32 * 1024;
 /// crashed.
 pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
     io: NodeIo<'_, M, N, B>,
-    config: Config,
+    config: &Config,
     capacity: Capacity,
     heap: usize,
     mut fatal: Option<Work>,
@@ -49,7 +49,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
         Err(stop) => return stop,
     };
     loop {
-        let (mut engine, metadata) = match start(&io, &config, initial_cluster, full_log).await {
+        let (mut engine, metadata) = match start(&io, config, initial_cluster, full_log).await {
             Ok(started) => started,
             Err(stop) => return stop,
         };
@@ -61,7 +61,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
             None => {}
         }
         let mut event_loop =
-            EventLoop::new(&io, engine, metadata, initial_cluster, admission, &config);
+            EventLoop::new(&io, engine, metadata, initial_cluster, admission, config);
         match event_loop.run().await {
             Ok(invited) => io.flash.start(Job::Format(invited)),
             Err(stop) => return stop,

@@ -106,6 +106,8 @@ pub enum Waiting {
     ToJoin,
     /// The cluster has removed or replaced this node.
     Removed,
+    /// The leader has [excluded](super::Error::Excluded) this node, which waits for its removal.
+    Excluded,
 }
 
 impl Waiting {
@@ -130,6 +132,7 @@ impl fmt::Display for Waiting {
                 "is not one of the first nodes {first}: check its node ID, or type `add NODE` at a member (`add_node`)"
             ),
             Self::ToJoin => f.write_str("is not a member yet: type `add NODE` or `replace NODE` at a member"),
+Self::Excluded => f.write_str(crate::exclusion::TEXT),
             Self::Removed => f.write_str(
                 "was removed from its cluster: unplug it. Only if the members are running, erase it for reuse: `format yes`",
             ),
@@ -144,13 +147,15 @@ impl fmt::Display for Waiting {
 ///
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
 /// checks, so give all boards the same memory. It cannot refuse growth in `wake`. Keep answers short, because the state
-/// retains the last answers of up to 32 boots for deduplication.
+/// retains the last answers of up to 32 boots for deduplication. If they leave no room for a snapshot, the leader accepts only
+/// commands that make it shorter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {
     /// The size of the state in a snapshot.
     pub bytes: usize,
-    /// The limit of the [`Layout`](crate::store::Layout).
+    /// The limit of the [`Layout`](crate::store::Layout). A store without spare sectors reserves up to 1 KiB of it for
+    /// those answers.
     pub max_bytes: usize,
     /// The heap that the state needs with all its copies, if it is a `Vec` that doubles. A map needs less, and can
     /// exceed the limit.

@@ -48,8 +48,11 @@ struct Published<M> {
     version: u32,
     /// The index of the last applied entry in `view`.
     index: u64,
-    /// One waker for each waiting task. In a list of fixed size, the tasks would evict and wake each other forever.
-    wakers: Vec<Waker>,
+    /// One waker for each [`Waiter`] at most, with its key. In a list of fixed size, the tasks would evict and wake each
+    /// other forever.
+    wakers: Vec<(u64, Waker)>,
+    /// The key of the newest waiter.
+    last_key: u64,
 }
 
 impl<M> Publisher<M> {
@@ -60,6 +63,7 @@ impl<M> Publisher<M> {
             version: 0,
             index: 0,
             wakers: Vec::new(),
+            last_key: 0,
         })))
     }
 
@@ -105,10 +109,39 @@ impl<M> Published<M> {
     /// Returns the previous view.
     fn replace(&mut self, view: View<M>) -> Option<View<M>> {
         self.version = self.version.wrapping_add(1);
-        while let Some(waker) = self.wakers.pop() {
+        while let Some((_, waker)) = self.wakers.pop() {
             waker.wake();
         }
         self.view.replace(view)
+    }
+
+    fn forget(&mut self, waiter: u64) {
+        self.wakers.retain(|(key, _)| *key != waiter);
+    }
+}
+
+/// A call of [`Watcher::changed`]. It needs a key, because `Waker::will_wake` may not recognize a task.
+struct Waiter<'a, M> {
+    publisher: &'a Publisher<M>,
+    key: u64,
+}
+
+impl<'a, M> Waiter<'a, M> {
+    fn new(publisher: &'a Publisher<M>) -> Self {
+        let key = publisher.0.lock(|published| {
+            let mut published = published.borrow_mut();
+            published.last_key += 1;
+            published.last_key
+        });
+        Self { publisher, key }
+    }
+}
+
+impl<M> Drop for Waiter<'_, M> {
+    fn drop(&mut self) {
+        self.publisher
+            .0
+            .lock(|published| published.borrow_mut().forget(self.key));
     }
 }
 
@@ -130,18 +163,20 @@ impl<'a, M: Clone> Watcher<'a, M> {
 
     /// Waits for a view that this watcher has not returned yet. Views that are replaced in the meantime are skipped.
     pub async fn changed(&mut self) -> View<M> {
+        let waiter = Waiter::new(self.publisher);
         poll_fn(|context| {
-            self.publisher.0.lock(|it| {
-                let mut it = it.borrow_mut();
-                let view = it.view.as_ref().filter(|_| self.seen != Some(it.version));
+            self.publisher.0.lock(|published| {
+                let mut published = published.borrow_mut();
+                let view = published
+                    .view
+                    .as_ref()
+                    .filter(|_| self.seen != Some(published.version));
                 if let Some(view) = view.cloned() {
-                    self.seen = Some(it.version);
+                    self.seen = Some(published.version);
                     return Poll::Ready(view);
                 }
-                let waker = context.waker();
-                if !it.wakers.iter().any(|known| known.will_wake(waker)) {
-                    it.wakers.push(waker.clone());
-                }
+                published.forget(waiter.key);
+                published.wakers.push((waiter.key, context.waker().clone()));
                 Poll::Pending
             })
         })

@@ -14,6 +14,9 @@ const REJOIN: &str = "then erase it to join as a new node: `format yes`";
 /// How to erase a store. The condition comes first, so that a truncated line never has the command alone.
 pub(crate) const ERASE: &str = "once its node is removed from the cluster, or to give up the cluster, erase the store: `format yes`";
 
+/// Continues "node 1 ...", for a node that still runs. Its memory may hold the last copy.
+pub(crate) const DAMAGED: &str = "has a damaged store, and may not start again: keep its power on. Once all other members work, type";
+
 /// Why something could not be stored or read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreError {
@@ -57,9 +60,16 @@ impl<E: NorFlashError> From<sequential_storage::Error<E>> for StoreError {
 impl fmt::Display for StoreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Flash(NorFlashErrorKind::NotAligned) => f.write_str(
+                "the `Layout` does not fit the flash driver: `start` and `sector_len` must be multiples of its `ERASE_SIZE`, \
+                 and its `WRITE_SIZE` must divide 32",
+            ),
+            Self::Flash(NorFlashErrorKind::OutOfBounds) => {
+                f.write_str("the `Layout` or `spread_over` exceeds the `capacity` of the flash driver: correct the addresses")
+            }
             Self::Flash(kind) => write!(
                 f,
-                "the flash reports {kind:?}: {KEEP}, then replace the board"
+                "the flash reports {kind:?}: in a new port, check the flash driver; otherwise {KEEP}, then replace the board"
             ),
             Self::Full => f.write_str("the data does not fit into the store: give it more sectors"),
             Self::ItemTooLong => f.write_str("an entry is too long for the store"),
@@ -107,7 +117,7 @@ impl fmt::Display for OpenError {
                 "there is no store yet: `format`. If this board replaces a member, first give it an unused node ID",
             ),
             Self::Foreign => write!(f, "the flash area contains unknown data: check that no other firmware needs it; {ERASE}"),
-            Self::OtherNode(id) => write!(f, "this is the store of node {id}: set the node ID of this board to {id}; or, {ERASE}"),
+            Self::OtherNode(id) => write!(f, "this is the store of node {id}: only if it is not a copy, and no other board is node {id}, set the node ID of this board to {id}; or, {ERASE}"),
             Self::OtherLayout => write!(f, "this store has another layout: flash the image that made it; or, {ERASE}"),
             Self::Damaged => write!(f, "the store is damaged: {KEEP}, {REJOIN}"),
             Self::Snapshot => write!(f, "the snapshot is damaged, or from another firmware: {KEEP}, {REJOIN}"),

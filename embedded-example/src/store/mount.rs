@@ -20,6 +20,7 @@ impl<F: NorFlash> Ring<F> {
         (self.table, self.head, self.phase) =
             (Table::default(), Header::default(), Phase::Unstarted);
         (self.skipped, self.last) = Default::default();
+        self.is_damaged = false;
         self.go_before(self.area.layout.start);
         for steps in 0..self.area.sectors() {
             let sector = self.area.after(self.area.layout.start, steps);
@@ -72,7 +73,7 @@ impl<F: NorFlash> Ring<F> {
         Ok(is_part && self.area.block(tail + header::LEN).await? == ERASED)
     }
 
-    /// Fills the table from the flash.
+    /// Fills the table from the flash. A [scrub](super::scrub) must find all damage at which this fails.
     pub(super) async fn mount(&mut self, owner: Owner) -> Result<(), OpenError> {
         let is_found = self.find_head().await?;
         let is_blank = self.area.block(self.area.layout.start).await? == ERASED;
@@ -127,7 +128,7 @@ impl<F: NorFlash> Ring<F> {
     }
 
     /// Returns whether a valid item follows the first invalid item in the head. A power cut cannot explain that.
-    async fn has_later_item(&mut self) -> Result<bool, StoreError> {
+    pub(super) async fn has_later_item(&mut self) -> Result<bool, StoreError> {
         let (mut buffer, sequence) = (BUFFER, self.head.sequence);
         let end = self.sector() + self.area.layout.sector_len;
         let start = self.end + F::WRITE_SIZE as u32;
@@ -146,7 +147,7 @@ impl<F: NorFlash> Ring<F> {
 
     /// Returns whether a sector after the head has items that were written after its header, which must then be
     /// damaged.
-    async fn has_later_sector(&mut self) -> Result<bool, StoreError> {
+    pub(super) async fn has_later_sector(&mut self) -> Result<bool, StoreError> {
         let mut buffer = BUFFER;
         for steps in 1..=self.area.reserve() {
             let mut address = self.area.after(self.sector(), steps) + header::LEN;

@@ -29,6 +29,8 @@ pub(super) struct Ring<F> {
     pub(super) skipped: [Range<u32>; 3],
     /// Set from the mount until the next head begins.
     pub(super) last: Option<LastItem>,
+    /// Whether a read has found damage since the mount, or since the last clean [scrub](super::scrub).
+    pub(super) is_damaged: bool,
 }
 
 /// The last item of a sector, as it was read once. Another read may fail.
@@ -71,6 +73,7 @@ impl<F: NorFlash> Ring<F> {
             phase: Phase::Unstarted,
             skipped: Default::default(),
             last: None,
+            is_damaged: false,
         }
     }
 
@@ -153,7 +156,10 @@ impl<F: NorFlash> Ring<F> {
                 }
             }
         }
-        let mut failure = StoreError::Full;
+        let mut failure = match self.is_damaged {
+            true => StoreError::Damaged,
+            false => StoreError::Full,
+        };
         for steps in 1..self.area.sectors() {
             let sector = self.area.after(self.sector(), steps);
             if sector == self.head.tail && self.phase != Phase::Unstarted {
@@ -220,7 +226,14 @@ impl<F: NorFlash> Ring<F> {
             if distance >= reach || address == last {
                 return Ok((end, self.area.sector_of(address)));
             }
-            let mut item = self.area.known_item(address, &mut buffer).await?;
+            let mut item = match self.area.known_item(address, &mut buffer).await {
+                // The tail stays, so that a mount still finds the damage. The node can vote while the reserve lasts.
+                Err(StoreError::Damaged) => {
+                    self.is_damaged = true;
+                    return Ok((end, self.area.sector_of(address)));
+                }
+                item => item?,
+            };
             let next = end + item.len(F::WRITE_SIZE);
             if next > limit {
                 return Ok((end, self.area.sector_of(address)));
@@ -235,7 +248,7 @@ impl<F: NorFlash> Ring<F> {
     }
 
     /// Returns the distance and the address of the first item in the table that is more than `done` bytes after a sector.
-    fn next_live(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
+    pub(super) fn next_live(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
         let all = self.table.addresses();
         all.map(|it| (self.area.distance(sector, it), it))
             .filter(|it| it.0 > done)

@@ -295,6 +295,10 @@ fn a_used_spare_is_refused_and_so_is_an_empty_store_under_the_id_of_a_voter() {
             1,
         );
     }
+    for (id, line) in [(1, "format yes"), (3, "format yes 1 2 3")] {
+        let answer = cluster.ask(id, line);
+        assert!(answer.starts_with("error not erased"), "{answer}");
+    }
     assert_eq!(cluster.ask(2, "format yes"), "ok formatting");
     for id in [1, 2] {
         cluster.wait_from(
@@ -305,6 +309,30 @@ fn a_used_spare_is_refused_and_so_is_an_empty_store_under_the_id_of_a_voter() {
         );
     }
     assert!(cluster.ask(2, "status").contains(" term 0 "));
+    assert!(cluster.ask(1, "remove 2").starts_with("ok "));
+    cluster.run(5_000);
+    let answer = cluster.ask(2, "get colour");
+    assert!(answer.contains("only if it never had a node 2"), "{answer}");
+    for id in [1, 3] {
+        assert_eq!(cluster.ask(id, "format yes"), "ok formatting");
+    }
+}
+
+#[test]
+fn a_damaged_store_is_reported_and_its_snapshot_is_replaced_for_a_new_board() {
+    let mut cluster = Cluster::new(2, 14);
+    cluster.ask(1, "format 1");
+    cluster.ask(2, "format");
+    for _ in 0..70 {
+        put(&mut cluster, "colour", "ultramarine");
+    }
+    assert!(cluster.ask(1, "snapshot").starts_with("ok "));
+    cluster.run(500);
+    // The entries, and the snapshot.
+    (0..71).for_each(|_| cluster.boards.damage(1, b"ultramarine"));
+    cluster.boards.skip_day(0);
+    cluster.wait_from(1, 0, "* node 1 has a damaged store", 5_000);
+    assert_eq!(cluster.ask(1, "add 2"), "ok the voters are 1 2");
 }
 
 #[test]

@@ -3,10 +3,12 @@
 mod bootstrap_cases;
 mod commands;
 mod crossing;
+mod damage;
 mod erase;
 mod json_types;
 #[path = "../../examples/junction/junction.rs"]
 mod junction;
+mod layouts;
 mod limits;
 #[path = "../../examples/locks/locks.rs"]
 mod locks;
@@ -27,7 +29,8 @@ mod wiring;
 
 use std::future::Future;
 use std::pin::pin;
-use std::task::{Context as TaskContext, Poll, Waker};
+use std::sync::Arc;
+use std::task::{Context as TaskContext, Poll, Wake, Waker};
 
 use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Error, Refused, STALE_MS, Service, Stop, View};
@@ -386,4 +389,34 @@ fn many_watching_tasks_sleep_until_the_state_changes() {
     assert!(!tasks.iter().any(Task::is_woken));
     assert_eq!(cluster.write(1, 1), Ok(2));
     assert!(tasks.iter().all(Task::is_woken));
+}
+
+#[test]
+fn a_watcher_keeps_only_its_newest_waker_and_none_after_it_is_cancelled() {
+    struct Counted;
+
+    #[allow(
+        unknown_lints,
+        clippy::manual_noop_waker,
+        reason = "the test counts the clones"
+    )]
+    impl Wake for Counted {
+        fn wake(self: Arc<Self>) {}
+    }
+
+    let mut watcher = new_service::<Numbers>().watch();
+    let mut changed = Box::pin(watcher.changed());
+    let tasks = [(); 3].map(|()| Arc::new(Counted));
+    for task in &tasks {
+        let waker = Waker::from(task.clone());
+        assert!(
+            changed
+                .as_mut()
+                .poll(&mut TaskContext::from_waker(&waker))
+                .is_pending()
+        );
+    }
+    assert_eq!(tasks.each_ref().map(Arc::strong_count), [1, 1, 2]);
+    drop(changed);
+    assert_eq!(tasks.each_ref().map(Arc::strong_count), [1, 1, 1]);
 }

@@ -11,7 +11,7 @@ use crate::execute::{cut, leader, perform};
 use crate::script::Script;
 use crate::status::Status;
 
-const ERASE_ROUNDS: u32 = 8;
+const ERASE_ROUNDS: u32 = 16;
 
 /// Erases the stores, and runs the script. Precondition: the user has confirmed the erase.
 pub(super) fn run(cluster: &mut Cluster, boards: &mut Boards, script: &Script) -> Result<()> {
@@ -45,7 +45,8 @@ fn adapt(cluster: &mut Cluster, boards: &mut Boards, command: &Command) -> Resul
     Ok(String::new())
 }
 
-/// Empties all stores. That can take several rounds, because a node that finishes first receives the old log again.
+/// Empties all stores. That can take several rounds, because a node that finishes first receives the old log again, and a
+/// node refuses while it hears a board of another cluster.
 fn erase(cluster: &mut Cluster) -> Result<()> {
     let ids: Vec<usize> = cluster.ids().collect();
     for _ in 0..ERASE_ROUNDS {
@@ -62,17 +63,21 @@ fn erase(cluster: &mut Cluster) -> Result<()> {
             return Ok(());
         }
     }
-    bail!("the stores fill again after each erase: disconnect all other boards from these three")
+    bail!(
+        "the stores still have data: unplug all links, type `format yes` at each board, and connect only these three"
+    )
 }
 
-/// Types a `format` request at these nodes, and waits for their new stores.
+/// Types a `format` request at these nodes, and waits for their new stores, or their refusals.
 fn format(cluster: &mut Cluster, ids: &[usize], request: &str) -> Result<()> {
     for &id in ids {
         cluster.forget(id)?;
         cluster.say(id, request)?;
     }
     for &id in ids {
-        let line = cluster.expect(id, "a new store", is_store_event)?;
+        let line = cluster.expect(id, "a new store", |line| {
+            is_store_event(line) || line.starts_with("error not erased")
+        })?;
         if let Some((_, error)) = line.split_once("has no store: ") {
             bail!("node {id} cannot create a store: {error}");
         }

@@ -100,3 +100,30 @@ fn advice_to_erase_fits_a_line_and_first_asks_for_the_removal() {
         assert!(line.len() <= MAX_ANSWER, "{}: {line}", line.len());
     }
 }
+
+#[test]
+fn a_survivor_that_hears_a_used_spare_is_erased_only_without_its_links() {
+    let [other_node, used, _] = Cluster::used_spares(0, 2);
+    let unknown = vec![0x55; used.len()];
+    for spare in [used, other_node, unknown] {
+        let mut cluster = Cluster::with_consoles(3, 63);
+        cluster.swap(2, Some(spare));
+        cluster.assert_says(1, "replace 2", "error that board has other data");
+        for id in [1, 3] {
+            cluster.assert_says(id, "format yes", "\nerror not erased");
+        }
+        assert_eq!(cluster.write(1, 21), Ok(2));
+        cluster.isolate(1, true);
+        cluster.boards.run(3_000);
+        cluster.assert_says(1, "format yes", "\nok erased");
+    }
+}
+
+#[test]
+fn a_working_cluster_can_be_given_up() {
+    let mut cluster = Cluster::with_consoles(3, 64);
+    for id in 1..=3 {
+        cluster.assert_says(id, "format yes", "\nok erased");
+        cluster.boards.run(4_000);
+    }
+}

@@ -1,4 +1,5 @@
-//! A board dies. An operator plugs in whatever is in the drawer, and obeys the consoles, while the power fails.
+//! Boards die, and bits flip. An operator plugs in whatever is in the drawer, and obeys the consoles, sometimes in the
+//! wrong window, while the power fails.
 //!
 //! If the operator gets stuck, correct the advice, not the operator.
 
@@ -6,58 +7,81 @@ use super::Cluster;
 
 const BOARDS: [usize; 3] = [1, 2, 3];
 
-/// Types the first command in a message, and obeys the error that may follow.
-fn obey(cluster: &mut Cluster, survivor: usize, spare: usize, message: &str, story: &mut String) {
+/// Types the first command in a member's message about a board, and obeys the error that may follow.
+fn obey(cluster: &mut Cluster, member: usize, board: usize, message: &str, story: &mut String) {
+    if message.contains("blank board") && !cluster.boards.is_on(board) {
+        cluster.swap(board, None);
+    }
     match message.split('`').nth(1) {
         Some(command @ "format yes") => {
-            *story += &cluster.ask(spare, command);
-            cluster.attach(spare);
+            if cluster.boards.random.one_in(2) {
+                *story += &format!("{member}> {command}{}", cluster.ask(member, command));
+            }
+            *story += &cluster.ask(board, command);
+            cluster.attach(board);
         }
         Some(command) => {
-            let output = cluster.ask(survivor, command);
+            let output = cluster.ask(member, &command.replace("NODE", &board.to_string()));
             *story += &output;
             if let Some((_, error)) = output.split_once("\nerror ") {
                 assert_ne!(error, message, "the advice leads in a circle: {story}");
-                obey(cluster, survivor, spare, error, story);
+                obey(cluster, member, board, error, story);
             }
         }
         None => {}
     }
 }
 
-/// Follows the advice of a survivor until all boards are healthy. The operator knows which board is the spare.
-fn repair(cluster: &mut Cluster, spare: usize, story: &mut String) {
-    for _ in 0..6 {
+/// Follows the first advice of any member that has a leader, until all boards with power say that they are healthy.
+fn repair(cluster: &mut Cluster, story: &mut String) {
+    for _ in 0..8 {
         cluster.boards.run(3_500);
-        let statuses = BOARDS.map(|id| cluster.ask(id, "status"));
+        let mut statuses = Vec::new();
+        for id in BOARDS {
+            if cluster.boards.is_on(id) {
+                statuses.push((id, cluster.ask(id, "status")));
+            }
+        }
         if statuses
             .iter()
-            .all(|it| it.contains("members 1 2 3 healthy"))
+            .all(|(_, status)| status.contains(" healthy"))
         {
             return;
         }
-        let survivor = (spare + cluster.boards.random.below(2)) % 3 + 1;
-        let status = &statuses[survivor - 1];
-        *story += &format!("\n{survivor}> status{status}");
-        let advice = status
-            .lines()
-            .find(|it| it.starts_with(&format!("* node {spare} ")));
-        obey(cluster, survivor, spare, advice.unwrap_or(""), story);
+        let first = cluster.boards.random.below(statuses.len());
+        statuses.rotate_left(first);
+        for (member, status) in statuses {
+            *story += &format!("\n{member}> status{status}");
+            if status.contains(" degraded")
+                && let Some(line) = status.lines().find_map(|line| line.strip_prefix("* node "))
+                && let Some((board, advice)) = line.split_once(' ')
+                && board != member.to_string()
+            {
+                obey(cluster, member, board.parse().unwrap(), advice, story);
+                break;
+            }
+        }
     }
     panic!("the operator is stuck: {story}");
 }
 
-/// Checks that the spare has all data, and makes a quorum with one other board.
-fn assert_replaced(cluster: &mut Cluster, spare: usize, numbers: &mut Vec<u32>, story: &str) {
-    let other = spare % 3 + 1;
-    cluster.boards.power_off(other);
-    numbers.push(spare as u32);
+/// Checks that the other boards make a quorum without the `dead` one, and have all data, also after a power cycle.
+fn assert_survives(cluster: &mut Cluster, dead: usize, numbers: &mut Vec<u32>, story: &str) {
+    cluster.boards.power_off(dead);
+    let others = BOARDS.into_iter().filter(|&id| cluster.boards.is_on(id));
+    for id in others.collect::<Vec<_>>() {
+        numbers.push(id as u32);
+        assert_eq!(cluster.write(id, id as u32), Ok(numbers.len()), "{story}");
+    }
+    for id in BOARDS.into_iter().filter(|&id| id != dead) {
+        cluster.attach(id);
+    }
     assert_eq!(
-        cluster.write(spare, spare as u32),
-        Ok(numbers.len()),
+        cluster.read(dead % 3 + 1).as_ref(),
+        Ok(&*numbers),
         "{story}"
     );
-    cluster.attach(other);
+    cluster.attach(dead);
     for id in BOARDS {
         assert_eq!(cluster.read(id).as_ref(), Ok(&*numbers), "{story}");
     }
@@ -70,7 +94,8 @@ fn is_long() -> bool {
 #[test]
 fn the_power_can_fail_after_each_flash_write_of_a_replacement() {
     let victims: [&[usize]; 4] = [&BOARDS, &[1], &[2], &[3]];
-    for victims in &victims[..if is_long() { 4 } else { 1 }] {
+    let victims = &victims[..if is_long() { 4 } else { 1 }];
+    for (victims, spare_dies) in victims.iter().flat_map(|ids| [(ids, false), (ids, true)]) {
         for steps in 1.. {
             let mut cluster = Cluster::with_consoles(3, 1);
             cluster.swap(2, None);
@@ -85,8 +110,12 @@ fn the_power_can_fail_after_each_flash_write_of_a_replacement() {
             }
             victims.iter().for_each(|&id| cluster.attach(id));
             let mut story = format!("{victims:?} fail after {steps} steps");
-            repair(&mut cluster, 2, &mut story);
-            assert_replaced(&mut cluster, 2, &mut vec![20], &story);
+            if spare_dies {
+                story += ", and the spare dies";
+                cluster.boards.power_off(2);
+            }
+            repair(&mut cluster, &mut story);
+            assert_survives(&mut cluster, 3, &mut vec![20], &story);
             if output.contains("\nok ") {
                 assert!(steps > 20, "{story}");
                 break;
@@ -119,8 +148,39 @@ fn blank_used_and_returning_boards_end_in_a_healthy_cluster_with_all_data() {
                     }
                 }
             }
-            repair(&mut cluster, spare, &mut story);
-            assert_replaced(&mut cluster, spare, &mut numbers, &story);
+            repair(&mut cluster, &mut story);
+            assert_survives(&mut cluster, spare % 3 + 1, &mut numbers, &story);
+        }
+    }
+}
+
+#[test]
+fn boards_that_are_healthy_a_day_after_bits_have_flipped_survive_the_next_failure() {
+    for seed in 0..if is_long() { 400 } else { 12 } {
+        let mut cluster = Cluster::with_consoles(3, seed);
+        let mut numbers = vec![20];
+        let mut story = format!("seed {seed}");
+        for _ in 0..3 {
+            for number in 0..cluster.boards.random.below(100) as u32 {
+                numbers.push(number);
+                assert_eq!(cluster.write(1, number), Ok(numbers.len()), "{story}");
+            }
+            let damaged = 1 + cluster.boards.random.below(3);
+            let addresses = cluster.boards.programmed(damaged);
+            for _ in 0..=cluster.boards.random.below(3) {
+                let address = addresses[cluster.boards.random.below(addresses.len())];
+                story += &format!("\na bit flips at {address} of board {damaged}");
+                cluster.boards.flip(damaged, address);
+            }
+            match cluster.boards.random.below(4) {
+                0 => cluster.attach(damaged),
+                1 => cluster.boards.power_off(damaged % 3 + 1),
+                _ => {}
+            }
+            cluster.boards.skip_day(1_000);
+            repair(&mut cluster, &mut story);
+            let dead = 1 + cluster.boards.random.below(3);
+            assert_survives(&mut cluster, dead, &mut numbers, &story);
         }
     }
 }

@@ -226,3 +226,49 @@ fn a_board_that_waits_while_the_cluster_gets_its_id_can_be_added() {
         cluster.assert_says(1, "add 4", "\nok node 4 is added");
     }
 }
+
+#[test]
+fn an_unfinished_replacement_is_not_healthy_until_it_is_given_up() {
+    for ms in (50..500).step_by(50) {
+        let mut cluster = Cluster::with_consoles(3, 12);
+        cluster.swap(2, None);
+        cluster.boards.run(3_000);
+        cluster.enter(1, "replace 2", ms);
+        cluster.boards.power_off(2);
+        [1, 3].into_iter().for_each(|id| cluster.attach(id));
+        cluster.boards.run(4_000);
+        cluster.assert_says(3, "status", " degraded");
+        cluster.assert_says(3, "remove 2", "ok node 2 is removed");
+        assert_healthy(&mut cluster, "1 3", &[20]);
+        cluster.swap(2, None);
+        cluster.assert_says(3, "replace 2", "ok node 2 is replaced");
+    }
+}
+
+#[test]
+fn a_spare_is_not_healthy_before_it_has_the_state() {
+    let mut cluster = Cluster::with_consoles(3, 13);
+    for _ in 0..500 {
+        cluster.write(1, u32::MAX).unwrap();
+    }
+    cluster.swap(2, None);
+    cluster.enter(1, "replace 2", 0);
+    let first_healthy = (0..20_000).find_map(|_| {
+        cluster.listen(1, 1);
+        Some(cluster.services[1].status()).filter(|status| status.members.is_healthy())
+    });
+    assert!(first_healthy.unwrap().applied > 500);
+}
+
+#[test]
+fn the_advice_for_a_board_with_an_older_flash_leads_to_its_removal() {
+    let mut cluster = Cluster::with_consoles(3, 14);
+    let older = cluster.boards.image(2);
+    assert_eq!(cluster.write(2, 21), Ok(2));
+    cluster.boards.run(1_000);
+    cluster.swap(2, Some(older));
+    cluster.boards.run(5_000);
+    cluster.assert_says(2, "status", "* node 2 has lost data");
+    cluster.assert_says(1, "replace 2", "`remove NODE`");
+    cluster.assert_says(1, "remove 2", "\nok ");
+}

@@ -101,6 +101,8 @@ pub(crate) struct Boards {
     pub(crate) random: Random,
     /// How many bits come through between two that do not; 0 if all do.
     pub(crate) bits_per_error: usize,
+    /// For the boards that start from now on. Each flash has eleven sectors.
+    pub(crate) layout: Layout,
     seed: u64,
     _clock: MutexGuard<'static, ()>,
 }
@@ -125,6 +127,7 @@ impl Boards {
             cables: cables.collect(),
             random: Random::new(seed),
             bits_per_error: 0,
+            layout: LAYOUT,
             seed,
             _clock: clock,
         }
@@ -147,7 +150,7 @@ impl Boards {
             id: u8::try_from(id).expect("there are few boards"),
             seed: self.seed ^ board.lives << 8 ^ id as u64,
             ports,
-            store: Store::new(Slow(board.flash.clone()), LAYOUT),
+            store: Store::new(Slow(board.flash.clone()), self.layout),
         }));
         board.flag.0.store(true, Ordering::Relaxed);
     }
@@ -185,6 +188,25 @@ impl Boards {
         let bytes = &mut self.boards[id - 1].flash.0.borrow_mut().bytes;
         let at = bytes.windows(pattern.len()).position(|it| it == pattern);
         bytes[at.expect("the flash has these bytes")] ^= 1;
+    }
+
+    /// Flips a bit of the byte at this address in the flash of a running board.
+    pub(crate) fn flip(&mut self, id: usize, address: usize) {
+        self.boards[id - 1].flash.0.borrow_mut().bytes[address] ^= 1 << (address % 8);
+    }
+
+    /// Returns the addresses in the flash of a board whose bytes are not erased.
+    pub(crate) fn programmed(&self, id: usize) -> Vec<usize> {
+        let image = self.image(id);
+        (0..image.len())
+            .filter(|&address| image[address] != 0xff)
+            .collect()
+    }
+
+    /// Lets a day pass, of which the boards run only the last `ms` milliseconds.
+    pub(crate) fn skip_day(&mut self, ms: u64) {
+        MockDriver::get().advance(Duration::from_millis(24 * 3_600_000 - ms));
+        self.run(ms);
     }
 
     /// Takes the flash out of a board, and puts an empty one in.
