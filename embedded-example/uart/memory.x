@@ -5,3 +5,19 @@ MEMORY
   FLASH : ORIGIN = 0x10000100, LENGTH = 1024K - 0x100
   RAM   : ORIGIN = 0x20000000, LENGTH = 256K
 }
+
+/* The binary info for picotool, which expects the header right after the vector table. */
+SECTIONS
+{
+  .binary_info : ALIGN(4)
+  {
+    KEEP(*(.boot_info));
+    __bi_entries_start = .;
+    KEEP(*(.bi_entries));
+    __bi_entries_end = .;
+    . = ALIGN(8);
+  } > FLASH
+} INSERT AFTER .vector_table;
+
+_stext = ADDR(.binary_info) + SIZEOF(.binary_info);
+__flash_binary_end = LOADADDR(.data) + SIZEOF(.data);

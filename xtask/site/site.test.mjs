@@ -46,6 +46,7 @@ test("the front page links to the visualizer and to each download, and the check
   const listed = String(await download("downloads/SHA256SUMS")).trimEnd();
   assert.deepEqual(sums.sort(), listed.split("\n").sort());
   assert.match(listed, /raftbare-pico-[\d.]+\.uf2/);
+  assert.match(listed, /raftbare-pico-lights-[\d.]+\.uf2/);
 });
 
 test("npm installs the package from its address, and the README's program runs", async (context) => {

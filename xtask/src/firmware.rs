@@ -23,7 +23,8 @@ mod uf2;
 
 use anyhow::{Context, Result};
 pub(crate) use applications::{
-    TUTORIAL, image as application, image_on, images as applications, tutorial_cargo,
+    TUTORIAL, image as application, image_on, images as applications, lights_for_users,
+    tutorial_cargo,
 };
 pub(crate) use boards::package_targets;
 pub(crate) use build::{

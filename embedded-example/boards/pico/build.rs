@@ -7,4 +7,5 @@ fn main() {
         println!("cargo:rustc-link-arg-bins={argument}");
     }
     println!("cargo:rerun-if-changed=memory.x");
+    println!("cargo:rerun-if-changed=binary-info.x");
 }

@@ -10,3 +10,4 @@ MEMORY
 _store_before = 1024K;
 INCLUDE store.x
 INCLUDE stack.x
+INCLUDE binary-info.x

@@ -29,7 +29,12 @@ SECTIONS
     __bi_entries_start = .;
     KEEP(*(.bi_entries));
     . = ALIGN(4);
+    LONG(_binary_end_entry);
     __bi_entries_end = .;
+    /* With this entry, `picotool save` leaves out the store. */
+    _binary_end_entry = .;
+    SHORT(5); SHORT(0x5052); LONG(0x68f465de); /* an integer with the tag "RP": the end of the program */
+    LONG(ADDR(.end_block) + SIZEOF(.end_block));
   } > FLASH
 } INSERT AFTER .text;
 

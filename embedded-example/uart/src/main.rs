@@ -1,5 +1,6 @@
 //! The example `lights` without a board crate: this file sets up the UARTs, the flash, the heap and the watchdog of a
-//! Raspberry Pi Pico with embassy-rp. It has no console, and no panic recovery.
+//! Raspberry Pi Pico with embassy-rp. It has no console, and no panic recovery. `cargo run --release` flashes the board
+//! at the debug probe, and shows its log.
 //!
 //! | Pin | Use |
 //! |---|---|
@@ -7,31 +8,34 @@
 //! | GP2, GP3 | node ID: ground neither for 1, GP2 for 2, GP3 for 3 |
 //! | GP13 | button: lets a blank board replace a dead one |
 //! | GP14, GP15 | button that toggles the LEDs of all boards; LED |
+//! | GP25 | status LED, on the board |
 #![no_std]
 #![no_main]
 
 use core::cell::RefCell;
 
+use defmt::{info, unwrap, warn};
+use defmt_rtt as _;
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_executor::Spawner;
-use embassy_futures::join::join3;
-use embassy_futures::select::select;
 use embassy_rp::clocks::RoscRng;
 use embassy_rp::flash::{Blocking, Flash};
 use embassy_rp::gpio::{Input, Level, Output, Pull};
-use embassy_rp::peripherals::{UART0, UART1, WATCHDOG};
+use embassy_rp::peripherals::{FLASH, UART0, UART1, WATCHDOG};
 use embassy_rp::uart::{self, BufferedInterruptHandler, BufferedUart};
 use embassy_rp::watchdog::Watchdog;
-use embassy_rp::{bind_interrupts, pac};
-use embassy_time::{Duration, Timer};
+use embassy_rp::{binary_info, bind_interrupts, pac};
+use embassy_time::{Duration, Instant, Timer};
 use embedded_alloc::LlffHeap;
-use raftbare_embedded::service::{Config, Service};
+use raftbare_embedded::service::{Config, Members, Service};
 use raftbare_embedded::store::{Layout, Store};
 use raftbare_embedded::{Board, Context, StateMachine};
 use serde::{Deserialize, Serialize};
+use static_cell::StaticCell;
 
 const FLASH_LEN: usize = 2 * 1024 * 1024;
 const WATCHDOG_PERIOD: Duration = Duration::from_secs(8);
+const DEBOUNCE: Duration = Duration::from_millis(200);
 
 /// The store begins where `memory.x` ends the program.
 const LAYOUT: Layout = Layout {
@@ -45,6 +49,20 @@ const LAYOUT: Layout = Layout {
 static HEAP: LlffHeap = LlffHeap::empty();
 
 static LIGHTS: Service<Lights> = Service::new();
+
+/// Lets `picotool save` copy the program without the store.
+#[unsafe(link_section = ".bi_entries")]
+#[used]
+static BINARY_INFO: [binary_info::EntryAddr; 2] = [
+    binary_info::rp_cargo_bin_name!(),
+    binary_info::rp_binary_end!(__flash_binary_end),
+];
+
+unsafe extern "C" {
+    static __flash_binary_end: u8;
+}
+
+defmt::timestamp!("{=u64:ms}", Instant::now().as_millis());
 
 bind_interrupts!(struct Irqs {
     UART0_IRQ => BufferedInterruptHandler<UART0>;
@@ -63,11 +81,20 @@ impl StateMachine for Lights {
     }
 }
 
-struct Pico(RefCell<Watchdog>);
+type PicoFlash = BlockingAsync<Flash<'static, FLASH, Blocking, FLASH_LEN>>;
+
+struct Pico {
+    watchdog: RefCell<Watchdog>,
+    status_led: RefCell<Output<'static>>,
+}
 
 impl Board for Pico {
+    fn lamp(&self, is_on: bool) {
+        self.status_led.borrow_mut().set_level(is_on.into());
+    }
+
     fn feed(&self) {
-        self.0.borrow_mut().feed(WATCHDOG_PERIOD);
+        self.watchdog.borrow_mut().feed(WATCHDOG_PERIOD);
     }
 
     fn heap_free(&self) -> usize {
@@ -76,7 +103,7 @@ impl Board for Pico {
 }
 
 #[embassy_executor::main]
-async fn main(_spawner: Spawner) {
+async fn main(spawner: Spawner) {
     // SAFETY: this runs once, before the first allocation.
     unsafe {
         embedded_alloc::init!(HEAP, 48 * 1024);
@@ -91,13 +118,13 @@ async fn main(_spawner: Spawner) {
     let id = 1 + u8::from(straps[0].is_low()) + 2 * u8::from(straps[1].is_low());
 
     // Buffered UARTs keep receiving while the executor is busy. The default is 115,200 baud.
-    let [tx0, rx0, tx1, rx1] = &mut [[0; 512]; 4];
+    static BUFFERS: StaticCell<[[u8; 512]; 4]> = StaticCell::new();
+    let [tx0, rx0, tx1, rx1] = BUFFERS.init([[0; 512]; 4]);
     let settings = uart::Config::default();
     let uarts = [
         BufferedUart::new(p.UART0, p.PIN_0, p.PIN_1, Irqs, tx0, rx0, settings),
         BufferedUart::new(p.UART1, p.PIN_4, p.PIN_5, Irqs, tx1, rx1, settings),
     ];
-    let ports = uarts.map(BufferedUart::split).map(|(tx, rx)| (rx, tx));
     // Without a pull-up, the RX of an unplugged link picks up noise.
     for pin in [1, 5] {
         pac::PADS_BANK0.gpio(pin).modify(|pad| pad.set_pue(true));
@@ -107,33 +134,95 @@ async fn main(_spawner: Spawner) {
     let store = Store::new(flash, LAYOUT).spread_over(LAYOUT.start..FLASH_LEN as u32);
 
     let config = Config::new(id, random_seed()).first_nodes(&[1, 2, 3]);
-    let node = LIGHTS.run(config, ports, store, Pico(RefCell::new(watchdog)));
-    let toggle = Input::new(p.PIN_14, Pull::Up);
-    let replace = Input::new(p.PIN_13, Pull::Up);
-    let led = Output::new(p.PIN_15, Level::Low);
-    join3(node, serve_buttons(toggle, replace), show(led)).await;
+    let board = Pico {
+        watchdog: RefCell::new(watchdog),
+        status_led: RefCell::new(Output::new(p.PIN_25, Level::Low)),
+    };
+    spawner.spawn(unwrap!(node(config, uarts, store, board)));
+    spawner.spawn(unwrap!(toggle(Input::new(p.PIN_14, Pull::Up))));
+    spawner.spawn(unwrap!(replace(Input::new(p.PIN_13, Pull::Up))));
+    spawner.spawn(unwrap!(show(Output::new(p.PIN_15, Level::Low))));
+    spawner.spawn(unwrap!(report()));
 }
 
-/// After an error, the user sees no change, and presses again.
-async fn serve_buttons(mut toggle: Input<'_>, mut replace: Input<'_>) {
+/// Runs the node, which logs its role, and why it stops.
+#[embassy_executor::task]
+async fn node(config: Config, uarts: [BufferedUart; 2], store: Store<PicoFlash>, board: Pico) {
+    let ports = uarts.map(BufferedUart::split).map(|(tx, rx)| (rx, tx));
+    LIGHTS.run(config, ports, store, board).await
+}
+
+#[embassy_executor::task]
+async fn toggle(mut button: Input<'static>) {
     loop {
-        let toggled = toggle.wait_for_falling_edge();
-        let pressed = select(toggled, replace.wait_for_falling_edge()).await;
-        if pressed.is_first() {
-            let _ = LIGHTS.write(()).await;
-        } else if let Some(id) = LIGHTS.status().members.joining.iter().next() {
-            let _ = LIGHTS.replace_node(id).await;
+        button.wait_for_falling_edge().await;
+        // Do not retry: a write that timed out may still be applied.
+        if let Err(error) = LIGHTS.write(()).await {
+            warn!("the press may not count: {}", error);
         }
-        // Debounce the buttons.
-        Timer::after_millis(200).await;
+        Timer::after(DEBOUNCE).await;
     }
 }
 
-async fn show(mut led: Output<'_>) {
+#[embassy_executor::task]
+async fn replace(mut button: Input<'static>) {
+    loop {
+        button.wait_for_falling_edge().await;
+        if let Some(id) = LIGHTS.status().members.joining.iter().next() {
+            match LIGHTS.replace_node(id).await {
+                Ok(()) => info!("node {} is replaced", id),
+                Err(error) => warn!("cannot replace node {}: {}", id, error),
+            }
+        } else {
+            warn!("no blank board is heard");
+        }
+        Timer::after(DEBOUNCE).await;
+    }
+}
+
+#[embassy_executor::task]
+async fn show(mut led: Output<'static>) {
     let mut watcher = LIGHTS.watch();
     loop {
         let view = watcher.changed().await;
         led.set_level(view.current().is_some_and(|lights| lights.0).into());
+    }
+}
+
+/// Logs what needs attention, whenever that changes.
+#[embassy_executor::task]
+async fn report() {
+    let mut before = LIGHTS.status();
+    loop {
+        Timer::after_secs(3).await;
+        let status = LIGHTS.status();
+        if let Some(waiting) = status.waiting
+            && status.waiting != before.waiting
+        {
+            warn!("this node {}", waiting);
+        }
+        if status.wiring != before.wiring {
+            for (port, link) in status.wiring.links.iter().enumerate() {
+                info!("link {}: {}", port, link);
+            }
+            if status.wiring.has_duplicate_id {
+                warn!("another board is also node {}", status.id);
+            }
+        }
+        if status.members != before.members {
+            let Members {
+                absent,
+                joining,
+                refused,
+                damaged,
+                ..
+            } = status.members;
+            info!(
+                "{}: absent [{}] joining [{}] refused [{}] damaged [{}]",
+                status.members, absent, joining, refused, damaged
+            );
+        }
+        before = status;
     }
 }
 
@@ -144,9 +233,10 @@ fn random_seed() -> u64 {
     })
 }
 
-/// Resets the whole chip. A reset of the core alone would leave the outputs on.
+/// Logs the panic, and resets the whole chip. A reset of the core alone would leave the outputs on.
 #[panic_handler]
-fn panic(_: &core::panic::PanicInfo<'_>) -> ! {
+fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
+    raftbare_embedded::log_panic(info);
     // SAFETY: this function does not return, so the owner of the watchdog does not run again.
     Watchdog::new(unsafe { WATCHDOG::steal() }).trigger_reset();
     loop {}

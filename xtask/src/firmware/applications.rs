@@ -1,7 +1,10 @@
 //! Applications in packages of their own, outside of this repository: made and built as the tutorial says.
 
-use super::{boards::find, build};
-use crate::util::process::{cargo, root, run};
+use super::{boards::find, build, dist};
+use crate::util::{
+    long::LONG,
+    process::{cargo, root, run},
+};
 use anyhow::{Context, Result, ensure};
 use std::{
     env,
@@ -18,8 +21,10 @@ pub(crate) const TUTORIAL: &str = "docs/tutorials/boards.md";
 const BOARD: &str = "pico";
 /// The application of the tutorial. The other packages here begin with its manifest and its files.
 const LIGHTS: &str = "lights";
+/// The same application without a board crate.
+const UART: &str = "uart";
 /// The packages in `embedded-example` that users copy. `cargo xtask tutorials` builds and runs such copies.
-const STANDALONE: [&str; 2] = [LIGHTS, "uart"];
+const STANDALONE: [&str; 2] = [LIGHTS, UART];
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 /// The programs in `tests/pico/firmware`. A `.toml` file of the same name is appended to the manifest.
@@ -43,7 +48,8 @@ struct Program {
 
 /// Builds the examples and the test firmware, within their size limits. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
-    let names = [&EXAMPLES[..], &[LIGHTS], &TEST_FIRMWARE].concat();
+    let mut names = [&EXAMPLES[..], &[LIGHTS], &TEST_FIRMWARE].concat();
+    names.extend(env::var_os(LONG).map(|_| UART));
     names
         .into_iter()
         .map(|name| Ok((name, image(name)?)))
@@ -60,6 +66,15 @@ pub(crate) fn image(name: &str) -> Result<PathBuf> {
         build::check_limits(board, &built)?;
     }
     build::convert(BOARD, &built)
+}
+
+/// Builds the application of the tutorial. Returns its image for users, and how to install it.
+pub(crate) fn lights_for_users() -> Result<(PathBuf, &'static str)> {
+    let format = find(BOARD)?.format.context("the board has no image")?;
+    Ok((
+        dist::add(&board_name(LIGHTS), &image(LIGHTS)?)?,
+        format.usage(),
+    ))
 }
 
 /// Builds a program for the Pico on the libraries of another source tree, such as that of a release.

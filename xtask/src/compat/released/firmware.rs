@@ -27,6 +27,8 @@ const README: &str = "embedded-example/README.md";
 
 /// The packages with programs for the Pico. The Pico 2 has the same sources.
 const PICO: [&str; 4] = ["pico", "pico-pump", "pico-junction", "pico-tank"];
+/// The package for the Pico that uses no board crate, and is outside of their directory.
+const UART: &str = "uart";
 /// The boards without an emulator, and the firmware that logs through a debug probe. Each has a package of its name.
 const CHECKED: [&str; 5] = [
     "esp32-c3",
@@ -69,7 +71,14 @@ pub(crate) fn test() -> Result<()> {
     }
     let mut pico = in_packages(&PICO, &[MAIN, WITNESS])?;
     pico.extend(in_pages()?);
-    let built = build_all("pico", &pico, Output::Program, &["-Clink-arg=-Tlink-rp.x"])?;
+    let flags = ["-Clink-arg=-Tlink-rp.x"];
+    build_all(
+        "pico",
+        &in_packages(&[UART], &[MAIN])?,
+        Output::Program,
+        &flags,
+    )?;
+    let built = build_all("pico", &pico, Output::Program, &flags)?;
     let images = built.iter().map(|built| convert("pico", built));
     let images = images.collect::<Result<Vec<_>>>()?;
     run(program("node")
@@ -103,6 +112,13 @@ fn build_all(
     all.iter().map(build).collect()
 }
 
+fn directory_of(package: &str) -> String {
+    match package {
+        UART => format!("embedded-example/{UART}"),
+        _ => format!("{BOARDS}/{package}"),
+    }
+}
+
 /// The released programs of these packages, each once, without those that the packages still have.
 fn in_packages(packages: &[&'static str], files: &[&str]) -> Result<Vec<Firmware>> {
     let mut all = Vec::new();
@@ -110,7 +126,7 @@ fn in_packages(packages: &[&'static str], files: &[&str]) -> Result<Vec<Firmware
         .iter()
         .flat_map(|&package| files.iter().map(move |file| (package, file)));
     for (package, file) in programs {
-        let path = format!("{BOARDS}/{package}/src/{file}");
+        let path = format!("{}/src/{file}", directory_of(package));
         if *file == WITNESS && !root().join(&path).exists() {
             continue;
         }
@@ -161,7 +177,7 @@ impl Firmware {
             compiler.add(self.release, "board_usb", &format!("{BOARDS}/usb"))?;
         }
         // A program that uses no board library brings its own memory map.
-        let package = self.release.sources()?.join(BOARDS).join(self.package);
+        let package = self.release.sources()?.join(directory_of(self.package));
         if package.join("memory.x").exists() && !package.join("src/lib.rs").exists() {
             compiler.flags.push(format!("-L{}", package.display()));
         }
