@@ -26,7 +26,7 @@ impl<M: StateMachine> Service<M> {
                 }
             }
             ("format", "yes") if self.is_guarded() => {
-                console.answer(format_args!("error {NOT_ERASED}"))
+                console.answer(format_args!("error {NOT_ERASED}"));
             }
             ("format", "yes") => {
                 console.say(format_args!("* erasing: keep the power on until `ok`"));

@@ -85,6 +85,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             return member.standing == MemberState::Removed;
         }
         // A removal can end before an initial node has a record. Any other node gets its record before it joins.
+        if generation(self.seat(address(id)).id) > generation(id) {
+            return true;
+        }
         generation(id) == 0
             && self.gate.identity().is_final
             && node.role().is_leader()

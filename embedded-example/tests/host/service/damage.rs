@@ -91,13 +91,13 @@ fn a_replacement_succeeds_although_no_survivor_can_read_its_snapshot() {
 /// Each boot begins a sector, so after some number of boots the ring is about to copy the damaged snapshot.
 #[test]
 fn a_board_keeps_writing_when_its_ring_reaches_the_damage() {
-    for boots in 6..12 {
-        let mut cluster = Cluster::started(1, 5);
-        (0..15).for_each(|_| cluster.write_sevens());
-        for _ in 0..boots {
-            cluster.power_on(1);
-            cluster.read(1).unwrap();
-        }
+    let mut cluster = Cluster::started(1, 5);
+    cluster.write_sevens();
+    // With a snapshot of this size, the next compaction needs a further sector.
+    for _ in 0..560 {
+        cluster.write(1, u32::MAX).unwrap();
+    }
+    for _ in 0..11 {
         let image = cluster.boards.image(1);
         for (index, bytes) in image.chunks(32).enumerate() {
             if bytes == [7; 32] {
@@ -105,5 +105,7 @@ fn a_board_keeps_writing_when_its_ring_reaches_the_damage() {
             }
         }
         cluster.write_sevens();
+        cluster.swap(1, Some(image));
+        cluster.read(1).unwrap();
     }
 }

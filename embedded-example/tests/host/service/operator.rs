@@ -98,7 +98,7 @@ fn the_power_can_fail_after_each_flash_write_of_a_replacement() {
     for (victims, spare_dies) in victims.iter().flat_map(|ids| [(ids, false), (ids, true)]) {
         for steps in 1.. {
             let mut cluster = Cluster::with_consoles(3, 1);
-            cluster.swap(2, None);
+            let old = cluster.swap(2, None);
             cluster.boards.run(2_500);
             let mut output = cluster.enter(3, "replace 2", 0);
             for _ in 0..steps {
@@ -116,6 +116,11 @@ fn the_power_can_fail_after_each_flash_write_of_a_replacement() {
             }
             repair(&mut cluster, &mut story);
             assert_survives(&mut cluster, 3, &mut vec![20], &story);
+            cluster.swap(2, Some(old));
+            cluster.boards.run(3_000);
+            for id in [1, 3] {
+                cluster.assert_says(id, "format yes", "\nerror not erased");
+            }
             if output.contains("\nok ") {
                 assert!(steps > 20, "{story}");
                 break;
