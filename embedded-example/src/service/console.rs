@@ -49,7 +49,11 @@ impl<T: PartialEq> Debounced<T> {
 /// Prints one line for each board that needs attention.
 fn say_members(console: &Console, status: &Status, versions: Option<VersionProblem>) {
     let members = status.members;
-    for id in members.refused.iter() {
+    // A refused board with a loose strap can have the node ID of a working voter, which nobody must erase.
+    let working = members
+        .voters
+        .without(members.absent.unwrap_or(members.voters));
+    for id in members.refused.without(working).iter() {
         console.say(format_args!("* {}", Stranger(id)));
     }
     // Without a leader, no membership change can succeed.

@@ -143,7 +143,7 @@ impl fmt::Display for Refused {
         f.write_str(match self {
             Self::NumberUsed => "another board has had this node ID: use `replace NODE`, or a new node ID",
             Self::Silent => "the new node does not answer: check its power, wires, node ID, firmware and console",
-            Self::Answers => "that member still answers: check the node ID. To replace it anyway, first type `remove NODE`. After `ok`, swap it for a blank board, and try again",
+            Self::Answers => "that member still answers: it is replaced already, or the node ID is wrong. To replace it anyway, first type `remove NODE`. After `ok`, swap it for a blank board, and try again",
             Self::NotBlank => "that board has other data, perhaps the last copy: read it. Only if you do not need it, type `format yes` at its own console, and restart it",
             Self::NotUpgraded => "another member is off, or runs raftbare 0.1.6 or earlier: start, upgrade or remove it first",
             Self::TooManyReplacements => "this node ID was replaced 15 times: remove it, and add a new node ID",

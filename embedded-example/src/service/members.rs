@@ -19,6 +19,7 @@ pub struct Members {
     /// [`add_node`](super::Service::add_node) or [`replace_node`](super::Service::replace_node).
     pub joining: NodeSet,
     /// The boards that are ignored, because they have the data of another cluster or of a removed node, or cannot use their store.
+    /// A voter that is listed here and is not absent shares its node ID with such a board.
     pub refused: NodeSet,
     /// The members that work, but may not start again, because their store is damaged. Each board checks its store once a
     /// day. Keep the power of a damaged board on until [`remove_node`](super::Service::remove_node) has succeeded.

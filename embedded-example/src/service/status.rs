@@ -132,7 +132,7 @@ impl fmt::Display for Waiting {
                 "is not one of the first nodes {first}: check its node ID, or type `add NODE` at a member (`add_node`)"
             ),
             Self::ToJoin => f.write_str("is not a member yet: type `add NODE` or `replace NODE` at a member"),
-Self::Excluded => f.write_str(crate::exclusion::TEXT),
+            Self::Excluded => f.write_str(crate::exclusion::TEXT),
             Self::Removed => f.write_str(
                 "was removed from its cluster: unplug it. Only if the members are running, erase it for reuse: `format yes`",
             ),
@@ -148,7 +148,7 @@ Self::Excluded => f.write_str(crate::exclusion::TEXT),
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
 /// checks, so give all boards the same memory. It cannot refuse growth in `wake`. Keep answers short, because the state
 /// retains the last answers of up to 32 boots for deduplication. If they leave no room for a snapshot, the leader accepts only
-/// commands that make it shorter.
+/// commands that shorten the state or the snapshot. Delete enough before the log is full, or you must enlarge the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {

@@ -2,10 +2,10 @@
 
 use raftbare::NodeId;
 use raftbare_embedded::console::MAX_ANSWER;
-use raftbare_embedded::service::{Error, Stop, VersionProblem, View};
+use raftbare_embedded::service::{Config, Error, Stop, VersionProblem, View};
 use raftbare_embedded::store::OpenError;
 
-use super::Cluster;
+use super::{Bare, Cluster, Numbers, new_service};
 
 #[test]
 fn only_format_yes_erases() {
@@ -126,4 +126,23 @@ fn a_working_cluster_can_be_given_up() {
         cluster.assert_says(id, "format yes", "\nok erased");
         cluster.boards.run(4_000);
     }
+}
+
+#[test]
+fn a_loose_strap_brings_no_advice_to_erase_a_working_voter() {
+    let mut cluster = Cluster::with_consoles(3, 65);
+    cluster.boards.power_on(3, |parts| {
+        let config = Config::new(1, parts.seed).first_nodes(&[1, 2, 3]);
+        let service = new_service::<Numbers>();
+        Box::pin(async { service.run(config, parts.ports, parts.store, Bare).await })
+    });
+    cluster.boards.run(5_000);
+    let mut was_refused = false;
+    for _ in 0..40 {
+        cluster.boards.run(70);
+        was_refused |= cluster.services[1].status().members.refused.contains(1);
+        let status = cluster.ask(2, "status");
+        assert!(!status.contains("format yes"), "{status}");
+    }
+    assert!(was_refused);
 }

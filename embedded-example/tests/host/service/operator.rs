@@ -87,6 +87,13 @@ fn assert_survives(cluster: &mut Cluster, dead: usize, numbers: &mut Vec<u32>, s
     }
 }
 
+fn seeds() -> Vec<u64> {
+    match std::env::var("RAFTBARE_SEED") {
+        Ok(seed) => vec![seed.parse().expect("RAFTBARE_SEED is a number")],
+        Err(_) => (0..if is_long() { 400 } else { 12 }).collect(),
+    }
+}
+
 fn is_long() -> bool {
     std::env::var_os("RAFTBARE_LONG").is_some()
 }
@@ -132,7 +139,7 @@ fn the_power_can_fail_after_each_flash_write_of_a_replacement() {
 #[test]
 fn blank_used_and_returning_boards_end_in_a_healthy_cluster_with_all_data() {
     let used = Cluster::used_spares(2, 100);
-    for seed in 0..if is_long() { 400 } else { 12 } {
+    for seed in seeds() {
         let mut cluster = Cluster::with_consoles(3, seed);
         let mut drawers = used.clone().map(|flash| vec![flash]);
         let mut numbers = vec![20];
@@ -161,7 +168,7 @@ fn blank_used_and_returning_boards_end_in_a_healthy_cluster_with_all_data() {
 
 #[test]
 fn boards_that_are_healthy_a_day_after_bits_have_flipped_survive_the_next_failure() {
-    for seed in 0..if is_long() { 400 } else { 12 } {
+    for seed in seeds() {
         let mut cluster = Cluster::with_consoles(3, seed);
         let mut numbers = vec![20];
         let mut story = format!("seed {seed}");
