@@ -65,6 +65,12 @@ table! {
             "has turned a client away in the last minute, because its limit on open files allows no more connections. Unless \
              a client leaks connections, raise that limit with `ulimit -n`, or with LimitNOFILE in a systemd unit";
     }
+    TooManySessions = "too_many_sessions" {
+        define(TOO_MANY_SESSIONS) => at_node(ReduceLoad),
+            "holds over two million sessions in memory. Each retry token and each `Client` has a session for at least two \
+             hours, and for a day while a server is down. Bring back or remove a missing server, reuse clients, and take no \
+             token for a command that is safe to repeat";
+    }
     StoreStalled = "store_stalled" {
         problem(StoreStalled) => here(CheckDisk), "the store of this node does not finish a batch";
     }

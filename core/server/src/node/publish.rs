@@ -17,11 +17,13 @@ use tracing::info;
 
 use super::Node;
 use crate::Problem;
-use crate::cluster::problem_table::TOO_MANY_CLIENTS;
+use crate::cluster::problem_table::{TOO_MANY_CLIENTS, TOO_MANY_SESSIONS};
 use crate::cluster::status::Sources;
 use crate::cluster::{duplicates, problems};
 
 const TICK_MS: u64 = 20;
+/// More sessions are a problem, because they take about a gigabyte. No session is refused.
+const MANY_SESSIONS: usize = 2_000_000;
 
 /// What the node remembers of the last rebuild of its status.
 pub(super) struct LastRebuild {
@@ -139,6 +141,12 @@ impl<M: StateMachine + Send> Node<M> {
             problems.push(Problem::Troubled {
                 node: node.id(),
                 trouble: TOO_MANY_CLIENTS,
+            });
+        }
+        if self.engine.replicated().session_count() > MANY_SESSIONS {
+            problems.push(Problem::Troubled {
+                node: node.id(),
+                trouble: TOO_MANY_SESSIONS,
             });
         }
         problems

@@ -97,6 +97,8 @@ fn write_raft<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text) {
     text.gauge("snapshot_index", help, index);
     let len = snapshot.map_or(0, Snapshot::len);
     text.gauge("snapshot_bytes", "Length of the snapshot.", len);
+    let help = "Number of sessions of clients, nodes and retry tokens.";
+    text.gauge("sessions", help, engine.replicated().session_count());
 }
 
 fn write_reachable_voters(status: &Status, diagnostics: &Diagnostics, text: &mut Text) {

@@ -110,6 +110,7 @@ async fn every_line_is_one_of_prometheus() {
     assert_eq!(requests("kind=\"write\",result=\"failed\""), 0.0);
     assert!(values["raftbare_applied_index"] > 20.0);
     assert_eq!(values["raftbare_snapshot_bytes"], 0.0);
+    assert_eq!(values["raftbare_sessions"], 1.0);
     let stored = values["raftbare_store_seconds_count"];
     assert!(stored > 0.0 && values["raftbare_store_seconds_sum"] > 0.0);
     assert_eq!(values["raftbare_store_seconds_bucket{le=\"+Inf\"}"], stored);

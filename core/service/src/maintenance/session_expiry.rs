@@ -1,5 +1,7 @@
 //! [`SessionExpiry`]: bounds the memory of sessions whose clients have gone away.
 
+use alloc::vec::Vec;
+
 use raftbare::replica::Payload;
 
 use crate::engine::Engine;
@@ -11,7 +13,8 @@ use crate::state::entry::Entry;
 pub struct SessionExpiry {
     /// The maximum total size of the cached responses for clients that have stopped retrying.
     pub max_answer_bytes: usize,
-    /// Above this number of sessions, a session expires after `idle_ms` instead of a day.
+    /// Above this number of sessions, a session expires after `idle_ms` instead of a day. That early expiry waits while a
+    /// server is down, because each server must report that it can read the entry.
     pub max_sessions: usize,
     /// The idle time after which an excess session expires. Keep it above an hour, for which clients rely on their
     /// sessions.
@@ -35,6 +38,8 @@ impl SessionExpiry {
     const INTERVAL_MS: u64 = 1_000;
     /// The maximum number of acknowledgements in one step, so that the log has room for commands.
     const MAX_ACKS: usize = 256;
+    /// About the most sessions that expire in one step. A backlog, as after the return of a server, would block all nodes.
+    const EXPIRY_BATCH: usize = 10_000;
 
     /// Enforces the limits if this node is the leader. Call this before each turn.
     pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>, now_ms: u64) {
@@ -52,9 +57,12 @@ impl SessionExpiry {
             time_ms.saturating_sub(engine.timeout_ms),
             self.max_answer_bytes,
         );
-        let before_ms = time_ms.saturating_sub(self.idle_ms);
-        engine.reports.is_wanted = sessions.has_excess(before_ms, self.max_sessions);
-        for (session, first_unacked) in excess.into_iter().take(Self::MAX_ACKS) {
+        let excess = Vec::from_iter(excess.take(Self::MAX_ACKS));
+        let before_ms =
+            sessions.limit_expiry(time_ms.saturating_sub(self.idle_ms), Self::EXPIRY_BATCH);
+        engine.reports.is_wanted =
+            sessions.len() > self.max_sessions && sessions.has_idle(before_ms);
+        for (session, first_unacked) in excess {
             engine.acknowledge(session, first_unacked, now_ms);
         }
         if engine.reports.is_wanted && engine.has_all_reports() {

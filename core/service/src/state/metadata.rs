@@ -45,7 +45,7 @@ impl Metadata {
 
     /// Returns whether there are no members and no sessions.
     pub(super) fn is_empty(&self) -> bool {
-        self.membership.members().is_empty() && self.sessions.all().is_empty()
+        self.membership.members().is_empty() && self.sessions.len() == 0
     }
 
     /// Returns an error if this binary must not apply the entry. Runs before anything is modified.

@@ -165,6 +165,11 @@ impl<M: RawMachine> Replicated<M> {
         self.metadata.decisions.skipped.iter().map(|it| it.0)
     }
 
+    /// Returns the number of sessions.
+    pub fn session_count(&self) -> usize {
+        self.sessions().len()
+    }
+
     pub(crate) fn sessions(&self) -> &Sessions {
         &self.metadata.sessions
     }

@@ -3,12 +3,22 @@
 //! A sender numbers the writes of its session, and retries each write until it has the response. The session caches the
 //! responses, so a duplicate gets the original response. Each write also acknowledges earlier responses, which frees them.
 
-use alloc::vec::Vec;
+mod sorted_list;
+#[cfg(test)]
+mod tests;
+mod use_index;
 
-use serde::{Deserialize, Serialize};
+use alloc::vec::Vec;
+use core::fmt;
+
+use serde::de::{SeqAccess, Visitor};
+use serde::ser::SerializeSeq as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::codec::format::FormatError;
 use crate::predecessor::LastWrite;
+use sorted_list::{Keyed, SortedList};
+use use_index::{IndexEntry, Use, UseIndex};
 
 /// An unused session expires after this much cluster time.
 pub(crate) const SESSION_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -19,15 +29,14 @@ pub(crate) const FIRST_SEQ: u64 = 1;
 /// The sequence number of a write that has no command and only acknowledges responses.
 pub(crate) const ACK_ONLY: u64 = 0;
 
-/// The session table.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(transparent)]
+/// The session table. It is encoded as the list of its sessions, sorted by ID. All other fields follow from that list.
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Sessions {
-    /// Sorted by session ID.
-    table: Vec<Session>,
-    /// No session was last used before this time. The bound only saves scans, so it can differ between nodes.
-    #[serde(skip)]
-    used_floor_ms: u64,
+    table: SortedList<Session>,
+    by_use: UseIndex,
+    len: usize,
+    /// The total length of all responses.
+    cached_bytes: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +48,9 @@ pub(super) struct Session {
     pub(super) first_unacked: u64,
     /// The cached responses, sorted by sequence number. No sequence number is below `first_unacked`.
     pub(super) responses: Vec<(u64, Vec<u8>)>,
+    /// The total length of the responses. The table computes it when it takes the session.
+    #[serde(skip)]
+    pub(super) cached_bytes: usize,
 }
 
 /// The outcome of a committed write.
@@ -57,16 +69,29 @@ pub struct Written {
 }
 
 impl Sessions {
-    /// The sessions must be sorted by their IDs.
-    pub(super) fn new(table: Vec<Session>) -> Self {
-        Self {
-            table,
-            used_floor_ms: 0,
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Adds a session, unless its ID is taken.
+    pub(super) fn insert(&mut self, mut session: Session) {
+        let cached_bytes = session.responses.iter().map(|(_, bytes)| bytes.len()).sum();
+        session.cached_bytes = cached_bytes;
+        let entry = session.index_entry();
+        if self.table.insert(session) {
+            self.by_use.insert(entry);
+            self.len += 1;
+            self.cached_bytes += cached_bytes;
         }
     }
 
-    pub(super) fn all(&self) -> &[Session] {
-        &self.table
+    /// Removes the least recently used session. Returns `None` if the table is empty.
+    fn remove_oldest(&mut self) -> Option<()> {
+        let session = self.table.remove(self.by_use.oldest()?.id)?;
+        self.by_use.remove(session.index_entry());
+        self.len -= 1;
+        self.cached_bytes -= session.cached_bytes;
+        Some(())
     }
 
     /// Applies a write at cluster time `now_ms`, unless it is a duplicate. Returns `None` if the sender has already
@@ -78,128 +103,206 @@ impl Sessions {
         now_ms: u64,
         apply: impl FnOnce(&mut Vec<u8>) -> Result<(), FormatError>,
     ) -> Result<Option<Written>, FormatError> {
-        let written = |answer| {
-            Ok(Some(Written {
-                session: id,
-                number: seq,
-                answer,
-                is_skipped: false,
-            }))
+        let written = |answer| Written {
+            session: id,
+            number: seq,
+            answer,
+            is_skipped: false,
         };
-        let Some(session) = self.get_or_open(id, first_unacked, now_ms) else {
-            return written(None);
-        };
-        session.acknowledge(first_unacked);
-        if seq < session.first_unacked {
-            return Ok(None);
-        }
-        let response = match session.search(seq) {
-            Ok(position) => session.responses.get(position).map(|it| it.1.clone()),
-            Err(position) => {
-                let mut response = Vec::new();
-                apply(&mut response)?;
-                session.responses.insert(position, (seq, response.clone()));
-                Some(response)
+        self.open(id, first_unacked, now_ms);
+        let result = self.update(id, now_ms, |session| {
+            session.acknowledge(first_unacked);
+            if seq < session.first_unacked {
+                return Ok(None);
             }
-        };
-        written(response)
+            let response = match session.search(seq) {
+                Ok(position) => session
+                    .responses
+                    .get(position)
+                    .map(|(_, bytes)| bytes.clone()),
+                Err(position) => {
+                    let mut response = Vec::new();
+                    apply(&mut response)?;
+                    session.cached_bytes += response.len();
+                    session.responses.insert(position, (seq, response.clone()));
+                    Some(response)
+                }
+            };
+            Ok(Some(written(response)))
+        });
+        result.unwrap_or_else(|| Ok(Some(written(None))))
     }
 
-    /// Returns a session and marks it as used. Only a sender that has acknowledged nothing can open a session: for any
+    /// Opens a session if it is unknown. Only a sender that has acknowledged nothing can open a session: for any
     /// other sender, an unknown session has expired. So the table cannot recognize a retry of an opening write once
     /// its session has expired, and senders must give up long before that.
-    fn get_or_open(&mut self, id: u64, first_unacked: u64, now_ms: u64) -> Option<&mut Session> {
-        let mut found = self.table.binary_search_by_key(&id, |it| it.id);
-        if found.is_err() && first_unacked <= FIRST_SEQ {
+    #[inline]
+    fn open(&mut self, id: u64, first_unacked: u64, now_ms: u64) {
+        if first_unacked <= FIRST_SEQ && self.table.get(id).is_none() {
             self.expire(now_ms.saturating_sub(SESSION_TTL_MS - 1));
-            let position = self.table.partition_point(|it| it.id < id);
-            let session = Session {
+            self.insert(Session {
                 id,
                 used_ms: now_ms,
                 first_unacked,
-                responses: Vec::new(),
-            };
-            self.table.insert(position, session);
-            found = Ok(position);
+                // Most sessions of a large table have one write, and `Vec` would reserve room for four.
+                responses: Vec::with_capacity(1),
+                cached_bytes: 0,
+            });
         }
-        let session = self.table.get_mut(found.ok()?)?;
+    }
+
+    /// Marks a session as used, and changes it. Returns `None` if the session is unknown.
+    #[inline]
+    fn update<T>(
+        &mut self,
+        id: u64,
+        now_ms: u64,
+        change: impl FnOnce(&mut Session) -> T,
+    ) -> Option<T> {
+        let session = self.table.get_mut(id)?;
+        let old_entry = session.index_entry();
+        let old_bytes = session.cached_bytes;
+        let result = change(session);
+        self.cached_bytes = self.cached_bytes - old_bytes + session.cached_bytes;
         session.used_ms = now_ms;
-        self.used_floor_ms = self.used_floor_ms.min(now_ms);
-        Some(session)
+        let new_entry = session.index_entry();
+        if new_entry != old_entry {
+            self.by_use.remove(old_entry);
+            self.by_use.insert(new_entry);
+        }
+        Some(result)
     }
 
     /// Returns the sequence number below which the writes of a session are ignored. `None` if the session is unknown.
     pub(crate) fn first_unacked(&self, id: u64) -> Option<u64> {
-        let position = self.table.binary_search_by_key(&id, |it| it.id);
-        Some(self.table.get(position.ok()?)?.first_unacked)
+        Some(self.table.get(id)?.first_unacked)
     }
 
     /// Returns how many other sessions would outlast this session in an eviction. `None` if the session is unknown.
     pub(crate) fn used_since(&self, id: u64) -> Option<usize> {
-        let session = self.table.iter().find(|it| it.id == id)?;
-        let others = self.table.iter().filter(|it| it.id != id);
-        Some(others.filter(|it| it.used_ms >= session.used_ms).count())
+        let used_ms = self.table.get(id)?.used_ms;
+        self.by_use.since(used_ms).count().checked_sub(1)
+    }
+
+    /// Returns the sessions that were used at this time or later, in no particular order.
+    pub(super) fn changed_since(&self, since_ms: u64) -> impl Iterator<Item = &Session> {
+        let uses = self.by_use.since(since_ms);
+        uses.filter_map(|last_use| self.table.get(last_use.id))
+    }
+
+    /// Returns when the least recently used session was last used.
+    pub(super) fn oldest_ms(&self) -> Option<u64> {
+        Some(self.by_use.oldest()?.used_ms)
     }
 
     /// Continues a session from the log of an older application: see [`Predecessor`](crate::predecessor::Predecessor).
     pub(super) fn inherit(&mut self, last: LastWrite, now_ms: u64) {
-        if let Some(session) = self.get_or_open(last.session, FIRST_SEQ, now_ms) {
+        self.open(last.session, FIRST_SEQ, now_ms);
+        self.update(last.session, now_ms, |session| {
+            session.cached_bytes += last.answer.len();
             session.first_unacked = last.number;
             session.responses.push((last.number, last.answer));
-        }
+        });
     }
 
     /// Removes the sessions that were last used before `before_ms`.
     pub(super) fn expire(&mut self, before_ms: u64) {
-        if before_ms <= self.used_floor_ms {
-            return;
-        }
-        self.table.retain(|it| it.used_ms >= before_ms);
-        let used = self.table.iter().map(|it| it.used_ms);
-        self.used_floor_ms = used.fold(u64::MAX, u64::min);
+        while self.has_idle(before_ms) && self.remove_oldest().is_some() {}
     }
 
     /// Evicts the least recently used sessions until at most `max` are left.
     pub(super) fn evict_to(&mut self, max: usize) {
-        while self.table.len() > max {
-            let used = self.table.iter().map(|it| it.used_ms);
-            let oldest = used.enumerate().min_by_key(|it| it.1);
-            if let Some((position, _)) = oldest {
-                self.table.remove(position);
-            }
-        }
+        while self.len > max && self.remove_oldest().is_some() {}
+    }
+
+    /// Returns whether a session was last used before `before_ms`.
+    pub(crate) fn has_idle(&self, before_ms: u64) -> bool {
+        self.oldest_ms().is_some_and(|used_ms| used_ms < before_ms)
+    }
+
+    /// Lowers the cutoff of an expiry that would remove many more than `count` sessions.
+    pub(crate) fn limit_expiry(&self, before_ms: u64, count: usize) -> u64 {
+        let last = self.by_use.after_oldest(count);
+        last.map_or(before_ms, |last| {
+            before_ms.min(last.used_ms.saturating_add(1))
+        })
     }
 
     /// Returns the sessions whose responses must be dropped, so that the sessions that are idle since `since_ms` cache at
     /// most `max` bytes. Each item is a session ID and the sequence number after its last response, oldest session first.
-    pub(crate) fn excess_responses(&self, since_ms: u64, max: usize) -> Vec<(u64, u64)> {
-        let idle = || {
-            self.table
-                .iter()
-                .filter(|it| it.used_ms < since_ms && it.cached_bytes() > 0)
-        };
-        let mut total: usize = idle().map(Session::cached_bytes).sum();
-        let mut idle: Vec<_> = idle().take_while(|_| total > max).collect();
-        idle.sort_unstable_by_key(|it| it.used_ms);
-        let excess = idle.into_iter().take_while(|it| {
-            let before = total;
-            total = total.saturating_sub(it.cached_bytes());
-            before > max
-        });
-        excess
-            .filter_map(|it| Some((it.id, it.responses.last()?.0.saturating_add(1))))
-            .collect()
+    pub(crate) fn excess_responses(
+        &self,
+        since_ms: u64,
+        max: usize,
+    ) -> impl Iterator<Item = (u64, u64)> {
+        let mut excess = self.cached_bytes.saturating_sub(max);
+        let uses = self.by_use.caching();
+        let mut idle = uses.filter_map(|last_use| self.table.get(last_use.id));
+        let mut active = self.changed_since(since_ms);
+        while excess > 0
+            && let Some(session) = active.next()
+        {
+            excess = excess.saturating_sub(session.cached_bytes);
+        }
+        // The excess is a part of the idle sessions' bytes, so it ends before the first active session.
+        core::iter::from_fn(move || {
+            let session = idle.next().filter(|_| excess > 0)?;
+            excess = excess.saturating_sub(session.cached_bytes);
+            Some((session.id, session.responses.last()?.0.saturating_add(1)))
+        })
+    }
+}
+
+impl Serialize for Sessions {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut list = serializer.serialize_seq(Some(self.len))?;
+        for session in self.table.iter() {
+            list.serialize_element(session)?;
+        }
+        list.end()
+    }
+}
+
+impl<'de> Deserialize<'de> for Sessions {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(Self::default())
+    }
+}
+
+/// Decodes sessions straight into the table, so that they are never in memory twice.
+impl<'de> Visitor<'de> for Sessions {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("sessions")
     }
 
-    /// Returns whether there are more than `max` sessions, and at least one session is idle since `since_ms`.
-    pub(crate) fn has_excess(&self, since_ms: u64, max: usize) -> bool {
-        self.table.len() > max && self.table.iter().any(|it| it.used_ms < since_ms)
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut list: A) -> Result<Self, A::Error> {
+        while let Some(session) = list.next_element()? {
+            self.insert(session);
+        }
+        Ok(self)
+    }
+}
+
+impl Keyed for Session {
+    type Key = u64;
+
+    fn key(&self) -> u64 {
+        self.id
     }
 }
 
 impl Session {
-    fn cached_bytes(&self) -> usize {
-        self.responses.iter().map(|it| it.1.len()).sum()
+    #[inline]
+    fn index_entry(&self) -> IndexEntry {
+        IndexEntry {
+            last_use: Use {
+                used_ms: self.used_ms,
+                id: self.id,
+            },
+            is_caching: self.cached_bytes > 0,
+        }
     }
 
     /// Returns the position of a response, or where to insert it. Most writes are newer than all responses.
@@ -225,90 +328,8 @@ impl Session {
         let acked = self
             .responses
             .partition_point(|it| it.0 < self.first_unacked);
-        self.responses.drain(..acked);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::codec::format::{decode, encode};
-    use crate::random::Random;
-
-    /// The replicated rule, without shortcuts. `new` is the session that the write would open, with the write's response.
-    fn apply_plainly(table: &mut Vec<Session>, mut new: Session) -> Option<Written> {
-        let (number, response) = new.responses.remove(0);
-        if new.first_unacked <= FIRST_SEQ && table.iter().all(|it| it.id != new.id) {
-            table.retain(|it| it.used_ms + SESSION_TTL_MS > new.used_ms);
-            table.push(new.clone());
-            table.sort_by_key(|it| it.id);
-        }
-        let mut answer = None;
-        if let Some(session) = table.iter_mut().find(|it| it.id == new.id) {
-            session.used_ms = new.used_ms;
-            session.first_unacked = session.first_unacked.max(new.first_unacked);
-            let responses = &mut session.responses;
-            responses.push((number, response));
-            responses.sort_by_key(|it| it.0);
-            responses.dedup_by_key(|it| it.0);
-            responses.retain(|it| it.0 >= session.first_unacked);
-            answer = Some(responses.iter().find(|it| it.0 == number)?.1.clone());
-        }
-        Some(Written {
-            session: new.id,
-            number,
-            answer,
-            is_skipped: false,
-        })
-    }
-
-    #[test]
-    fn results_and_snapshots_follow_the_plain_rule() {
-        for seed in 0..200 {
-            let mut random = Random::new(seed);
-            let mut sessions = Sessions::default();
-            let mut plain: Vec<Session> = Vec::new();
-            let mut now_ms = 0;
-            for step in 0..=u8::MAX {
-                match random.below(24) {
-                    0 => sessions = decode(&encode(&sessions).unwrap()).unwrap(),
-                    1 => {
-                        let before_ms = (now_ms + 1_u64).saturating_sub(random.below(4));
-                        sessions.expire(before_ms);
-                        plain.retain(|it| it.used_ms >= before_ms);
-                    }
-                    2 => {
-                        sessions.evict_to(3);
-                        plain.sort_by_key(|it| (it.used_ms, it.id));
-                        plain.drain(..plain.len().saturating_sub(3));
-                        plain.sort_by_key(|it| it.id);
-                    }
-                    // Sessions reach the ages just before, at and after their expiry.
-                    3..=5 => now_ms += SESSION_TTL_MS / 2 - random.below(2),
-                    6..=7 => now_ms += 1,
-                    _ => {
-                        let id = random.below(8);
-                        let seq = random.below(7);
-                        let first_unacked = random.below(4);
-                        let written = sessions.apply_once((id, seq), first_unacked, now_ms, |it| {
-                            it.push(step);
-                            Ok(())
-                        });
-                        let new = Session {
-                            id,
-                            used_ms: now_ms,
-                            first_unacked,
-                            responses: alloc::vec![(seq, alloc::vec![step])],
-                        };
-                        assert_eq!(written, Ok(apply_plainly(&mut plain, new)), "seed {seed}");
-                    }
-                }
-                assert_eq!(
-                    encode(&sessions),
-                    postcard::to_allocvec(&plain).ok(),
-                    "seed {seed}"
-                );
-            }
+        for (_, bytes) in self.responses.drain(..acked) {
+            self.cached_bytes -= bytes.len();
         }
     }
 }

@@ -204,8 +204,7 @@ fn resume<D: Database>(
     let version = schema::version(&connection)?;
     let mut machine = Sqlite::new(Writer::new(connection, version, Some(scrub), D::prepare)?);
     machine.update_wake_time();
-    let state = Replicated::from_rows(machine, rows)?;
-    let cursor = MetadataCursor::new(applied, state.time_ms());
+    let (state, cursor) = MetadataCursor::restore(applied, machine, rows)?;
     engine.continue_at(applied, state);
     Ok(cursor)
 }

@@ -8,9 +8,10 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use raftbare_service::engine::ClientWrite;
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 use super::failure::{Failure, UNKNOWABLE};
+use crate::Status;
 use crate::inbox::visit;
 use crate::rpc::connection::Connections;
 
@@ -18,8 +19,9 @@ use crate::rpc::connection::Connections;
 const OPENING_SEQ: u64 = 1;
 /// The sequence number of a token's write, which is also its first unacknowledged one.
 const WRITE_SEQ: u64 = OPENING_SEQ + 1;
-/// The time after which the entry that opens a session may be lost.
-const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// The time after which the entry that opens a session may be lost. It doubles with each attempt, which adds to the work of a
+/// cluster that may only be slow.
+const FIRST_RETRY: Duration = Duration::from_millis(500);
 
 /// Its text is a wire format, because one node issues a token and another reads it.
 #[derive(Debug, Clone, Copy)]
@@ -42,7 +44,10 @@ impl Token {
     /// Opens a session, without a timeout. Returns `None` if the node has stopped or is excluded.
     pub(super) async fn issue(node: &Connections, checksum: u32) -> Option<Self> {
         let mut sessions = Vec::new();
+        let mut status = node.status.clone();
+        let mut patience = FIRST_RETRY;
         loop {
+            let asked = leadership(&status.borrow());
             // Each attempt has its own session. Otherwise a delayed attempt could open the session again after its expiry.
             let session = RandomState::new().hash_one(());
             sessions.push(session);
@@ -50,8 +55,13 @@ impl Token {
                 it.engine.acknowledge(session, OPENING_SEQ, it.now_ms);
             })
             .await?;
-            if let Ok(opened) = timeout(RETRY_INTERVAL, first_open(node, &sessions)).await {
-                return opened.map(|session| Self { session, checksum });
+            let has_new_leader =
+                |status: &Status| leadership(status).is_some_and(|new| Some(new) != asked);
+            tokio::select! {
+                biased;
+                opened = first_open(node, &sessions) => return opened.map(|session| Self { session, checksum }),
+                _ = status.wait_for(has_new_leader) => patience = FIRST_RETRY,
+                () = sleep(patience) => patience = patience.saturating_mul(2),
             }
         }
     }
@@ -93,6 +103,11 @@ impl fmt::Display for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:016x}{:08x}", self.session, self.checksum)
     }
+}
+
+/// Returns the term and its leader, if one is known.
+fn leadership(status: &Status) -> Option<(u64, u64)> {
+    Some((status.term, status.leader?))
 }
 
 /// Waits until this node's state has one of these sessions.

@@ -8,10 +8,12 @@
 //! | `raftbare_terms_*` | virtual tables through which the scrub reads FTS5 indexes |
 //! | `raftbare_zero` | a row that resets `last_insert_rowid()` before each command |
 
+use std::collections::BTreeSet;
+
 use raftbare_service::FormatError;
 use raftbare_service::engine::{Membership, MetadataRows, Replicated, SessionRow};
 use raftbare_service::{RawMachine, decode};
-use rusqlite::{Connection, Row};
+use rusqlite::{Connection, OptionalExtension as _, Row};
 use serde::Serialize;
 
 use super::error::{DatabaseError, Result};
@@ -27,15 +29,16 @@ pub(crate) const TABLES: &str = "
     CREATE TABLE raftbare_schema (version INTEGER PRIMARY KEY, step TEXT);
     CREATE TABLE raftbare_zero (id INTEGER PRIMARY KEY);";
 
-/// How far the metadata tables are up to date, so that a write stores only the changes.
-#[derive(Debug, Default, Clone, Copy)]
+/// How far the metadata tables are up to date, so that a write stores only the changes. After a rollback, a cursor is invalid.
+#[derive(Debug, Default)]
 pub(crate) struct MetadataCursor {
     /// The index of the last applied entry.
     pub(crate) applied: u64,
     /// The cluster time of the last write. Only sessions that were used since then need an update.
     time_ms: u64,
-    /// The expiry cutoff of the last write. Sessions that were last used before it are deleted.
-    oldest_ms: u64,
+    /// `(used_ms, id)` of each row of `raftbare_sessions`. This index is in memory, because released binaries refuse a backup
+    /// with another schema.
+    by_use: BTreeSet<(u64, u64)>,
 }
 
 /// Creates the metadata tables if the database is empty.
@@ -152,13 +155,27 @@ pub(super) fn clear_membership(connection: &Connection) -> Result<()> {
 }
 
 impl MetadataCursor {
-    /// Returns the position of a database that was just read.
-    pub(crate) fn new(applied: u64, time_ms: u64) -> Self {
-        Self {
-            applied,
-            time_ms,
-            oldest_ms: 0,
-        }
+    /// Restores the state from the rows that were just [read], and returns it with its cursor.
+    pub(crate) fn restore<M: RawMachine>(
+        applied: u64,
+        machine: M,
+        rows: MetadataRows,
+    ) -> Result<(Replicated<M>, Self)> {
+        let by_use = rows
+            .sessions
+            .iter()
+            .map(|row| (row.used_ms, row.id))
+            .collect();
+        let state = Replicated::from_rows(machine, rows)?;
+        let time_ms = state.time_ms();
+        Ok((
+            state,
+            Self {
+                applied,
+                time_ms,
+                by_use,
+            },
+        ))
     }
 
     /// Writes the changes since the last call, within the caller's open transaction.
@@ -180,22 +197,107 @@ impl MetadataCursor {
                 rows.decisions,
                 encode(scrub)?,
             ))?;
+        self.store_sessions(connection, rows.sessions)?;
+        self.delete_sessions(connection, rows.oldest_ms)?;
+        self.applied = applied;
+        self.time_ms = state.time_ms();
+        Ok(())
+    }
+
+    fn store_sessions(&mut self, connection: &Connection, rows: Vec<SessionRow>) -> Result<()> {
+        let mut select =
+            connection.prepare_cached("SELECT used_ms FROM raftbare_sessions WHERE id = ?")?;
         let mut upsert = connection.prepare_cached(
             "INSERT INTO raftbare_sessions VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET used_ms = ?2, answers = ?3",
         )?;
-        for row in rows.sessions {
-            upsert.execute((row.id.cast_signed(), row.used_ms, row.answers))?;
+        for SessionRow {
+            id,
+            used_ms,
+            answers,
+        } in rows
+        {
+            let stored_ms = select.query_one([id.cast_signed()], |row| row.get(0));
+            if let Some(stored_ms) = stored_ms.optional()? {
+                self.by_use.remove(&(stored_ms, id));
+            }
+            upsert.execute((id.cast_signed(), used_ms, answers))?;
+            self.by_use.insert((used_ms, id));
         }
-        if rows.oldest_ms != self.oldest_ms {
-            let mut expire =
-                connection.prepare_cached("DELETE FROM raftbare_sessions WHERE used_ms < ?")?;
-            expire.execute([rows.oldest_ms])?;
+        Ok(())
+    }
+
+    /// Deletes the sessions that were last used before `before_ms`.
+    fn delete_sessions(&mut self, connection: &Connection, before_ms: u64) -> Result<()> {
+        while let Some(&(used_ms, id)) = self.by_use.first()
+            && used_ms < before_ms
+        {
+            let mut delete =
+                connection.prepare_cached("DELETE FROM raftbare_sessions WHERE id = ?")?;
+            delete.execute([id.cast_signed()])?;
+            self.by_use.pop_first();
         }
-        (self.applied, self.time_ms, self.oldest_ms) = (applied, state.time_ms(), rows.oldest_ms);
         Ok(())
     }
 }
 
 fn encode(value: &impl Serialize) -> Result<Vec<u8>, FormatError> {
     postcard::to_allocvec(value).map_err(|_| FormatError)
+}
+
+#[cfg(test)]
+mod tests {
+    use raftbare_service::driver::ReplicatedState as _;
+    use raftbare_service::{Context, StateMachine};
+    use serde::Deserialize;
+
+    use super::*;
+
+    /// The tag of a write in the log.
+    const WRITE: u8 = 3;
+    const HOUR_MS: u64 = 3_600_000;
+
+    #[derive(Default, Serialize, Deserialize)]
+    struct Indexes;
+
+    impl StateMachine for Indexes {
+        type Command = ();
+        type Answer = u64;
+
+        fn apply(&mut self, (): (), context: &Context) -> u64 {
+            context.index
+        }
+    }
+
+    #[test]
+    fn the_rows_follow_the_sessions_through_expiries_and_restarts() {
+        let connection = Connection::open_in_memory().unwrap();
+        let mut state = Replicated::new(Indexes);
+        begin(&connection, "", &state).unwrap();
+        let mut cursor = MetadataCursor::default();
+        for index in 1..=400_u64 {
+            // Some sessions return before their expiry, and others after it. Their rowids are negative.
+            let session = !(index * index % 101);
+            let first_unacked = 1_u64;
+            let entry = (
+                WRITE,
+                session,
+                index,
+                first_unacked,
+                index / 2 * HOUR_MS,
+                "",
+            );
+            state.apply(index, &encode(&entry).unwrap()).unwrap();
+            if index % 3 == 0 {
+                continue;
+            }
+            cursor.write(&connection, index, &state, &0).unwrap();
+            let (rows, _) = read(&connection).unwrap();
+            let restored = MetadataCursor::restore(index, Indexes, rows).unwrap();
+            assert_eq!(restored.0.to_bytes(), state.to_bytes(), "entry {index}");
+            if index % 70 == 0 {
+                (state, cursor) = restored;
+            }
+        }
+        assert!(state.session_count() < 51, "no session has expired");
+    }
 }

@@ -44,35 +44,34 @@ impl Metadata {
                 answers,
             })
         };
-        let changed = self
-            .sessions
-            .all()
-            .iter()
-            .filter(|it| it.used_ms >= since_ms);
-        let used = self.sessions.all().iter().map(|it| it.used_ms);
+        let mut changed = Vec::from_iter(self.sessions.changed_since(since_ms));
+        changed.sort_unstable_by_key(|session| session.id);
         Ok(MetadataRows {
             roster: self.membership.clone(),
             decisions,
-            sessions: changed.map(row).collect::<Result<_, _>>()?,
-            oldest_ms: used.fold(self.time_ms.saturating_add(1), u64::min),
+            sessions: changed.into_iter().map(row).collect::<Result<_, _>>()?,
+            oldest_ms: self
+                .sessions
+                .oldest_ms()
+                .unwrap_or(self.time_ms.saturating_add(1)),
         })
     }
 
-    pub(crate) fn from_rows(mut rows: MetadataRows) -> Result<Self, FormatError> {
+    pub(crate) fn from_rows(rows: MetadataRows) -> Result<Self, FormatError> {
         let (time_ms, decisions) = format::read(&rows.decisions)?;
-        let session = |row: &SessionRow| {
+        let mut sessions = Sessions::default();
+        for row in rows.sessions {
             let (first_unacked, responses) = format::read(&row.answers)?;
-            Ok(Session {
+            sessions.insert(Session {
                 id: row.id,
                 used_ms: row.used_ms,
                 first_unacked,
                 responses,
-            })
-        };
-        rows.sessions.sort_unstable_by_key(|it| it.id);
-        let sessions = rows.sessions.iter().map(session);
+                cached_bytes: 0,
+            });
+        }
         Ok(Self {
-            sessions: Sessions::new(sessions.collect::<Result<_, _>>()?),
+            sessions,
             membership: rows.roster,
             time_ms,
             decisions,

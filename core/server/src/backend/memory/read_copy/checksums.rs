@@ -83,7 +83,9 @@ fn hash<M: StateMachine>(state: &Replicated<M>) -> Option<(u32, u64)> {
 pub(super) fn is_unstable<M: StateMachine>(state: &Replicated<M>) -> bool {
     const MAX_CLONES: usize = 32;
     const MAX_TOTAL_BYTES: usize = 64 << 20;
-    let clones = MAX_CLONES.min(MAX_TOTAL_BYTES / state.state_len().max(1));
+    // A clone has the sessions too. Each counts with about its encoded length.
+    let len = state.state_len() + 25 * state.session_count();
+    let clones = MAX_CLONES.min(MAX_TOTAL_BYTES / len.max(1));
     let mut values = (0..clones).filter_map(|_| hash(&state.duplicate()?));
     values
         .next()
