@@ -111,6 +111,9 @@ impl Frontend {
         };
         let decoded = postcard::take_from_bytes::<HandshakePrefix>(&hello).ok();
         let initial_voters = decoded.as_ref().and_then(|(it, _)| it.2.as_deref());
+        if let Some((_, hello)) = &decoded {
+            self.node.learn_address(hello);
+        }
         match (self.admit_peer(from, to, initial_voters), decoded) {
             (Ok(()), Some((_, hello))) => Box::pin(self.node.serve(incoming, hello)).await,
             (Ok(()), None) => v1::serve_node(&self.node, incoming, from).await,

@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use raftbare_kit::ports;
+use raftbare_kit::process::Signal;
+use raftbare_kit::{ports, wait};
 
 use crate::harness::{LISTED, Nodes};
 
@@ -141,4 +142,41 @@ fn a_member_stays_itself_when_its_store_is_converted() {
         second.start(2, &["--store", form]);
         second.run(&["put", "form", form]);
     }
+}
+
+#[test]
+fn a_node_that_was_away_accepts_a_new_member_but_no_node_of_another_cluster() {
+    let mut nodes = Nodes::running(3);
+    let old_addresses = nodes.addresses.clone();
+    nodes.stop(3);
+    nodes.addresses.insert(4, ports::address());
+    nodes.start(4, &[]);
+    nodes.until(&["add-node", &nodes.peer(4)], "is a voter");
+    nodes.until(&["remove-node", "1"], "node 1 is");
+    nodes.until(&["transfer", "4"], "node 4 leads");
+    nodes[1].kill();
+    nodes[2].kill();
+    // Node 3 has no snapshot, so it does not know its cluster ID while nobody commits.
+    nodes[4].signal(Signal::STOP);
+
+    // This cluster expects its own node 3 at the same address, and also has a node 4.
+    let mut other = Nodes::stopped(5);
+    other.addresses.insert(3, old_addresses[&3].clone());
+    other.start(4, &["--create-cluster", "3,4,5"]);
+    other.start(3, &[]);
+    other.start(5, &[]);
+    wait::blocking("the other cluster gets an ID", || {
+        (3..=5).find(|id| other.log(*id).contains(LISTED))
+    });
+    other.run(&["put", "color", "blue"]);
+    other.until(&["transfer", "4"], "node 4 leads");
+    other.stop(3);
+
+    let new_addresses = std::mem::replace(&mut nodes.addresses, old_addresses);
+    nodes.start(3, &[]);
+    nodes[3].wait_for_log("knows of no node 4");
+    nodes[4].signal(Signal::CONT);
+    nodes.addresses = new_addresses;
+    nodes.until(&["get", "color"], "red");
+    nodes.run(&["put", "color", "green"]);
 }

@@ -237,6 +237,19 @@ impl<M: StateMachine + Send> Access<M> {
         }
     }
 
+    /// Takes the address of an unknown peer from its handshake, if that peer has this cluster's ID. It has then become a member
+    /// while this node was away.
+    pub fn learn_address(&self, hello: &[u8]) {
+        let identity = &self.connections.identity;
+        if let Ok((Hello::Node { peer, .. }, Some(Details { mut nodes, .. }))) = decode(hello)
+            && self.address(peer.id).is_none()
+            && peer.cluster.is_some_and(|id| identity.is_own_cluster(id))
+            && let Some(address) = nodes.remove(&peer.id)
+        {
+            self.set_address(peer.id, address);
+        }
+    }
+
     /// Forwards frames from a peer that predates the handshake, until its node ID is in the membership.
     pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
         self.connections

@@ -144,6 +144,18 @@ impl Identity {
         self.with_membership(|it| it.get(self.id).is_some_and(|it| it.store == self.store))
     }
 
+    /// Returns whether there is evidence that this is the ID of this node's cluster.
+    pub(crate) fn is_own_cluster(&self, cluster: u64) -> bool {
+        self.with_membership(|membership| match membership.cluster() {
+            Some(own) => own == cluster,
+            // After a start without a snapshot, only a commit tells the ID. But it is the random store ID of a member.
+            None => membership
+                .members()
+                .iter()
+                .any(|member| member.store == cluster),
+        })
+    }
+
     /// Refuses other clusters from now on, although this node has no membership yet.
     pub(crate) fn expect_cluster(&self, cluster: Option<u64>) {
         let mut view = self.view();
@@ -258,7 +270,13 @@ impl Handshaker for Identity {
             .dialect
             .as_ref()
             .map_or_else(Vec::new, |it| it.prefix(to));
-        hello.extend(encode(&(Hello::Node { to, peer: info }, self.details())));
+        let mut details = self.details();
+        if self.address.is_empty() {
+            // A peer that has missed this node's entry in the membership could not respond otherwise.
+            details.nodes = self.member_addresses();
+            details.nodes.retain(|id, _| *id == self.id);
+        }
+        hello.extend(encode(&(Hello::Node { to, peer: info }, details)));
         hello
     }
 
