@@ -92,7 +92,7 @@ pub enum Action {
     Recover,
     /// Create a new cluster from a backup. This [can lose data](Remedy::can_lose_data).
     Restore,
-    /// Replace the TLS file that the message names. The node reads the new file without a restart.
+    /// Replace the TLS file that the message names, or set the node's clock. The node reads the new file without a restart.
     RenewCertificate,
     /// Take the address of a node that is no member off the peer lists.
     Unlist,
@@ -180,7 +180,7 @@ impl Action {
             Self::CheckNetwork => "check the network, the firewall and the address of NODE",
             Self::ReduceLoad => "give NODE more resources, or less work",
             Self::RenewCertificate => {
-                "renew or correct the TLS files of NODE, which needs no restart"
+                "renew or correct the TLS files of NODE, or set its clock if that is wrong. Neither needs a restart"
             }
             Self::CorrectSettings => "correct the settings of NODE, then start it again",
             Self::MountVolume => {

@@ -24,6 +24,15 @@ const FAULTY_BINARY: [Kind; 5] = [
     Kind::Diverged,
 ];
 
+/// The problems with which a node has halted apply.
+const HALTED: [Kind; 5] = [
+    Kind::CommandPanicked,
+    Kind::CommandUnreadable,
+    Kind::CommandNotSkipped,
+    Kind::StepFailed,
+    Kind::Outdated,
+];
+
 /// The arguments of `wait`.
 #[derive(Debug, clap::Args)]
 pub struct Wait {
@@ -34,15 +43,29 @@ pub struct Wait {
     target: Target,
 }
 
+/// What the last poll has found wrong with the node itself.
+enum Obstacle {
+    NoResult(String),
+    Halt(Finding),
+}
+
 impl Wait {
     pub(super) async fn run(self, service: &str) -> Outcome {
         let seconds = self.timeout;
-        let mut last_failure = None;
-        let poll = self.poll(service, &mut last_failure);
+        let mut obstacle = None;
+        let poll = self.poll(service, &mut obstacle);
         let result = timeout(Duration::from_secs(seconds.into()), poll).await;
         result.map_err(|_| {
-            let hint = last_failure
-                .unwrap_or_else(|| "the last result above says why. If a server runs raftbare before 0.1.5, it never reports".into());
+            let hint = match obstacle {
+                Some(Obstacle::Halt(problem)) => {
+                    return Failure::failed(format!(
+                        "after {seconds} s, this node does not serve, because it has halted apply: stop no other member\n\
+                         Note: {problem}"
+                    ));
+                }
+                Some(Obstacle::NoResult(reason)) => reason,
+                None => "the last result above says why. If a server runs raftbare before 0.1.5, it never reports".into(),
+            };
             Failure::failed(format!(
                 "after {seconds} s, the cluster is not known to survive a failure: stop no member, and see `status`\n\
                  Note: {hint}"
@@ -50,19 +73,20 @@ impl Wait {
         })?
     }
 
-    /// Prints each new result, until a good result has held. `last_failure` is set while the node gives no result.
-    async fn poll(&self, service: &str, last_failure: &mut Option<String>) -> Outcome {
+    /// Prints each new result, until a good result has held.
+    async fn poll(&self, service: &str, obstacle: &mut Option<Obstacle>) -> Outcome {
         let begun = Instant::now();
         let (mut last, mut since) = (None, begun);
         loop {
             let (tolerance, problems) = match self.ask(service).await {
-                Ok(answer) => {
-                    *last_failure = None;
-                    answer
+                Ok((tolerance, problems)) => {
+                    *obstacle = halt(&problems).cloned().map(Obstacle::Halt);
+                    (tolerance, problems)
                 }
                 Err(failure) => {
                     let is_routine = failure.may_be_starting && begun.elapsed() < ROUTINE_LIMIT;
-                    let text = last_failure.insert(failure.into_transient()?);
+                    let text = failure.into_transient()?;
+                    *obstacle = Some(Obstacle::NoResult(text.clone()));
                     let reason = match is_routine {
                         true => "this node has not started yet",
                         false => text.as_str(),
@@ -94,18 +118,25 @@ impl Wait {
         let report: NodeReport =
             report.map_err(|it| Failure::from(it).starting_if(has_no_store))?;
         let (mut tolerance, problems) = (fault_tolerance(Some(&report)), findings(&report));
-        let tls_facts = tls_facts(&problems);
+        let mut causes = tls_facts(&problems);
+        causes.extend(halt(&problems).map(|problem| problem.fact.clone()));
         if tolerance.survives_any_loss() && report.state != State::Ok {
-            tolerance = FaultTolerance::unknown(match tls_facts.is_empty() {
+            tolerance = FaultTolerance::unknown(match causes.is_empty() {
                 true => "this node does not serve yet",
                 false => "this node does not serve",
             });
         }
         if !tolerance.survives_any_loss() {
-            tolerance.reasons.extend(tls_facts);
+            tolerance.reasons.extend(causes);
         }
         Ok((tolerance, problems))
     }
+}
+
+fn halt(problems: &[Finding]) -> Option<&Finding> {
+    problems
+        .iter()
+        .find(|problem| HALTED.contains(&problem.known_kind()))
 }
 
 /// Returns what is wrong with TLS files. The fault tolerance shows only the effects, and no wait ends them.

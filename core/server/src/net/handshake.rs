@@ -14,7 +14,7 @@ use std::io;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
-use tokio::io::BufReader;
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -83,7 +83,8 @@ pub(crate) struct Details {
     /// A random number that changes at each start of a node. A log index identifies a state only within one incarnation,
     /// because `restore` and `recover` reuse indexes.
     pub(crate) incarnation: u64,
-    /// The addresses of the members. Only set in a response, and towards a witness.
+    /// The addresses of the members. Only set in a response, and towards a witness. Since version 0.1.8, a peer that
+    /// advertises no address sends its own entry.
     pub(crate) nodes: BTreeMap<u64, String>,
     /// Only sent by and to nodes with a peer list. Since version 0.1.5.
     #[serde(deserialize_with = "trailing")]
@@ -122,8 +123,30 @@ pub(crate) async fn read_hello(
     tls: Option<&Tls>,
 ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
     let mut stream = buffered(accept_stream(stream, tls).await?);
-    let hello = timeout(CONNECT_TIMEOUT, read_frame(&mut stream, MAX_HANDSHAKE)).await??;
+    let hello = async {
+        refuse_http(&mut stream).await?;
+        read_frame(&mut stream, MAX_HANDSHAKE).await
+    };
+    let hello = timeout(CONNECT_TIMEOUT, hello).await??;
     Ok((stream, hello))
+}
+
+/// Tells an HTTP client that it has the wrong port. Read as the length of a frame, each method exceeds [`MAX_HANDSHAKE`].
+async fn refuse_http(stream: &mut BufReader<Stream>) -> io::Result<()> {
+    const REASON: &str = "this port is for Raft peers and native clients, and does not serve HTTP: a service takes requests at \
+                          the port of its --json-api, and probes at that of its --http";
+    let Some(b"GET " | b"HEAD" | b"POST" | b"PUT ") = stream.fill_buf().await?.first_chunk() else {
+        return Ok(());
+    };
+    let len = REASON.len() + 1;
+    let response = format!(
+        "HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-length: {len}\r\n\r\n{REASON}\n"
+    );
+    stream.write_all(response.as_bytes()).await?;
+    stream.shutdown().await?;
+    // Closing with unread input would reset the connection, and the client could miss the response.
+    let _ = copy(stream, &mut sink()).await;
+    Err(io::Error::new(io::ErrorKind::InvalidData, REASON))
 }
 
 /// Prepares an incoming connection. With TLS, this verifies the certificate of the other end.

@@ -22,6 +22,11 @@ pub(crate) fn read_command<M: StateMachine>(json: &str) -> Result<Vec<u8>, Strin
 fn explain(error: &serde_json::Error) -> String {
     let remedy = match error.classify() {
         Category::Data => "send the service's `Command` as serde_json writes it",
+        // serde_json tells its limits from bad syntax only in its text.
+        _ if error.to_string().starts_with("recursion limit") => "nest it less deeply",
+        _ if error.to_string().starts_with("number out of range") => {
+            "send a number that fits its type"
+        }
         _ => "send one JSON value, and check that your shell keeps its double quotes",
     };
     format!("the body is no command ({error}): {remedy}")

@@ -112,7 +112,8 @@ async fn serve(stream: TcpStream, _permit: ConnectionPermit, monitor: Monitor) -
 
 async fn route(request: Request<Incoming>, monitor: &Monitor) -> Response<String> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
-        let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, TEXT, "use GET\n".into());
+        let text = "this port serves probes and metrics: use GET. For writes, reads and queries, use the port of --json-api\n";
+        let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, TEXT, text.into());
         refusal
             .headers_mut()
             .insert(ALLOW, HeaderValue::from_static("GET, HEAD"));

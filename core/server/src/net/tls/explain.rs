@@ -2,8 +2,10 @@
 
 use std::io;
 use std::path::Path;
+use std::time::UNIX_EPOCH;
 
 use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
+use x509_cert::der::DateTime;
 
 use super::pem::KEY_KINDS;
 use super::{Tls, refused};
@@ -27,7 +29,11 @@ impl Defect {
         match error {
             Expired | ExpiredContext { .. } => new("has expired", "renew it"),
             NotValidYet | NotValidYetContext { .. } => {
-                new("is not valid yet", "check the clocks, or renew it")
+                let remedy = format!(
+                    "the clock at this end shows {}, so check it and the issuer's clock first",
+                    today()
+                );
+                new("is not valid yet", &remedy)
             }
             NotValidForNameContext {
                 expected,
@@ -77,6 +83,21 @@ impl Defect {
     }
 }
 
+/// Returns the date in UTC. It has no time of day, because each distinct text of a problem is logged, and never freed.
+fn today() -> String {
+    match DateTime::from_unix_duration(UNIX_EPOCH.elapsed().unwrap_or_default()) {
+        Ok(now) => format!("{}-{:02}-{:02}", now.year(), now.month(), now.day()),
+        Err(_) => "a year after 9999".into(),
+    }
+}
+
+pub(super) fn is_early(error: &CertificateError) -> bool {
+    matches!(
+        error,
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. }
+    )
+}
+
 /// rustls has no variant for this error of its verifier.
 const CA_AS_LEAF: &str = "CaUsedAsEndEntity";
 
@@ -115,8 +136,9 @@ impl Tls {
         let Defect { fact, remedy } = Defect::of(reason, &self.ca);
         TlsFailure {
             text: format!("the certificate of the other end {fact}: {remedy}"),
-            // With two authorities, either end can have the wrong one.
-            peer_defect: (!is_foreign(reason)).then(|| format!("its certificate {fact}")),
+            // With two authorities or two clocks, either end can have the wrong one.
+            peer_defect: (!is_foreign(reason) && !is_early(reason))
+                .then(|| format!("its certificate {fact}")),
         }
     }
 
@@ -124,7 +146,8 @@ impl Tls {
         let certificate = self.certificate.display();
         let text = match alert {
             AlertDescription::CertificateExpired => format!(
-                "the other end refuses {certificate}, which has expired or is not valid yet: renew it, or check the clocks"
+                "the other end refuses {certificate}, which has expired or is not valid yet by the clock there: check that \
+                 clock, or renew the certificate"
             ),
             AlertDescription::UnknownCA => format!(
                 "the other end refuses {certificate}, because it trusts another authority, or because this certificate is \

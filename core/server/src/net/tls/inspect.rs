@@ -12,7 +12,7 @@ use tokio_rustls::rustls::{CertificateError, Error};
 use x509_cert::certificate::{CertificateInner, Raw};
 use x509_cert::der::{DateTime, Decode as _};
 
-use super::explain::{Defect, is_of_ca};
+use super::explain::{Defect, is_early, is_of_ca};
 use super::{Tls, client_verifier, pem, provider, server_name};
 use crate::net::stream::Stream;
 use crate::net::tls_report::{Expiry, Inspection};
@@ -120,6 +120,7 @@ impl Tls {
         };
         let since_1970 = limit.map(|it| Duration::from_secs(it.as_secs()));
         match since_1970.and_then(|it| DateTime::from_unix_duration(it).ok()) {
+            Some(date) if is_early(error) => format!("{file} {fact} ({date}): {remedy}"),
             Some(date) => format!("{file} {fact} ({date})"),
             None => format!("{file} {fact}: {remedy}"),
         }

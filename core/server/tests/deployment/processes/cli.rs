@@ -354,3 +354,21 @@ fn a_windows_line_end_starts_no_empty_node() {
     fs::create_dir(&data_dir).unwrap();
     assert_eq!(ask(&mut Process::start(&mut command), "write"), "Ok(0)");
 }
+
+#[test]
+fn wait_names_a_halt() {
+    let hosts = Processes::new(3);
+    let mut nodes = [1, 2, 3].map(|host| start(&hosts, host));
+    for node in &mut nodes {
+        assert!(ask(node, "write").starts_with("Ok"));
+    }
+    // The cluster skips no command while a member is down.
+    nodes[2].kill();
+    nodes[0].send_line("poison");
+    nodes[0].wait_for_log("command_panicked");
+    let (code, output) = run(&hosts, 1, "wait --timeout 6");
+    assert!(
+        code == 1 && output.contains("it has halted apply"),
+        "{output}"
+    );
+}

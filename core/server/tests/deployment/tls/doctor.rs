@@ -290,3 +290,16 @@ async fn recover_as_printed() {
         output = recover => assert!(output.contains("Node 1 is the only member"), "{output}"),
     }
 }
+
+#[tokio::test]
+async fn a_certificate_from_the_future_casts_doubt_on_the_clocks() {
+    let (cluster, authority) = running().await;
+    authority.certify_with("node-3", HOST, |params| {
+        params.not_before = rcgen::date_time_ymd(2999, 2, 3)
+    });
+    let output = until_renewals(&cluster, 1, &[3]).await;
+    assert!(
+        output.contains("the clock at this end shows") && output.contains("tls_mismatch"),
+        "{output}"
+    );
+}

@@ -56,7 +56,7 @@ async fn a_node_starts_with_a_defective_certificate_and_names_the_defect() {
         ),
         (
             |it| it.not_before = date_time_ymd(2999, 2, 3),
-            "is not valid yet (2999-02-03T00:00:00Z)",
+            "is not valid yet (2999-02-03T00:00:00Z): the clock at this end shows 2",
         ),
         (
             |it| it.subject_alt_names.clear(),
