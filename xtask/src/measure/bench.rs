@@ -28,7 +28,10 @@ pub(crate) struct Options {
     /// Run the job queue on SQLite with 2 million jobs, on Linux. It takes about 4 minutes, and 5 GB of disk
     #[arg(long, group = "nodes")]
     sizes: bool,
-    /// Further arguments for `--servers`, `--sqlite` or `--sizes`; `-- --help` lists them
+    /// Measure writes with retry tokens at up to a million sessions, in memory and with SQLite, on Linux. It takes about 5 minutes
+    #[arg(long, group = "nodes")]
+    tokens: bool,
+    /// Further arguments for `--servers`, `--sqlite`, `--sizes` or `--tokens`; `-- --help` lists them
     #[arg(last = true, requires = "nodes")]
     arguments: Vec<OsString>,
 }
@@ -38,6 +41,7 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
         Options { servers: true, .. } => servers(&options.arguments),
         Options { sqlite: true, .. } => sqlite_bench::compare(&options.arguments),
         Options { sizes: true, .. } => sqlite_bench::sizes(&options.arguments),
+        Options { tokens: true, .. } => sqlite_bench::tokens(&options.arguments),
         _ => run_all(),
     }
 }

@@ -1,4 +1,4 @@
-//! `cargo xtask bench --sqlite` and `--sizes`: the programs that measure replicated SQLite.
+//! `cargo xtask bench --sqlite`, `--sizes` and `--tokens`: the programs that measure replicated SQLite.
 
 use crate::util::process::{cargo, program, run, target_dir};
 use anyhow::{Result, ensure};
@@ -20,6 +20,15 @@ pub(crate) fn compare(arguments: &[OsString]) -> Result<()> {
 
 pub(crate) fn sizes(arguments: &[OsString]) -> Result<()> {
     run(program(built(OURS, "sqlite")?).arg("sizes").args(arguments))
+}
+
+/// Each backend gets its own process, whose memory is measured.
+pub(crate) fn tokens(arguments: &[OsString]) -> Result<()> {
+    let binary = built(OURS, "sqlite")?;
+    for backend in ["memory", "sqlite"] {
+        run(program(&binary).args(["tokens", backend]).args(arguments))?;
+    }
+    Ok(())
 }
 
 /// Builds the program of a workspace, and returns it.

@@ -11,6 +11,7 @@ mod stores;
 mod table;
 #[path = "../../../../core/server/examples/jobs/tables.rs"]
 mod tables;
+mod tokens;
 mod traffic;
 
 use std::path::PathBuf;
@@ -18,6 +19,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 use clap::{Parser, Subcommand};
 use orders::Place;
+use tokio::task::block_in_place;
 
 /// Measure replicated SQLite
 #[derive(Debug, Parser)]
@@ -38,6 +40,8 @@ enum Task {
     Compare(compare::Options),
     /// Run the job queue with more jobs than fit into memory
     Sizes(sizes::Options),
+    /// Measure writes with retry tokens, with an empty and a full session table
+    Tokens(tokens::Options),
     #[command(hide = true)]
     RowsNode(Place),
     #[command(hide = true)]
@@ -55,6 +59,7 @@ async fn main() -> Result<()> {
     match task {
         Task::Compare(options) => compare::run(&options, ports.into(), &dir).await,
         Task::Sizes(options) => sizes::run(&options, ports.into(), &dir).await,
+        Task::Tokens(options) => block_in_place(|| tokens::run(&options, ports, &dir)),
         Task::RowsNode(place) => stores::run_rows(place).await,
         Task::JobsNode(place) => stores::run_jobs(place).await,
     }
