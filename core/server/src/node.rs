@@ -57,6 +57,7 @@ use crate::node::publish::LastRebuild;
 use crate::node::stale_reads::StaleReads;
 use crate::node::store_watch::StoreWatch;
 use crate::node::tls_watch::TlsWatch;
+use crate::rpc::drain::Drain;
 use crate::storage::disk::{Disk, Payload};
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{RequestCounts, Work};
@@ -76,9 +77,10 @@ const CHECK_POLL: Duration = Duration::from_millis(5);
 /// | State | New calls | Ends |
 /// |---|---|---|
 /// | running | are submitted | with [`Input::ShutDown`], which leads to the next state |
+/// | draining | are submitted | when the JSON API has closed its last connection, or at once without that API |
 /// | shutting down | are dropped | when the leadership is handed over, and no call is pending |
 ///
-/// An error ends either state at once. Dropping the node drops its pending calls, whose callers then get the reason.
+/// An error ends each state at once. Dropping the node drops its pending calls, whose callers then get the reason.
 ///
 /// Each accepted call is in one place until it completes: in `pending_calls`, in `stale_reads`, or with the backend. Only
 /// `pending_calls` and `read_probes` hold requests of the engine, and never the same one.
@@ -91,6 +93,7 @@ struct Node<M> {
     read_probes: HashMap<RequestId, ReadProbe>,
     /// Responses of completed calls, which leave when the node next waits for an input.
     last_steps: Vec<LastStep>,
+    drain: Drain,
 
     // The replicated state, and the steps around it that need no I/O.
     engine: Engine<M, Payload>,

@@ -3,6 +3,7 @@
 //! May import `machine_type` and the modules before it in `lib.rs`.
 
 pub(crate) mod connection;
+pub(crate) mod drain;
 #[cfg(feature = "http")]
 pub(crate) mod json_api;
 pub(crate) mod read_sharing;

@@ -17,6 +17,7 @@ pages! {
     core_guide "docs/guides/core.md"
     databases_guide "docs/guides/databases.md"
     embedding "docs/guides/embedding.md"
+    json_api "docs/guides/json-api.md"
     leases "docs/guides/leases.md"
     production "docs/guides/production.md"
     witness "docs/guides/witness.md"

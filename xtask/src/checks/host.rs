@@ -46,7 +46,14 @@ pub(crate) fn operator() -> Result<()> {
 pub(crate) fn json_api() -> Result<()> {
     run(cargo()
         .args(["test", "--locked", "--test=deployment"])
-        .args(["scripts::", "--", "--ignored"]))
+        .args(["scripts::", "--", "--ignored", "--skip=haproxy"]))
+}
+
+/// Runs the ignored test that restarts servers behind HAProxy.
+pub(crate) fn load_balancer() -> Result<()> {
+    run(cargo()
+        .args(["test", "--locked", "--test=deployment"])
+        .args(["haproxy", "--", "--ignored"]))
 }
 
 /// Builds the documentation with its private items, which also finds public links to private items, and types without a defmt format.

@@ -64,6 +64,7 @@ pub(super) const BACKGROUND: &[Step] = &[
 pub(super) const REAL_TIME: &[Step] = &[
     step("examples", "the examples, and the README's first command", examples::run, &[Sqlite]),
     step("json-api", "the manual's calls of a service with curl and Python", host::json_api, &[Curl, Python, Unix]),
+    step("load-balancer", "five rolling restarts under writes, behind the manual's HAProxy", host::load_balancer, &[HaProxy, Unix]).long_only(),
     step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Unix, Namespaces, MeasuredRust]),
     step("released", "Rust programs of the newest release, and clusters with its servers", released::run, &[History, Sqlite, Unix]),
     step("released-npm", "JavaScript programs of the newest release", released::npm, &[History, Cross, Node, Browser, Unix, Namespaces]),

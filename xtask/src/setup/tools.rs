@@ -25,6 +25,7 @@ pub(crate) enum Tool {
     Deploy,
     /// Firefox and WebKit.
     Engines,
+    HaProxy,
     /// The git history, with the released versions.
     History,
     /// Lean, or what downloads it.
@@ -79,6 +80,11 @@ impl Tool {
             Self::Conda => Found::Missing("micromamba is missing: install it".to_owned()),
             Self::Cross => std_library::find(),
             Self::Curl => by_package(is_installed("curl"), "curl", "curl is missing: install it"),
+            Self::HaProxy => by_package(
+                is_installed("haproxy"),
+                "haproxy",
+                "HAProxy is missing: install it",
+            ),
             Self::MeasuredRust => size_limits::find(),
             Self::Linux | Self::Unix => match self.other_platform(OS) {
                 None => Found::Ready,

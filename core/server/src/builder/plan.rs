@@ -17,7 +17,7 @@ use crate::node::launch::NodeConfig;
 use crate::node::network::NetworkConfig;
 use crate::protocol::MAX_FRAME;
 #[cfg(feature = "http")]
-use crate::rpc::json_api::JsonApi;
+use crate::rpc::json_api::{JsonApi, RequestLimits};
 use crate::storage::open::{Open, STORE};
 use crate::telemetry::monitor::MAX_PROBES;
 use crate::telemetry::watch_feed::Recorders;
@@ -60,7 +60,10 @@ impl Settings {
             #[cfg(feature = "http")]
             json_api: self.json_api.map(|listen| JsonApi {
                 listen,
-                timeout: self.timeout,
+                limits: RequestLimits {
+                    timeout: self.timeout,
+                    max_command: self.max_command,
+                },
             }),
         };
         let listed = network.initial_cluster.values().chain(&network.peer_list);

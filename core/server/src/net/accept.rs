@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
@@ -26,14 +27,30 @@ where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
     let serve = move |stream, permit| task(serve(stream, permit));
-    accept_all(listener, Arc::new(serve))
+    accept_until(
+        listener,
+        Arc::new(serve),
+        Some(CONNECT_TIMEOUT),
+        task(std::future::pending()),
+    )
 }
 
-fn accept_all(listener: TcpListener, serve: Serve) -> Task {
+/// Like [`accept`], but closes the port at the `end`. Without a `first_byte_timeout`, `serve` also gets silent connections.
+pub(crate) fn accept_until(
+    listener: TcpListener,
+    serve: Serve,
+    first_byte_timeout: Option<Duration>,
+    mut end: Task,
+) -> Task {
     task(async move {
-        let mut handshakes = PendingHandshakes::new();
+        let mut handshakes = PendingHandshakes::new(first_byte_timeout);
         loop {
-            match listener.accept().await {
+            let accepted = tokio::select! {
+                biased;
+                () = &mut end => break,
+                accepted = listener.accept() => accepted,
+            };
+            match accepted {
                 Ok((stream, _)) => handshakes.spawn(stream, serve.clone()).await,
                 Err(error) if is_connection_error(&error) => {}
                 Err(error) => {
@@ -43,7 +60,23 @@ fn accept_all(listener: TcpListener, serve: Serve) -> Task {
                 }
             }
         }
+        for stream in close(listener).into_iter().flatten() {
+            handshakes.spawn(stream, serve.clone()).await;
+        }
     })
+}
+
+/// Closes a port, and returns its backlog. The kernel would reset these connections, whose clients may have sent requests.
+fn close(listener: TcpListener) -> io::Result<Vec<TcpStream>> {
+    const MAX_BACKLOG: usize = 1_024;
+    // The runtime may not know of the latest connections yet. The socket stays nonblocking.
+    let listener = listener.into_std()?;
+    let backlog = listener.incoming().take(MAX_BACKLOG).map_while(Result::ok);
+    let register = |stream: std::net::TcpStream| {
+        stream.set_nonblocking(true)?;
+        TcpStream::from_std(stream)
+    };
+    Ok(backlog.flat_map(register).collect())
 }
 
 /// Returns whether the error concerns only the new connection, and not the listener.
@@ -65,8 +98,6 @@ fn is_connection_error(error: &io::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::time::timeout;
 

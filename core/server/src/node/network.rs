@@ -182,11 +182,7 @@ async fn spawn_tasks(
     #[cfg(feature = "http")]
     if let Some(api) = &config.json_api {
         for listener in api.open(config.tls.is_some()).await? {
-            let connections = connections.clone();
-            let timeout = api.timeout;
-            let serve =
-                move |stream, permit| connections.clone().serve_json_api(stream, permit, timeout);
-            tasks.spawn(accept(listener, serve));
+            tasks.spawn(api.accept(listener, connections.clone()));
         }
     }
     let (inbox, status) = (connections.inbox.clone(), connections.status.clone());

@@ -11,9 +11,15 @@ const NO_HANDOVER: &str = "no other server has taken over the leadership, so the
                            back. Keep its data directory, which can hold the only copy of recent writes";
 
 impl<M: StateMachine + Send> Node<M> {
-    /// Begins a graceful shutdown, unless one is in progress. From then on, the node accepts no new calls.
+    /// Begins a graceful shutdown, unless one is in progress.
     pub(super) fn begin_shutdown(&mut self, now_ms: u64) {
-        if self.control.is_shutting_down() {
+        self.drain.begin();
+        self.hand_over_if_drained(now_ms);
+    }
+
+    /// From the handover on, the node accepts no new calls. So it waits for the HTTP requests that have yet to make their calls.
+    fn hand_over_if_drained(&mut self, now_ms: u64) {
+        if self.control.is_shutting_down() || !self.drain.has_ended() {
             return;
         }
         // This is a copy, because a log that blocks must not hold the lock of the status.
@@ -29,6 +35,7 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Advances a graceful shutdown. Returns the reason to stop, once the leadership is handed over and no call is pending.
     pub(super) fn poll_shutdown(&mut self, now_ms: u64) -> Option<Stop> {
+        self.hand_over_if_drained(now_ms);
         let departure = self.control.poll_shutdown(&mut self.engine, now_ms)?;
         if !self.pending_calls.is_empty() || self.stale_reads.delays_shutdown() {
             return None;

@@ -223,6 +223,7 @@ fn create_node<M: StateMachine + Send>(
         pending_calls: HashMap::new(),
         read_probes: HashMap::new(),
         last_steps: Vec::new(),
+        drain: connections.drain.clone(),
         requests: RequestCounts::default(),
         exports: Vec::new(),
         bootstrap,

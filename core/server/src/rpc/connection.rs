@@ -35,6 +35,7 @@ use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::protocol::format::Format;
 use crate::protocol::{Members, Request, Response, WATCH_KEEPALIVE, WATCH_TIMEOUT};
+use crate::rpc::drain::Drain;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::telemetry::monitor::Monitor;
 use crate::util::lock::lock;
@@ -80,6 +81,7 @@ pub(crate) struct Connections {
     pub(crate) refusals: RefusalLog,
     /// The limit on client connections.
     pub(crate) clients: ClientLimit,
+    pub(crate) drain: Drain,
     /// Set once the node runs.
     admin: Arc<OnceLock<ServeAdmin>>,
 }
@@ -113,6 +115,7 @@ impl Connections {
             tls,
             refusals: RefusalLog::default(),
             clients: ClientLimit::new(),
+            drain: Drain::default(),
             admin: Arc::default(),
         }
     }

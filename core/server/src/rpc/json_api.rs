@@ -1,29 +1,37 @@
 //! The JSON API: writes, reads and queries over HTTP. This file has its connections and their limits.
+//!
+//! When the node begins to [drain](super::drain), the port closes, so that load balancers and clients connect elsewhere. Each open
+//! connection ends after its next response, or when its client [has had its time](patience).
 
 use std::convert::Infallible;
 use std::io;
-use std::sync::Mutex;
+use std::pin::pin;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use hyper::header::{CONNECTION, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use tokio::io::{copy, sink};
+use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::info;
 
 use crate::Stop;
-use crate::net::accept::{ClientLimit, ConnectionPermit};
+use crate::net::accept::{ClientLimit, ConnectionPermit, accept_until};
 use crate::net::handshake::accept_stream;
 use crate::net::listen::{self, Settings};
-use crate::net::stream::CONNECT_TIMEOUT;
-use crate::rpc::connection::{Connections, IDLE};
+use crate::net::stream::{CONNECT_TIMEOUT, Stream};
+use crate::rpc::connection::Connections;
+use crate::rpc::drain::DrainGuard;
 use crate::telemetry::http::MAX_HEADER_BYTES;
 use crate::util::lock::lock;
+use crate::util::tasks::{Task, task};
 
 mod failure;
+mod patience;
 mod request;
 mod routes;
 mod token;
@@ -32,8 +40,14 @@ mod token;
 #[derive(Debug, Clone)]
 pub(crate) struct JsonApi {
     pub(crate) listen: String,
+    pub(crate) limits: RequestLimits,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RequestLimits {
     /// How long a request waits for the cluster.
     pub(crate) timeout: Duration,
+    pub(crate) max_command: usize,
 }
 
 impl JsonApi {
@@ -49,15 +63,45 @@ impl JsonApi {
         }
         Ok(listeners)
     }
+
+    /// Serves a port until the node drains.
+    pub(crate) fn accept(&self, listener: TcpListener, node: Connections) -> Task {
+        let first_byte_timeout = node.tls.is_some().then_some(CONNECT_TIMEOUT);
+        let begun = node.drain.guard().begun();
+        let limits = self.limits;
+        // The accept loop, and each connection that it has not started yet, hold this guard through `serve`.
+        let guard = node.drain.guard();
+        let serve = move |stream, permit| {
+            task(
+                node.clone()
+                    .serve_json_api(stream, permit, limits, guard.clone()),
+            )
+        };
+        accept_until(
+            listener,
+            Arc::new(serve),
+            first_byte_timeout,
+            task(async { _ = begun.await }),
+        )
+    }
 }
 
-/// The limit against which a connection counts. The header of its first request takes the place of a handshake.
+/// The limit against which a connection counts. While permits for clients are plentiful, a connection gets one at once.
+/// Otherwise, it counts as a pending handshake until its first request, so that a silent connection can be evicted.
 struct Slot {
     permit: ConnectionPermit,
     is_client: bool,
 }
 
 impl Slot {
+    fn new(handshake_permit: ConnectionPermit, clients: &ClientLimit) -> Self {
+        let spare = clients.take_spare();
+        Self {
+            is_client: spare.is_some(),
+            permit: spare.unwrap_or(handshake_permit),
+        }
+    }
+
     /// Returns whether the connection counts as a client from now on.
     fn admit(&mut self, clients: &ClientLimit) -> bool {
         if !self.is_client
@@ -72,50 +116,61 @@ impl Slot {
 
 impl Connections {
     /// Serves an HTTP client until its connection closes.
-    pub(crate) async fn serve_json_api(
+    async fn serve_json_api(
         self,
         stream: TcpStream,
         handshake_permit: ConnectionPermit,
-        request_timeout: Duration,
+        limits: RequestLimits,
+        _guard: DrainGuard,
     ) -> io::Result<()> {
         let from = stream.peer_addr()?.ip();
         let stream = accept_stream(stream, self.tls.as_ref()).await;
         let mut stream = stream.inspect_err(|error| self.log_refusal(from, error))?;
-        let slot = Mutex::new(Slot {
-            permit: handshake_permit,
-            is_client: false,
-        });
-        // The time in which the client must read the last response, and send the next header. hyper limits only the latter.
-        let (patience, changes) = watch::channel(CONNECT_TIMEOUT);
+        let slot = Mutex::new(Slot::new(handshake_permit, &self.clients));
+        // The body and the call have their own timeouts.
+        let (is_in_request, changes) = watch::channel(false);
         let service = service_fn(|request| async {
-            // The body and the call have their own timeouts.
-            patience.send_replace(Duration::MAX);
+            is_in_request.send_replace(true);
             let is_admitted = lock(&slot).admit(&self.clients);
-            let response = routes::respond(&self, request, is_admitted, request_timeout).await;
-            patience.send_replace(IDLE);
+            let mut response = routes::respond(&self, request, is_admitted, limits).await;
+            if self.drain.has_begun() {
+                response
+                    .headers_mut()
+                    .insert(CONNECTION, HeaderValue::from_static("close"));
+            }
+            is_in_request.send_replace(false);
             Ok::<_, Infallible>(response)
         });
         let connection = http1::Builder::new()
             .half_close(true)
             .max_buf_size(MAX_HEADER_BYTES)
             .serve_connection(TokioIo::new(&mut stream), service);
+        let served = async {
+            let mut connection = pin!(connection);
+            tokio::select! {
+                biased;
+                result = &mut connection => return result,
+                () = patience::for_last_request(&self.drain) => {}
+            }
+            connection.as_mut().graceful_shutdown();
+            connection.await
+        };
         let result = tokio::select! {
             biased;
-            result = connection => result.map_err(io::Error::other),
-            () = expiry(changes) => return Err(io::ErrorKind::TimedOut.into()),
+            result = served => result.map_err(io::Error::other),
+            () = patience::between_requests(changes, &self.drain) => return Err(io::ErrorKind::TimedOut.into()),
         };
-        // Closing a connection with an unread body resets it, and the client could miss the refusal.
-        let _ = timeout(CONNECT_TIMEOUT, copy(&mut stream, &mut sink())).await;
+        tokio::select! {
+            () = discard_input(&mut stream) => {}
+            () = patience::for_transfer(&self.drain) => {}
+        }
         result
     }
 }
 
-/// Waits until a duration has passed without being replaced.
-async fn expiry(mut patience: watch::Receiver<Duration>) {
-    loop {
-        let limit = *patience.borrow_and_update();
-        let Ok(Ok(())) = timeout(limit, patience.changed()).await else {
-            return;
-        };
-    }
+/// Reads until the client closes or pauses. Closing a connection with an unread body resets it, and the client could miss the
+/// refusal.
+async fn discard_input(stream: &mut Stream) {
+    let mut buffer = vec![0; 8 << 10];
+    while let Ok(Ok(1..)) = timeout(patience::PAUSE, stream.read(&mut buffer)).await {}
 }

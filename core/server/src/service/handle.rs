@@ -116,6 +116,7 @@ impl NodeHandle {
 
     /// See [`Service::shutdown`](crate::Service::shutdown).
     pub(crate) async fn shutdown(&self) -> Result<(), Stop> {
+        self.monitor.begin_drain();
         let _ = self.inbox.send(Input::ShutDown);
         let stop = self.stopped().await;
         match stop.exit_code() {

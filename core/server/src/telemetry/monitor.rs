@@ -183,7 +183,6 @@ impl Monitor {
         Duration::from_millis(timeout_ms).min(MAX_READ_TIMEOUT)
     }
 
-    #[cfg(feature = "cli")]
     pub(crate) fn begin_drain(&self) {
         self.shared.is_draining.store(true, Relaxed);
     }

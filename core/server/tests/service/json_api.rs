@@ -7,6 +7,8 @@ use raftbare_kit::http::{Connection, get, path_with_token, post};
 use raftbare_kit::{Cluster, ports, wait};
 use raftbare_server::{Context, Queries, StateMachine};
 use serde::{Deserialize, Serialize};
+use tokio::net::TcpStream;
+use tokio::time::sleep;
 
 /// The number of applied commands.
 #[derive(Default, Serialize, Deserialize)]
@@ -135,7 +137,7 @@ async fn a_missing_answer_counts_as_applied() {
     // The leader drops a long answer once its session has been idle for the timeout.
     restart_impatient(&mut cluster).await;
     let retry = async || {
-        tokio::time::sleep(Duration::from_secs(4)).await;
+        sleep(Duration::from_secs(4)).await;
         Some(post(&api, &path, r#""Long""#).await).filter(|it| it.code == 410)
     };
     let response = wait::until_some("the answer is dropped", retry).await;
@@ -163,7 +165,8 @@ async fn bad_bodies_are_not_applied() {
     for (path, body, code, text) in [
         ("/write", "Count", 400, "double quotes"),
         ("/token", r#""count""#, 400, "expected one of `Count`"),
-        ("/write", &nested, 400, "recursion limit"),
+        ("/write", &nested, 400, "less deeply"),
+        ("/token", &long, 422, "longer than 1048576 bytes"),
         ("/write", &long, 422, "longer than 1048576 bytes"),
         ("/query", "[]", 422, "expected u64"),
         ("/read", "1", 400, "/query"),
@@ -203,13 +206,12 @@ async fn web_pages_and_bad_headers_are_refused() {
 }
 
 #[tokio::test]
-async fn a_body_can_follow_later_in_chunks_but_a_header_cannot() {
+async fn a_body_can_follow_later_in_chunks() {
     let (_cluster, [api]) = running().await;
     let header =
         "POST /write HTTP/1.1\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n";
     let mut connection = Connection::open(&api).await;
     assert_eq!(connection.send(header).await.unwrap().code, 100);
-    assert!(Connection::open(&api).await.send("POST /").await.is_none());
     let response = connection
         .send("3\r\n\"Co\r\n4\r\nunt\"\r\n0\r\n\r\n")
         .await;
@@ -219,4 +221,73 @@ async fn a_body_can_follow_later_in_chunks_but_a_header_cannot() {
     let endless = format!("fffffff\r\n{}", " ".repeat((64 << 20) + 1));
     let response = connection.send(&endless).await.unwrap();
     response.assert_fails(413, "not_applied", "longer than");
+}
+
+#[tokio::test]
+async fn a_pool_can_open_its_connections_long_before_it_uses_them() {
+    let (_cluster, [api]) = running().await;
+    let mut pool = Vec::new();
+    for _ in 0..100 {
+        pool.push(Connection::open(&api).await);
+    }
+    sleep(Duration::from_secs(2)).await;
+    for mut connection in pool {
+        assert_eq!(connection.post("/read", "").await.ok(), "0");
+    }
+}
+
+#[tokio::test]
+async fn the_port_for_peers_names_the_right_port() {
+    let (cluster, [_]) = running().await;
+    let response = post(cluster.address(1), "/write", COUNT).await;
+    assert!(
+        response.code == 400 && response.body.contains("--json-api"),
+        "{response:?}"
+    );
+}
+
+/// Returns a connection on which the node waits for the body [`COUNT`].
+async fn accepted_request(api: &str, path: &str) -> Connection {
+    let header =
+        format!("POST {path} HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 7\r\n\r\n");
+    let mut connection = Connection::open(api).await;
+    assert_eq!(connection.send(&header).await.unwrap().code, 100);
+    connection
+}
+
+#[tokio::test]
+async fn a_stopping_node_finishes_accepted_requests_and_turns_later_ones_away() {
+    let (cluster, apis) = running::<3>().await;
+    let leader = cluster.leader().await;
+    let api = &apis[leader as usize - 1];
+    let with_token = path_with_token(api, COUNT).await;
+    let mut write = accepted_request(api, "/write").await;
+    let mut token = accepted_request(api, "/token").await;
+    let mut stalled = accepted_request(api, "/write").await;
+    let mut late = Connection::open(api).await;
+    let mut late_with_token = Connection::open(api).await;
+    let mut silent = Connection::open(api).await;
+    let clients = async {
+        wait::until_some("the port closes", async || {
+            TcpStream::connect(api).await.err()
+        })
+        .await;
+        let (refusal, answer) = tokio::join!(
+            late.post("/write", COUNT),
+            late_with_token.post(&with_token, COUNT)
+        );
+        refusal.assert_fails(503, "not_applied", "shutting down");
+        assert_eq!(answer.ok(), FIRST);
+        let (answer, token) = tokio::join!(write.send(COUNT), token.send(COUNT));
+        assert_eq!(answer.unwrap().ok(), r#"{"Count":2}"#);
+        token.unwrap().ok();
+        assert!(silent.send("").await.is_none());
+        let refusal = stalled.send("").await.unwrap();
+        refusal.assert_fails(503, "not_applied", "shutting down");
+    };
+    tokio::join!(cluster[leader].shutdown(), clients).0.unwrap();
+    assert_eq!(
+        post(&apis[leader as usize % 3], "/read", "").await.ok(),
+        "2"
+    );
 }

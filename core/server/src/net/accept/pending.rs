@@ -14,7 +14,6 @@ use tokio::task::{JoinHandle, yield_now};
 use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
 
-use crate::net::stream::CONNECT_TIMEOUT;
 use crate::util::tasks::Task;
 
 const MAX_PENDING: usize = 64;
@@ -34,13 +33,15 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 pub struct ConnectionPermit(pub(super) Arc<OwnedSemaphorePermit>);
 
 /// Serves a connection until it ends.
-pub(super) type Serve =
+pub(crate) type Serve =
     Arc<dyn Fn(TcpStream, ConnectionPermit) -> Task<io::Result<()>> + Send + Sync>;
 
 /// The connections of one listener that are still in their handshake.
 pub(super) struct PendingHandshakes {
     free: Arc<Semaphore>,
     pending: Vec<Pending>,
+    /// Without this timeout, a connection is served at once, as if it had sent a byte.
+    first_byte_timeout: Option<Duration>,
     overloaded_until: Instant,
     /// No warning is logged before this time.
     quiet_until: Instant,
@@ -55,10 +56,11 @@ struct Pending {
 }
 
 impl PendingHandshakes {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(first_byte_timeout: Option<Duration>) -> Self {
         Self {
             free: Arc::new(Semaphore::new(MAX_PENDING)),
             pending: Vec::new(),
+            first_byte_timeout,
             overloaded_until: Instant::now(),
             quiet_until: Instant::now(),
         }
@@ -70,8 +72,11 @@ impl PendingHandshakes {
         let permit = Arc::downgrade(&acquired.0);
         let has_first_byte = Arc::new(AtomicBool::new(false));
         let first_byte_flag = has_first_byte.clone();
+        let first_byte_timeout = self.first_byte_timeout;
         let connection = async move {
-            timeout(CONNECT_TIMEOUT, stream.peek(&mut [0])).await??;
+            if let Some(limit) = first_byte_timeout {
+                timeout(limit, stream.peek(&mut [0])).await??;
+            }
             first_byte_flag.store(true, Ordering::Relaxed);
             serve(stream, acquired).await
         };

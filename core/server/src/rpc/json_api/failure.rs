@@ -39,14 +39,19 @@ impl Failure {
         Self::new(APPLIED, crate::Error::Applied(reason.into()).to_string())
     }
 
+    pub(super) fn stopping() -> Self {
+        Self::new(UNAVAILABLE, "this node is shutting down: try another node")
+    }
+
     pub(super) fn unavailable() -> Self {
-        let reason = "this node is starting or stopping, or reaches no quorum: try another node";
+        let reason =
+            "this node is starting, stopping or overloaded, or reaches no quorum: try another node";
         Self::new(UNAVAILABLE, reason)
     }
 
     pub(super) fn undecided() -> Self {
-        let reason = "this node is stopping, or reaches no quorum in time, and the command can still be applied: retry at another \
-                      node if the write has a token, or else read the state first";
+        let reason = "this node has failed, is overloaded or reaches no quorum, and the command can still be applied: retry at \
+                      another node if the write has a token, or else read the state first";
         Self::new(UNDECIDED, reason)
     }
 

@@ -10,11 +10,12 @@ use std::pin::Pin;
 use hyper::body::{Body as _, Incoming};
 use hyper::header::ORIGIN;
 use hyper::{Method, Request, StatusCode};
-use tokio::time::timeout;
 
 use super::failure::Failure;
+use super::patience;
 use super::token::Token;
 use crate::rpc::connection::IDLE;
+use crate::rpc::drain::Drain;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Route {
@@ -62,11 +63,23 @@ pub(super) fn token_of(request: &Request<Incoming>) -> Option<Token> {
 }
 
 /// Reads a body of up to `max` bytes. Its content type is ignored, because `curl -d` calls everything a form.
-pub(super) async fn read_body(body: Incoming, max: usize) -> Result<String, Failure> {
-    let bytes = timeout(IDLE, read_bytes(body, max)).await.map_err(|_| {
+pub(super) async fn read_body(
+    body: Incoming,
+    max: usize,
+    drain: &Drain,
+) -> Result<String, Failure> {
+    let too_slow = || {
+        if drain.has_begun() {
+            return Failure::stopping();
+        }
         let reason = format!("the body has not arrived within {IDLE:?}: check its Content-Length");
         Failure::new(StatusCode::REQUEST_TIMEOUT, reason)
-    })??;
+    };
+    let bytes = tokio::select! {
+        biased;
+        bytes = read_bytes(body, max) => bytes?,
+        () = patience::for_transfer(drain) => return Err(too_slow()),
+    };
     let mut text = String::from_utf8(bytes).map_err(|_| {
         Failure::malformed("the body is not UTF-8: send JSON in that encoding, without compression")
     })?;

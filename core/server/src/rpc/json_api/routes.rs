@@ -1,13 +1,14 @@
 //! Turns each route into a call of the node, and its result into a response.
 
 use std::panic::resume_unwind;
-use std::time::Duration;
 
 use hyper::StatusCode;
 use hyper::body::Incoming;
+use raftbare_service::engine::Error;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
+use super::RequestLimits;
 use super::failure::{Failure, UNAVAILABLE};
 use super::request::{Route, read_body, token_of};
 use super::token::Token;
@@ -25,11 +26,13 @@ pub(super) async fn respond(
     node: &Connections,
     request: hyper::Request<Incoming>,
     is_admitted: bool,
-    patience: Duration,
+    limits: RequestLimits,
 ) -> hyper::Response<String> {
     let has_token = token_of(&request).is_some();
     let result = match is_admitted {
-        true => serve(node, request, patience).await,
+        // A write with a token is still served, because its refusal could not say that no earlier attempt was applied.
+        true if node.drain.has_begun() && !has_token => Err(Failure::stopping()),
+        true => serve(node, request, limits).await,
         false => Err(Failure::new(
             UNAVAILABLE,
             "this node has too many clients: try another node",
@@ -45,11 +48,11 @@ pub(super) async fn respond(
 async fn serve(
     node: &Connections,
     request: hyper::Request<Incoming>,
-    patience: Duration,
+    limits: RequestLimits,
 ) -> Result<hyper::Response<String>, Failure> {
     let route = Route::of(&request)?;
-    let body = read_body(request.into_body(), node.max_frame).await?;
-    let result = timeout(patience, call(node, route, body)).await;
+    let body = read_body(request.into_body(), node.max_frame, &node.drain).await?;
+    let result = timeout(limits.timeout, call(node, route, body, limits.max_command)).await;
     let text = result.map_err(|_| match route {
         Route::Write(_) => Failure::undecided(),
         Route::Read | Route::Query | Route::Token => Failure::unavailable(),
@@ -61,11 +64,19 @@ async fn serve(
     })
 }
 
-async fn call(node: &Connections, route: Route, body: String) -> Result<String, Failure> {
+async fn call(
+    node: &Connections,
+    route: Route,
+    body: String,
+    max_command: usize,
+) -> Result<String, Failure> {
     match route {
         Route::Write(token) => write(node, admit(node, body).await?, token).await,
         Route::Token => {
             let command = admit(node, body).await?;
+            if command.encoded.len() > max_command {
+                return Err(Failure::of_refusal(Error::TooLong(max_command).into()));
+            }
             let token = Token::issue(node, command.checksum).await;
             Ok(token.ok_or_else(Failure::unavailable)?.to_string())
         }

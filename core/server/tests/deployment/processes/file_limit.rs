@@ -96,3 +96,24 @@ async fn a_node_that_turns_clients_away_reports_it() {
     let (code, output) = run(&hosts, 1, "doctor");
     assert!(code == 4 && output.contains("ulimit -n"), "{output}");
 }
+
+#[tokio::test]
+async fn silent_http_connections_keep_nobody_out() {
+    let hosts = Processes::new(1);
+    let api = ports::address();
+    let probes = ports::address();
+    let serve = format!("serve --json-api {api} --http {probes}");
+    let mut node = start_limited(&binary(&hosts, 1, &serve), "-n 256");
+    assert_eq!(ask(&mut node, "write"), "Ok(0)");
+    let mut silent = Vec::new();
+    for _ in 0..300 {
+        silent.push(http::Connection::open(&api).await);
+    }
+    assert_eq!(http::post(&api, "/write", "1").await.ok(), "1");
+    let client = Client::<Numbers>::open([&hosts.addresses[&1]]).await;
+    assert_eq!(client.unwrap().write(1).await, Ok(2));
+    http::get(&probes, "/livez").await.ok();
+    let (_, output) = run(&hosts, 1, "status");
+    assert!(output.contains("leader"), "{output}");
+    assert!(!node.log().contains("cannot accept"), "{}", node.log());
+}

@@ -1,12 +1,15 @@
-//! The manual's calls of the JSON API, with curl and Python.
+//! The manual's calls of the JSON API, with curl, Python and HAProxy.
 
+use std::cell::Cell;
 use std::process::{Command, exit};
 use std::{fs, iter};
 
 use clap::Parser;
-use raftbare_kit::process::{Process, child_settings, stdin_lines, this_test};
+use futures_util::future::join_all;
+use raftbare_kit::process::{Process, Signal, child_settings, stdin_lines, this_test};
 use raftbare_kit::{Processes, http, ports, wait};
 use raftbare_server::{Builder, cli};
+use tokio::task::spawn_blocking;
 
 use super::cli::binary;
 
@@ -19,8 +22,9 @@ const WRITERS: &str = "
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+cluster = Cluster(sys.argv[1:])
 numbers = range(100, 500)
-places = ThreadPoolExecutor(8).map(lambda number: write(sys.argv[1:], number), numbers)
+places = ThreadPoolExecutor(8).map(cluster.write, numbers)
 for number, place in zip(numbers, places):
     print(number, place, flush=True)
 ";
@@ -113,8 +117,7 @@ async fn python_writes_once_through_a_crash_of_the_leader() {
     };
     let leader = wait::until_some("a node leads", find_leader).await;
     apis.swap(0, leader);
-    // Each call first tries the dead node, so the guide's pause would add up.
-    let script = code(GUIDE, "import json").replace("sleep(0.2)", "sleep(0.01)") + WRITERS;
+    let script = code(GUIDE, "import json") + WRITERS;
     let mut python = Command::new("python3");
     python
         .args(["-c", &script])
@@ -130,4 +133,67 @@ async fn python_writes_once_through_a_crash_of_the_leader() {
     for (number, place) in lines.iter().map(|it| it.split_once(' ').unwrap()) {
         assert_eq!(state[place.parse::<usize>().unwrap()].to_string(), number);
     }
+}
+
+#[tokio::test]
+#[ignore = "needs HAProxy: run `cargo xtask load-balancer`"]
+async fn rolling_restarts_behind_haproxy_fail_no_write() {
+    let mut hosts = Processes::new(3);
+    let front = ports::address();
+    let mut config = code(GUIDE, "listen service").replace("127.0.0.1:7000", &front);
+    let mut commands = Vec::new();
+    for (host, name) in (1..).zip(["alpha", "beta", "gamma"]) {
+        let api = ports::address();
+        let probes = ports::address();
+        let (_, port) = probes.rsplit_once(':').unwrap();
+        config = config.replace(&format!("{name}:7110"), &format!("{api} port {port}"));
+        let mut command = binary(
+            &hosts,
+            host,
+            &format!("serve --json-api {api} --http {probes}"),
+        );
+        hosts.start(host, &mut command);
+        commands.push(command);
+    }
+    assert_eq!(super::cli::run(&hosts, 1, "wait").0, 0);
+    let file = hosts.dir().join("haproxy.cfg");
+    fs::write(&file, config).unwrap();
+    let _haproxy = Process::start(Command::new("haproxy").arg("-f").arg(file));
+    wait::until("HAProxy listens", || {
+        std::net::TcpStream::connect(&front).is_ok()
+    })
+    .await;
+
+    let restarts = spawn_blocking(move || {
+        for host in [1, 2, 3].repeat(5) {
+            hosts[host].signal(Signal::TERM);
+            assert!(hosts[host].wait().success());
+            hosts.start(host, &mut commands[host as usize - 1]);
+            assert_eq!(super::cli::run(&hosts, host, "wait").0, 0);
+        }
+        hosts
+    });
+    let written = Cell::new(0);
+    let write = async |takes_tokens: bool| {
+        let mut connection = http::Connection::open(&front).await;
+        while !restarts.is_finished() {
+            let path = match takes_tokens {
+                true => http::path_with_token(&front, "1").await,
+                false => "/write".into(),
+            };
+            connection.post(&path, "1").await.ok();
+            written.set(written.get() + 1);
+        }
+    };
+    join_all(
+        [true, false]
+            .repeat(3)
+            .into_iter()
+            .map(|takes_tokens| write(takes_tokens)),
+    )
+    .await;
+    let _hosts = restarts.await.unwrap();
+    let applied = http::post(&front, "/write", "1").await.ok();
+    assert_eq!(applied, written.get().to_string());
+    println!("{applied} writes");
 }
