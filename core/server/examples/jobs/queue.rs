@@ -14,6 +14,7 @@ pub(crate) struct Jobs {
 }
 
 #[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)] // otherwise, a misspelled field in JSON is ignored
 pub(crate) enum Command {
     Add(String),
     Take { lease_ms: u64 },

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Shop;
 
 #[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)] // otherwise, a misspelled field in JSON is ignored
 pub(crate) enum Command {
     Buy { customer: String, product: String },
     Restock { product: String, count: u16 },
