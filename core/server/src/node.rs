@@ -77,7 +77,7 @@ const CHECK_POLL: Duration = Duration::from_millis(5);
 /// | State | New calls | Ends |
 /// |---|---|---|
 /// | running | are submitted | with [`Input::ShutDown`], which leads to the next state |
-/// | draining | are submitted | when the JSON API has closed its last connection, or at once without that API |
+/// | draining | are submitted only for the JSON API | when the JSON API has closed its last connection, or at once without that API |
 /// | shutting down | are dropped | when the leadership is handed over, and no call is pending |
 ///
 /// An error ends each state at once. Dropping the node drops its pending calls, whose callers then get the reason.

@@ -143,7 +143,7 @@ impl<M: StateMachine + Send> Service<M> {
     }
 
     /// Stops this node gracefully: transfers its leadership, waits for the requests in flight, and closes the store.
-    /// A node with a JSON API first closes that port, and keeps serving until it has answered the accepted requests.
+    /// A node with a JSON API first closes that port, and answers the requests that it has accepted there.
     ///
     /// Later calls return [`Error::Stopped`]. Returns an error if the node has stopped for another reason.
     ///

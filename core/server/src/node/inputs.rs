@@ -31,7 +31,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.control
                     .on_partial_frame(&mut self.engine, from, now_ms);
             }
-            Input::Call(call, then) if !self.control.is_shutting_down() => {
+            Input::Call(call, then) if !self.drain.has_begun() => {
                 self.submit_call(call, then, now_ms);
             }
             Input::Calls(calls) if !self.control.is_shutting_down() => {

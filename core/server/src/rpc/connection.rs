@@ -82,6 +82,8 @@ pub(crate) struct Connections {
     /// The limit on client connections.
     pub(crate) clients: ClientLimit,
     pub(crate) drain: Drain,
+    /// Whether this clone still submits calls during the drain. Each such call can prolong the shutdown by its timeout.
+    pub(crate) calls_while_draining: bool,
     /// Set once the node runs.
     admin: Arc<OnceLock<ServeAdmin>>,
 }
@@ -116,6 +118,7 @@ impl Connections {
             refusals: RefusalLog::default(),
             clients: ClientLimit::new(),
             drain: Drain::default(),
+            calls_while_draining: false,
             admin: Arc::default(),
         }
     }

@@ -1,4 +1,4 @@
-//! [`Drain`]: the first phase of a graceful shutdown, in which the node serves until its HTTP connections have closed.
+//! [`Drain`]: the first phase of a graceful shutdown, in which the node serves only its open HTTP connections.
 //!
 //! Other clients have sessions, and retry at another node by themselves.
 

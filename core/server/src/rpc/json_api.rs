@@ -65,7 +65,8 @@ impl JsonApi {
     }
 
     /// Serves a port until the node drains.
-    pub(crate) fn accept(&self, listener: TcpListener, node: Connections) -> Task {
+    pub(crate) fn accept(&self, listener: TcpListener, mut node: Connections) -> Task {
+        node.calls_while_draining = true;
         let first_byte_timeout = node.tls.is_some().then_some(CONNECT_TIMEOUT);
         let begun = node.drain.guard().begun();
         let limits = self.limits;

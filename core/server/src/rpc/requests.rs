@@ -112,7 +112,7 @@ impl Connections {
         end.map_or(Response::Failed, |it| it.unwrap_or_else(Response::from))
     }
 
-    /// Submits a call to the node, and maps its result with `then`. Returns `None` if the node has stopped.
+    /// Submits a call to the node, and maps its result with `then`. Returns `None` if the node stops.
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         call: Call,
@@ -126,6 +126,9 @@ impl Connections {
             &self.request_limit
         };
         let permit = limit.take(0).await;
+        if self.drain.has_begun() && !self.calls_while_draining {
+            return None;
+        }
         let (sender, answer) = oneshot::channel();
         let then = move |end: Result<Completion<'_>, Error>| {
             let end = end.map(then);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use raftbare_kit::http::{Connection, get, path_with_token, post};
 use raftbare_kit::{Cluster, ports, wait};
-use raftbare_server::{Context, Queries, StateMachine};
+use raftbare_server::{Context, Error, Queries, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio::time::sleep;
@@ -281,6 +281,8 @@ async fn a_stopping_node_finishes_accepted_requests_and_turns_later_ones_away() 
         let (answer, token) = tokio::join!(write.send(COUNT), token.send(COUNT));
         assert_eq!(answer.unwrap().ok(), r#"{"Count":2}"#);
         token.unwrap().ok();
+        let local = cluster[leader].write(Command::Count).await;
+        assert!(matches!(local, Err(Error::Stopped(_))));
         assert!(silent.send("").await.is_none());
         let refusal = stalled.send("").await.unwrap();
         refusal.assert_fails(503, "not_applied", "shutting down");

@@ -10,7 +10,7 @@ use crate::rpc::drain::Drain;
 
 /// The silence after which a connection that is to be closed has nothing more in flight.
 pub(super) const PAUSE: Duration = Duration::from_secs(1);
-/// How long a slow client can delay a shutdown. With a request's default timeout, that stays within the 20 s of `cli`.
+/// How long a slow client can delay a shutdown.
 const DRAIN_TRANSFER: Duration = Duration::from_secs(5);
 
 /// The time for sending a body, or for reading a response and sending the next header.
