@@ -28,7 +28,7 @@ pub(crate) struct Options {
     /// Run the job queue on SQLite with 2 million jobs, on Linux. It takes about 4 minutes, and 5 GB of disk
     #[arg(long, group = "nodes")]
     sizes: bool,
-    /// Measure writes with retry tokens at up to a million sessions, in memory and with SQLite, on Linux. It takes about 5 minutes
+    /// Measure writes with retry tokens at up to a million sessions, in memory and with SQLite, on Linux. It takes about 10 minutes
     #[arg(long, group = "nodes")]
     tokens: bool,
     /// Further arguments for `--servers`, `--sqlite`, `--sizes` or `--tokens`; `-- --help` lists them

@@ -27,8 +27,6 @@ const REFUSAL_MEMORY: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone)]
 pub struct ClientLimit {
     free: Arc<Semaphore>,
-    /// The number of permits that silent connections must leave free.
-    reserve: usize,
     last_refusal: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -48,7 +46,6 @@ impl ClientLimit {
         let clients = usize::try_from(clients).unwrap_or(usize::MAX);
         let free = Arc::new(Semaphore::new(clients.min(Semaphore::MAX_PERMITS)));
         Self {
-            reserve: free.available_permits() / 2,
             free,
             last_refusal: Arc::default(),
         }
@@ -62,15 +59,6 @@ impl ClientLimit {
             return None;
         };
         Some(ConnectionPermit(Arc::new(permit)))
-    }
-
-    /// Returns a permit for a connection that may never send a request, unless half of all permits are taken.
-    #[cfg_attr(
-        not(feature = "http"),
-        allow(dead_code, reason = "other clients begin with a handshake")
-    )]
-    pub(crate) fn take_spare(&self) -> Option<ConnectionPermit> {
-        (self.free.available_permits() > self.reserve).then(|| self.take())?
     }
 
     /// Returns whether a client was turned away in the minute before `now`.
@@ -122,7 +110,6 @@ mod tests {
         let free = Arc::new(Semaphore::new(1));
         let limit = ClientLimit {
             free,
-            reserve: 0,
             last_refusal: Arc::default(),
         };
         let start = Instant::now();
