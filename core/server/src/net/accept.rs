@@ -12,6 +12,7 @@ use super::stream::CONNECT_TIMEOUT;
 use crate::util::tasks::{Task, task};
 
 mod limit;
+pub(crate) mod loans;
 mod pending;
 
 pub use limit::{ClientLimit, raise_file_limit};

@@ -15,11 +15,12 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 use tracing::info;
 
 use crate::Stop;
+use crate::net::accept::loans::Loan;
 use crate::net::accept::{ClientLimit, ConnectionPermit, accept_until};
 use crate::net::handshake::accept_stream;
 use crate::net::listen::{self, Settings};
@@ -87,31 +88,31 @@ impl JsonApi {
     }
 }
 
-/// The limit against which a connection counts. While permits for clients are plentiful, a connection gets one at once.
-/// Otherwise, it counts as a pending handshake until its first request, so that a silent connection can be evicted.
-struct Slot {
-    permit: ConnectionPermit,
-    is_client: bool,
+/// The limit against which a connection counts. Until its first request, a connection can be closed in favor of another.
+enum Slot {
+    Lent(Loan),
+    /// No client permit was free, so the connection counts as a pending handshake.
+    Pending {
+        _permit: ConnectionPermit,
+    },
+    Client {
+        _permit: ConnectionPermit,
+    },
 }
 
 impl Slot {
-    fn new(handshake_permit: ConnectionPermit, clients: &ClientLimit) -> Self {
-        let spare = clients.take_spare();
-        Self {
-            is_client: spare.is_some(),
-            permit: spare.unwrap_or(handshake_permit),
-        }
-    }
-
     /// Returns whether the connection counts as a client from now on.
     fn admit(&mut self, clients: &ClientLimit) -> bool {
-        if !self.is_client
-            && let Some(permit) = clients.take()
-        {
-            self.permit = permit;
-            self.is_client = true;
-        }
-        self.is_client
+        let permit = match self {
+            Self::Lent(loan) => loan.keep(),
+            Self::Pending { .. } => clients.take(),
+            Self::Client { .. } => return true,
+        };
+        let Some(_permit) = permit else {
+            return false;
+        };
+        *self = Self::Client { _permit };
+        true
     }
 }
 
@@ -127,7 +128,12 @@ impl Connections {
         let from = stream.peer_addr()?.ip();
         let stream = accept_stream(stream, self.tls.as_ref()).await;
         let mut stream = stream.inspect_err(|error| self.log_refusal(from, error))?;
-        let slot = Mutex::new(Slot::new(handshake_permit, &self.clients));
+        let recalled = Arc::new(Notify::new());
+        let pending = Slot::Pending {
+            _permit: handshake_permit,
+        };
+        let loan = self.clients.lend(recalled.clone());
+        let slot = Mutex::new(loan.map_or(pending, Slot::Lent));
         // The body and the call have their own timeouts.
         let (is_in_request, changes) = watch::channel(false);
         let service = service_fn(|request| async {
@@ -159,6 +165,7 @@ impl Connections {
         let result = tokio::select! {
             biased;
             result = served => result.map_err(io::Error::other),
+            () = recalled.notified() => return Ok(()),
             () = patience::between_requests(changes, &self.drain) => return Err(io::ErrorKind::TimedOut.into()),
         };
         tokio::select! {

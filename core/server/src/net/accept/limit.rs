@@ -3,10 +3,11 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 use tracing::warn;
 
 use super::ConnectionPermit;
+use super::loans::{Loan, Loans};
 use crate::util::lock::lock;
 
 /// File descriptors that clients may not use. They are kept for the store, peers and pending handshakes.
@@ -27,6 +28,7 @@ const REFUSAL_MEMORY: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone)]
 pub struct ClientLimit {
     free: Arc<Semaphore>,
+    loans: Loans,
     last_refusal: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -47,6 +49,7 @@ impl ClientLimit {
         let free = Arc::new(Semaphore::new(clients.min(Semaphore::MAX_PERMITS)));
         Self {
             free,
+            loans: Loans::default(),
             last_refusal: Arc::default(),
         }
     }
@@ -54,10 +57,24 @@ impl ClientLimit {
     /// Returns a permit for one more client, or `None` at the limit.
     #[must_use]
     pub fn take(&self) -> Option<ConnectionPermit> {
-        let Ok(permit) = self.free.clone().try_acquire_owned() else {
+        let permit = self.take_free().or_else(|| self.loans.recall_oldest());
+        if permit.is_none() {
             *lock(&self.last_refusal) = Some(Instant::now());
-            return None;
-        };
+        }
+        permit
+    }
+
+    /// Lends a free permit to a connection that may never send a request. That connection must close when it is `recalled`.
+    #[cfg_attr(
+        not(feature = "http"),
+        allow(dead_code, reason = "other clients begin with a handshake")
+    )]
+    pub(crate) fn lend(&self, recalled: Arc<Notify>) -> Option<Loan> {
+        Some(self.loans.lend(self.take_free()?, recalled))
+    }
+
+    fn take_free(&self) -> Option<ConnectionPermit> {
+        let permit = self.free.clone().try_acquire_owned().ok()?;
         Some(ConnectionPermit(Arc::new(permit)))
     }
 
@@ -110,6 +127,7 @@ mod tests {
         let free = Arc::new(Semaphore::new(1));
         let limit = ClientLimit {
             free,
+            loans: Loans::default(),
             last_refusal: Arc::default(),
         };
         let start = Instant::now();

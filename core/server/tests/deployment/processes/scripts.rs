@@ -185,13 +185,7 @@ async fn rolling_restarts_behind_haproxy_fail_no_write() {
             written.set(written.get() + 1);
         }
     };
-    join_all(
-        [true, false]
-            .repeat(3)
-            .into_iter()
-            .map(|takes_tokens| write(takes_tokens)),
-    )
-    .await;
+    join_all([true, false].repeat(3).into_iter().map(&write)).await;
     let _hosts = restarts.await.unwrap();
     let applied = http::post(&front, "/write", "1").await.ok();
     assert_eq!(applied, written.get().to_string());
