@@ -91,11 +91,11 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Lets the node start although a variant of its [command](StateMachine::Command) has moved, if the variants have exactly
-    /// this order, such as `"AddV1,Delete,Add"`. The refusal shows the text.
+    /// Lets the node start despite one change to the types of its [command](StateMachine::Command) or its state, such as
+    /// `"AddV1,Delete,Add"` or `"Role=OldAdmin,Member,Admin"`. The refusal shows the text. Join several changes with `+`.
     ///
-    /// The log identifies a variant by its position, and **nothing converts it.** So use this only if each old position has kept
-    /// its meaning. One start is enough, and any other order is still checked.
+    /// Stored data identifies a variant or a field by its position, and **nothing converts it.** So use this only if each old
+    /// position has kept its meaning. One start is enough, and any other change is still refused.
     pub fn accept_command_order(mut self, order: impl Into<String>) -> Self {
         self.settings.accepted_command_order = Some(order.into());
         self

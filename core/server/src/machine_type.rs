@@ -12,7 +12,8 @@ use crate::protocol::json;
 #[cfg(feature = "http")]
 use crate::protocol::json_body;
 use crate::storage::command_order::CommandOrder;
-use crate::util::variants::variants_of;
+use crate::storage::type_record::Types;
+use crate::util::shapes::{Shapes, variants_of};
 
 /// The constants and codecs of one state machine. Its functions accept only an [erased](crate::erased) state of that type.
 #[derive(Debug, Clone, Copy)]
@@ -21,6 +22,7 @@ pub(crate) struct MachineType {
     pub(crate) version: u32,
     pub(crate) backend: &'static BackendProperties,
     pub(crate) command_order: fn() -> CommandOrder,
+    pub(crate) types: fn() -> Types,
     /// Describes an encoded command to an operator.
     pub(crate) describe_command: fn(&[u8]) -> String,
     pub(crate) encode_state: EncodeState,
@@ -44,6 +46,11 @@ impl MachineType {
             backend: &backend::of::<M>().properties,
             command_order: || CommandOrder {
                 variants: variants_of::<M::Command>(),
+            },
+            types: || Types {
+                version: M::VERSION,
+                command: Shapes::of::<M::Command>(),
+                state: (!backend::of::<M>().properties.has_database).then(Shapes::of::<M>),
             },
             describe_command: describe_command::<M>,
             encode_state: format::encode_state::<M>,

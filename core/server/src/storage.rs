@@ -14,3 +14,4 @@ pub(crate) mod log;
 pub(crate) mod markers;
 pub(crate) mod open;
 pub(crate) mod spool;
+pub(crate) mod type_record;

@@ -152,7 +152,7 @@ impl Settings {
         })
     }
 
-    /// Returns the function that opens the store, and checks that it belongs to this service and its commands.
+    /// Returns the function that opens the store, and checks that it belongs to this service and its types.
     pub(super) fn opener(&self) -> Open {
         let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
         let needs_data = !self.allows_bootstrap && self.join.is_none();
@@ -173,9 +173,16 @@ impl Settings {
             let opened = open(id, &data_dir)?;
             let is_empty = is_blank(&opened.1);
             markers::check_kind(&store, machine.backend.has_database, is_empty)?;
+            let new_types = match is_own {
+                true => (machine.types)().check(&store, &opened, accepted_order.as_deref())?,
+                false => None,
+            };
             markers::claim(&store, machine.service_name)?;
             if let Some(order) = new_order {
                 order.write(&store)?;
+            }
+            if let Some(types) = new_types {
+                types.write(&store)?;
             }
             Ok(opened)
         };

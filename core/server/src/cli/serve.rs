@@ -138,11 +138,11 @@ pub struct Serve {
     /// Keep a rollback possible after all nodes are upgraded, until `finalize-upgrade`
     #[arg(long, env = "RAFTBARE_HOLD_UPGRADES", value_parser = Trimmed(BoolishValueParser::new()), display_order = 904)]
     hold_upgrades: bool,
-    /// Start although a variant of the command has moved, if this is the new order. Old commands are not converted
+    /// Start despite this change to the stored types, as the refusal names it. Stored data is not converted
     #[arg(
         long,
         env = "RAFTBARE_ACCEPT_COMMAND_ORDER",
-        value_name = "VARIANT,...",
+        value_name = "CHANGE",
         display_order = 904
     )]
     accept_command_order: Option<String>,

@@ -13,6 +13,7 @@ use std::{env, fs, io};
 use tracing::error;
 
 use crate::storage::data_dir;
+use crate::storage::type_record::SEAL;
 use crate::util::panics::text_of;
 use crate::util::progress;
 
@@ -64,7 +65,7 @@ pub(crate) fn prepare(store: &Path, snapshot: u64, last: u64) -> io::Result<Mark
     // A custom store need not be a directory.
     for file in fs::read_dir(store).into_iter().flatten() {
         let path = file?.path();
-        let Some(index) = index_of(&path) else {
+        let Some(index) = index_of(&path).filter(|_| !path.ends_with(SEAL)) else {
             continue;
         };
         let text = fs::read_to_string(&path).unwrap_or_default();

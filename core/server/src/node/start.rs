@@ -47,6 +47,7 @@ use crate::service::handle::NodeHandle;
 use crate::storage::disk::Disk;
 use crate::storage::log::{Cause, Payload, Store};
 use crate::storage::open::{self, MAX_MEMBERSHIP, Open, failure};
+use crate::storage::type_record::TypeRecord;
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{RequestCounts, Work};
 use crate::telemetry::recorder::{EventKind, Recorder};
@@ -437,6 +438,9 @@ fn run_until_stopped<M: StateMachine + Send>(
         .advise(Action::CorrectBinary)
     });
     removal::remember(&node.store_dir, node.engine.replica().node(), &stop);
+    if stop.is_unreadable_data() {
+        TypeRecord::retract(&node.store_dir);
+    }
     node.status.send_modify(Status::stop);
     admin.stop(&stop);
     // Closing a database can take long, which the watchdog must not report as a hang.

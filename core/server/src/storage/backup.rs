@@ -41,10 +41,20 @@ pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str)
 
 /// Returns the version that a binary needs to read this state. The state of a predecessor has version 0.
 pub(crate) fn version_of(state: &Spool) -> io::Result<u32> {
+    read_version(state.len(), |offset, len| state.read(offset, len))
+}
+
+/// Like [`version_of`], for a snapshot of `len` bytes. `read` gets an offset and a length within the snapshot.
+pub(super) fn read_version<E>(
+    len: u64,
+    mut read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
+) -> Result<u32, E> {
     // The version follows the sessions, whose length is unknown.
     let mut head = Vec::new();
-    while (head.len() as u64) < state.len() {
-        head.extend(state.read(head.len() as u64, head.len().max(Spool::PART))?);
+    while (head.len() as u64) < len {
+        let offset = head.len() as u64;
+        let rest = usize::try_from(len - offset).unwrap_or(usize::MAX);
+        head.extend(read(offset, head.len().max(Spool::PART).min(rest))?);
         if let Some(version) = version_in_snapshot(&head) {
             return Ok(version);
         }

@@ -2,15 +2,19 @@
 //!
 //! The log identifies a variant only by its index. So the store's file `commands` has the names of each variant, as a JSON array of
 //! arrays. A name that is gone counts as renamed, and a name at another index as moved.
+//!
+//! [`type_record`](super::type_record) checks the types within. This record is separate because release 0.1.7 keeps it too.
 
 use std::io::ErrorKind;
 use std::path::Path;
 use std::{fmt, fs};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use crate::storage::atomic_file::replace;
+use crate::util::text::fold;
 use crate::{Stop, StopKind};
 
 const FILE: &str = "commands";
@@ -30,7 +34,7 @@ impl CommandOrder {
         store: &Path,
         accepted: Option<&str>,
     ) -> Result<Option<Self>, Stop> {
-        let stored = Self::read(store)?;
+        let stored = read_record::<Self>(&store.join(FILE))?;
         match stored.moved_in(&self) {
             // After a rollback, the log can still have the newer variants.
             None => self.variants.extend_from_slice(
@@ -39,7 +43,7 @@ impl CommandOrder {
                     .get(self.variants.len()..)
                     .unwrap_or_default(),
             ),
-            Some(_) if accepted.is_some_and(|it| self.is_named_by(it)) => {
+            Some(_) if is_accepted(&self.to_string(), accepted) => {
                 warn!(old = %stored, new = %self, "accepting another order of the command's variants");
             }
             Some(name) => {
@@ -59,21 +63,7 @@ impl CommandOrder {
 
     /// The caller must hold the store's lock.
     pub(crate) fn write(&self, store: &Path) -> Result<(), Stop> {
-        let (path, text) = (store.join(FILE), serde_json::json!(self).to_string());
-        replace(&path, &[text.as_bytes()]).map_err(|error| cannot_use(&path, Stop::of_file(error)))
-    }
-
-    fn read(store: &Path) -> Result<Self, Stop> {
-        let path = store.join(FILE);
-        let read = match fs::read(&path) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
-                let text = format!("it is damaged ({error}). Delete only this file, and start the binary that ran here last");
-                Stop::store(StopKind::Damaged, text)
-            }),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
-            Err(error) => Err(Stop::of_file(error)),
-        };
-        read.map_err(|stop| cannot_use(&path, stop))
+        write_record(&store.join(FILE), self)
     }
 
     /// Returns the name of the first variant that `new` has only at another index.
@@ -88,16 +78,33 @@ impl CommandOrder {
             new.variants.iter().find_map(shared).filter(|_| !has_stayed)
         })
     }
-
-    fn is_named_by(&self, text: &str) -> bool {
-        fold(text) == fold(&self.to_string())
-    }
 }
 
-/// Keeps only letters and digits, in lower case. So neither serde's `rename_all` nor the quotes around a setting matter.
-fn fold(text: &str) -> String {
-    let kept = text.chars().filter(|it| it.is_alphanumeric());
-    kept.flat_map(char::to_lowercase).collect()
+/// Returns whether the value of `accept_command_order` names this change. A `+` separates several changes.
+pub(super) fn is_accepted(change: &str, accepted: Option<&str>) -> bool {
+    let mut names = accepted
+        .into_iter()
+        .flat_map(|list| list.split('+'))
+        .chain(accepted);
+    names.any(|name| fold(name) == fold(change))
+}
+
+/// Reads a JSON file. A missing file is an empty record.
+pub(super) fn read_record<T: DeserializeOwned + Default>(path: &Path) -> Result<T, Stop> {
+    let read = match fs::read(path) {
+        Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
+            let text = format!("it is damaged ({error}). Delete only this file, and start the binary that ran here last");
+            Stop::store(StopKind::Damaged, text)
+        }),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(T::default()),
+        Err(error) => Err(Stop::of_file(error)),
+    };
+    read.map_err(|stop| cannot_use(path, stop))
+}
+
+pub(super) fn write_record(path: &Path, record: &impl Serialize) -> Result<(), Stop> {
+    let text = serde_json::json!(record).to_string();
+    replace(path, &[text.as_bytes()]).map_err(|error| cannot_use(path, Stop::of_file(error)))
 }
 
 fn cannot_use(path: &Path, stop: Stop) -> Stop {

@@ -1,4 +1,4 @@
-//! [`one_line`]: keeps the text of a client from forging log lines or steering a terminal.
+//! [`one_line`] keeps the text of a client from forging log lines or steering a terminal, and [`fold`] normalizes names.
 
 use std::fmt::Display;
 
@@ -14,4 +14,10 @@ pub fn one_line(text: impl Display) -> String {
         }
     }
     line
+}
+
+/// Keeps only letters and digits, in lower case. So neither serde's `rename_all` nor the quotes around a setting matter.
+pub(crate) fn fold(text: &str) -> String {
+    let kept = text.chars().filter(|letter| letter.is_alphanumeric());
+    kept.flat_map(char::to_lowercase).collect()
 }

@@ -68,7 +68,7 @@ async fn run<C: Command>(builder: Builder<Counter<C>>) -> Result<u64, Stop> {
     node.shutdown().await.map(|()| count)
 }
 
-fn files(data_dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(crate) fn files(data_dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let entries = fs::read_dir(data_dir.join("store")).unwrap();
     let paths = entries.map(|it| it.unwrap().path());
     paths

@@ -9,6 +9,7 @@ mod bootstrap_cases;
 mod clients;
 mod divergence;
 mod edited_commands;
+mod edited_types;
 mod faults;
 mod joins;
 mod json_types;

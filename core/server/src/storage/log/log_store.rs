@@ -12,6 +12,8 @@
 //! | `diverged` | the index, in decimal, at which the state differed from the majority |
 //! | `copied` | empty: the state is a copy that does not count towards a majority yet |
 //! | `panicked-INDEX` | a marker that this command has crashed the process |
+//! | `commands`, `types` | the types with which the log and the snapshot were written |
+//! | `panicked-0` | not a panic: a marker that `types` is up to date |
 //! | `lock` | empty; its lock keeps a second process out |
 //!
 //! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.

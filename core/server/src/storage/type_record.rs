@@ -1,0 +1,147 @@
+//! [`TypeRecord`]: the types with which the log and the snapshot of a store were written.
+//!
+//! The store's file `types` has the record as JSON. It counts only while the file [`SEAL`] exists.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use raftbare::replica::Stored;
+use serde::{Deserialize, Serialize};
+use tracing::warn;
+
+use crate::storage::backup::read_version;
+use crate::storage::command_order::{is_accepted, read_record, write_record};
+use crate::storage::log::{LogStore, Payload, Store as _, StoreError};
+use crate::storage::open::unusable;
+use crate::util::shapes::Shapes;
+use crate::util::shapes::changes::{self, Change};
+use crate::{Stop, StopKind};
+
+const FILE: &str = "types";
+
+/// Releases before 0.1.8 run with any types, and leave the record outdated. But they delete a file of this name when they start,
+/// because they take it for the marker of an old panic. No command has the index 0.
+pub(crate) const SEAL: &str = "panicked-0";
+const SEAL_TEXT: &str =
+    "Nothing has panicked. This file shows that the file `types` is up to date.";
+
+const COMMAND_REMEDY: &str = "Restore the stored form, and append new variants at the end. To change a field, keep the old \
+    command with its types, and append a new command, such as `AddV2`";
+const STATE_REMEDY: &str = "Restore the stored form, and append new variants at the end. For another edit, raise `VERSION`, and \
+    also write an `upgrade` that decodes the old types and converts them";
+
+/// The types of this binary.
+#[derive(Debug)]
+pub(crate) struct Types {
+    pub(crate) version: u32,
+    pub(crate) command: Shapes,
+    /// `None` if the state is in a database.
+    pub(crate) state: Option<Shapes>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TypeRecord {
+    command: Shapes,
+    /// By `VERSION`: that of the last binary, and that of the snapshot which it has found.
+    states: BTreeMap<u32, Shapes>,
+    /// What the last start has replaced, if its types were new. See [`retract`](Self::retract).
+    previous: Option<Box<Self>>,
+}
+
+impl Types {
+    /// Fails if these types would misread the open store at `path`, unless each change is `accepted`. Returns the record to
+    /// [`write`](TypeRecord::write), if it has changed. This changes nothing itself.
+    pub(crate) fn check(
+        self,
+        path: &Path,
+        (store, content): &(LogStore, Stored<Payload>),
+        accepted: Option<&str>,
+    ) -> Result<Option<TypeRecord>, Stop> {
+        let stored = TypeRecord::read(path)?;
+        let snapshot_version = match (&self.state, &content.snapshot) {
+            (Some(_), Some(snapshot)) => Some(
+                snapshot_version(store, snapshot.len()).map_err(|error| unusable(path, error))?,
+            ),
+            _ => None,
+        };
+        let mut old = stored.clone();
+        old.previous = None;
+        old.states
+            .retain(|&version, _| Some(version) == snapshot_version);
+        self.compare(&old, path, accepted)?;
+
+        let mut new = old.clone();
+        new.command = self.command;
+        new.states
+            .extend(self.state.map(|state| (self.version, state)));
+        if new.command != stored.command || new.states != stored.states {
+            new.previous = Some(Box::new(old));
+        }
+        Ok((new != stored).then_some(new))
+    }
+
+    fn compare(&self, old: &TypeRecord, path: &Path, accepted: Option<&str>) -> Result<(), Stop> {
+        let in_command = changes::between(&old.command, &self.command, "Command");
+        let states = old.states.get(&self.version).zip(self.state.as_ref());
+        let in_state =
+            states.map_or_else(Vec::new, |(old, new)| changes::between(old, new, "State"));
+        let mut names = Vec::new();
+        for (changes, data, remedy) in [
+            (&in_command, "log", COMMAND_REMEDY),
+            (&in_state, "snapshot", STATE_REMEDY),
+        ] {
+            for change @ Change { name, .. } in changes {
+                if !names.contains(name) {
+                    names.push(name.clone());
+                }
+                if is_accepted(name, accepted) {
+                    continue;
+                }
+                let text = format!(
+                    "this binary would misread the {data} in {}, because {change}. Nothing was changed. {remedy}. Do not start this \
+                     binary with an empty data directory: it would misread the data of its peers. Only if the stored values already \
+                     mean what this binary takes them for, as after a mere renaming, set `accept_command_order` to {}",
+                    path.display(),
+                    names.join("+")
+                );
+                return Err(Stop::store(StopKind::UnreadableData, text));
+            }
+        }
+        if !names.is_empty() {
+            warn!(changes = names.join("+"), "accepting changed types");
+        }
+        Ok(())
+    }
+}
+
+fn snapshot_version(store: &LogStore, len: u64) -> Result<u32, StoreError> {
+    let mut snapshot = store.snapshot()?;
+    read_version(len, |offset, len| snapshot.read(offset, len))
+}
+
+impl TypeRecord {
+    fn read(store: &Path) -> Result<Self, Stop> {
+        match store.join(SEAL).exists() {
+            true => read_record(&store.join(FILE)),
+            false => Ok(Self::default()),
+        }
+    }
+
+    /// The caller must hold the store's lock.
+    pub(crate) fn write(&self, store: &Path) -> Result<(), Stop> {
+        write_record(&store.join(FILE), self)?;
+        write_record(&store.join(SEAL), &SEAL_TEXT)
+    }
+
+    /// Takes back the types of a binary that has failed to decode the store, as after a restore or with the snapshot of a peer.
+    /// They would refuse the right binary. The caller must hold the store's lock.
+    pub(crate) fn retract(store: &Path) {
+        let retracted = Self::read(store).and_then(|record| match record == Self::default() {
+            true => Ok(()),
+            false => record.previous.unwrap_or_default().write(store),
+        });
+        if let Err(error) = retracted {
+            warn!(%error, "cannot correct the record of the stored types");
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! A binary with edited nested types starts on an existing data directory.
+
+use std::fmt::Debug;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use raftbare_kit::wait::TIMEOUT;
+use raftbare_server::{Service, StateMachine, Stop, restore};
+use tempfile::TempDir;
+
+use self::replay::replay;
+use self::shop::*;
+use crate::edited_commands::files;
+
+mod replay;
+mod shop;
+
+/// The data of the first edition.
+struct Deployed {
+    /// A data directory without a snapshot.
+    log: PathBuf,
+    /// A data directory that was restored from a backup, and has never been started.
+    restored: PathBuf,
+    state: String,
+    _dir: TempDir,
+}
+
+async fn deploy() -> Deployed {
+    let dir = TempDir::new().unwrap();
+    let log = dir.path().join("log");
+    let restored = dir.path().join("restored");
+    let outcome = replay::<first::Shop>(&log, commands()).await.unwrap_err();
+    assert!(outcome.to_string().starts_with("recorded"), "{outcome}");
+    restore(log.join("backup"), 1, &restored).unwrap();
+    let state = fs::read_to_string(log.join("state.txt")).unwrap();
+    Deployed {
+        log,
+        restored,
+        state,
+        _dir: dir,
+    }
+}
+
+/// Runs a node, and returns its state.
+async fn run<M: StateMachine + Debug + Send>(dir: &Path, accepted: &str) -> Result<String, Stop> {
+    let builder = Service::<M>::builder(1, dir)
+        .timeout(TIMEOUT)
+        .hold_upgrades(true);
+    let node = builder.accept_command_order(accepted).start().await?;
+    match node.read(|shop| format!("{shop:?}")).await {
+        Ok(state) => node.shutdown().await.map(|()| state),
+        Err(_) => Err(node.stopped().await),
+    }
+}
+
+async fn assert_refused<M: StateMachine + Debug + Send>(
+    dir: &Path,
+    accepted: &str,
+    parts: &[&str],
+) {
+    let before = files(dir);
+    let stop = run::<M>(dir, accepted).await.unwrap_err();
+    assert_eq!((stop.is_unreadable_data(), stop.exit_code()), (true, 3));
+    for part in parts {
+        assert!(stop.to_string().contains(part), "{part}: {stop}");
+    }
+    assert!(files(dir) == before);
+}
+
+#[tokio::test]
+async fn moved_names_and_changed_numbers_are_refused() {
+    let Deployed { log, state, .. } = &deploy().await;
+    let parts = [
+        "`User.role`",
+        "is Admin,Member",
+        "has Guest,Admin,Member",
+        "`AddV2`",
+    ];
+    assert_refused::<inserted_role::Shop>(log, "", &parts).await;
+    assert_refused::<sorted_user::Shop>(log, "", &["`User`", "has email,name,role"]).await;
+    assert_refused::<signed::Shop>(log, "", &["`Command::Pay.amount`", "is u32", "has i32"]).await;
+    assert_refused::<swapped_payment::Shop>(log, "", &["is from,to", "has to,from"]).await;
+    assert_eq!(&run::<first::Shop>(log, "").await.unwrap(), state);
+}
+
+#[tokio::test]
+async fn harmless_edits_and_their_rollbacks_start() {
+    let deployed = deploy().await;
+    for dir in [&deployed.log, &deployed.restored] {
+        assert_eq!(run::<first::Shop>(dir, "").await.unwrap(), deployed.state);
+        assert_eq!(
+            run::<harmless::Shop>(dir, "").await.unwrap(),
+            deployed.state
+        );
+        assert_eq!(run::<first::Shop>(dir, "").await.unwrap(), deployed.state);
+    }
+}
+
+#[tokio::test]
+async fn the_state_is_checked_only_against_a_snapshot_of_its_version() {
+    let Deployed {
+        log,
+        restored,
+        state,
+        ..
+    } = &deploy().await;
+    let swapped = run::<swapped_totals::Shop>(log, "").await.unwrap();
+    assert!(swapped.contains("payments: 1, commands: 5"), "{swapped}");
+
+    run::<first::Shop>(restored, "").await.unwrap();
+    let parts = ["the snapshot", "`Totals`", "`upgrade`"];
+    assert_refused::<swapped_totals::Shop>(restored, "", &parts).await;
+    assert_eq!(run::<upgraded::Shop>(restored, "").await.unwrap(), swapped);
+    assert_refused::<swapped_totals::Shop>(restored, "", &parts).await;
+    assert_eq!(&run::<first::Shop>(restored, "").await.unwrap(), state);
+}
+
+#[tokio::test]
+async fn a_binary_that_cannot_decode_the_snapshot_leaves_no_record() {
+    let Deployed {
+        restored, state, ..
+    } = &deploy().await;
+    run::<inserted_total::Shop>(restored, "").await.unwrap_err();
+    assert_eq!(&run::<first::Shop>(restored, "").await.unwrap(), state);
+    run::<appended_total::Shop>(restored, "").await.unwrap_err();
+    assert_refused::<swapped_totals::Shop>(restored, "", &["is commands,payments, and"]).await;
+}
+
+#[tokio::test]
+async fn a_missing_or_outdated_record_is_replaced() {
+    // A start of release 0.1.7 deletes the second file.
+    for file in ["store/types", "store/panicked-0"] {
+        let Deployed { log, state, .. } = &deploy().await;
+        fs::remove_file(log.join(file)).unwrap();
+        assert_eq!(&run::<reused_names::Shop>(log, "").await.unwrap(), state);
+        assert_refused::<first::Shop>(log, "", &["has moved"]).await;
+    }
+}
+
+#[tokio::test]
+async fn the_override_must_name_each_change() {
+    let Deployed {
+        restored, state, ..
+    } = &deploy().await;
+    run::<first::Shop>(restored, "").await.unwrap();
+    let payment = "Payment=to,recipient";
+    let role = "Role=Owner,Member,Admin";
+    let both = &format!("{payment}+{role}");
+    for other in ["true", "Payment", "to,recipient", role] {
+        assert_refused::<reused_names::Shop>(restored, other, &[payment]).await;
+    }
+    assert_refused::<reused_names::Shop>(restored, payment, &[both]).await;
+    for accepted in [both, ""] {
+        assert_eq!(
+            &run::<reused_names::Shop>(restored, accepted).await.unwrap(),
+            state
+        );
+    }
+    assert_refused::<first::Shop>(restored, both, &["Payment=from,to"]).await;
+}
+
+#[tokio::test]
+async fn the_replay_test_of_the_guide_passes_harmless_edits() {
+    let guide = fs::read_to_string("../../docs/guides/upgrades.md").unwrap();
+    assert!(guide.contains(&include_str!("edited_types/replay.rs").replace("pub(crate) ", "")));
+    replay_with::<harmless::Shop>().await;
+}
+
+async fn replay_with<M: StateMachine + Debug + Send>() {
+    replay::<M>(&deploy().await.log, Vec::new()).await.unwrap();
+}
+
+#[tokio::test]
+#[should_panic(expected = "the state from the log")]
+async fn the_replay_test_catches_a_fix_in_apply() {
+    replay_with::<fixed_apply::Shop>().await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "the state from the log")]
+async fn the_replay_test_catches_a_replaced_command() {
+    replay_with::<replaced_command::Shop>().await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "the state from the snapshot")]
+async fn the_replay_test_catches_a_replaced_field() {
+    replay_with::<replaced_field::Shop>().await;
+}
