@@ -99,8 +99,8 @@ impl Types {
                 }
                 let text = format!(
                     "this binary would misread the {data} in {}, because {change}. Nothing was changed. {remedy}. Do not start this \
-                     binary with an empty data directory: it would misread the data of its peers. Only if the stored values already \
-                     mean what this binary takes them for, as after a mere renaming, set `accept_command_order` to {}",
+                     binary with an empty data directory: it would misread the data of its peers. Only if you have merely reused \
+                     a name, or if the data was in fact written with the types of this binary, set `accept_command_order` to {}",
                     path.display(),
                     names.join("+")
                 );

@@ -53,10 +53,10 @@ pub(crate) fn between(old: &Shapes, new: &Shapes, root: &str) -> Vec<Change> {
         let is_same_width = old_layout.width(old_index) == new_layout.width(new_index);
         match (old.wrapped(), new.wrapped()) {
             (Some(inner), None) if is_same_width => {
-                pending.push_back((inner.shape, new_index, place))
+                pending.push_back((inner.shape, new_index, place));
             }
             (None, Some(inner)) if is_same_width => {
-                pending.push_back((old_index, inner.shape, new.place_of(0, &place)))
+                pending.push_back((old_index, inner.shape, new.place_of(0, &place)));
             }
             _ if old.kind == new.kind => {
                 let old_slots = old_layout.slots(old);
