@@ -8,7 +8,7 @@ use std::collections::{HashMap, VecDeque};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use self::probe::{Decoder, Key, Request};
+use self::probe::{Decoder, Key, Kind, Request};
 
 pub(crate) mod changes;
 mod probe;
@@ -25,18 +25,6 @@ struct Shape {
     /// Such as `User` or `u32`. Empty for a tuple, a collection and the content of a variant.
     name: String,
     parts: Vec<Part>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-enum Kind {
-    Number,
-    /// A struct, a tuple or an array.
-    Fields,
-    Enum,
-    /// A sequence or an option, whose part is the element.
-    Sequence,
-    /// Its parts are the key and the value.
-    Map,
 }
 
 /// A field, a variant or an element.

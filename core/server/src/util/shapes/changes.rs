@@ -5,7 +5,8 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::fmt;
 
-use super::{Kind, Part, Shape, Shapes};
+use super::probe::Kind;
+use super::{Part, Shape, Shapes};
 use crate::util::text::fold;
 
 /// A difference with which a new type would misread the data of an old type.

@@ -13,9 +13,8 @@ use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error as _, IntoDeserializer as _,
     MapAccess, SeqAccess, VariantAccess, Visitor,
 };
-use serde::forward_to_deserialize_any;
+use serde::{Deserialize, Serialize, forward_to_deserialize_any};
 
-use super::Kind;
 use crate::util::panics::catch_quietly;
 
 /// Ends the sample of a recursive type.
@@ -48,6 +47,18 @@ pub(super) struct Request {
     pub(super) names: Names,
     pub(super) unnamed_parts: usize,
     pub(super) is_variant: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) enum Kind {
+    Number,
+    /// A struct, a tuple or an array.
+    Fields,
+    Enum,
+    /// A sequence or an option, whose part is the element.
+    Sequence,
+    /// Its parts are the key and the value.
+    Map,
 }
 
 /// Selects a field or a variant.
