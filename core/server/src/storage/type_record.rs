@@ -25,9 +25,9 @@ pub(crate) const SEAL: &str = "panicked-0";
 const SEAL_TEXT: &str =
     "Nothing has panicked. This file shows that the file `types` is up to date.";
 
-const COMMAND_REMEDY: &str = "Restore the stored form, and append new variants at the end. To change a field, keep the old \
+const COMMAND_REMEDY: &str = "Restore the recorded form, and append new variants at the end. To change a field, keep the old \
     command with its types, and append a new command, such as `AddV2`";
-const STATE_REMEDY: &str = "Restore the stored form, and append new variants at the end. For another edit, raise `VERSION`, and \
+const STATE_REMEDY: &str = "Restore the recorded form, and append new variants at the end. For another edit, raise `VERSION`, and \
     also write an `upgrade` that decodes the old types and converts them";
 
 /// The types of this binary.
@@ -100,7 +100,8 @@ impl Types {
                 let text = format!(
                     "this binary would misread the {data} in {}, because {change}. Nothing was changed. {remedy}. Do not start this \
                      binary with an empty data directory: it would misread the data of its peers. Only if you have merely reused \
-                     a name, or if the data was in fact written with the types of this binary, set `accept_command_order` to {}",
+                     a name, if no affected value was ever written, or if you are rolling back to the types that wrote the data, \
+                     set `accept_command_order` to {}",
                     path.display(),
                     names.join("+")
                 );
@@ -136,9 +137,14 @@ impl TypeRecord {
     /// Takes back the types of a binary that has failed to decode the store, as after a restore or with the snapshot of a peer.
     /// They would refuse the right binary. The caller must hold the store's lock.
     pub(crate) fn retract(store: &Path) {
-        let retracted = Self::read(store).and_then(|record| match record == Self::default() {
-            true => Ok(()),
-            false => record.previous.unwrap_or_default().write(store),
+        let retracted = Self::read(store).and_then(|mut record| match record.previous {
+            Some(previous) => previous.write(store),
+            None if record.states.is_empty() => Ok(()),
+            // These types have run here before, so only the snapshot can be foreign.
+            None => {
+                record.states.clear();
+                record.write(store)
+            }
         });
         if let Err(error) = retracted {
             warn!(%error, "cannot correct the record of the stored types");

@@ -57,14 +57,14 @@ impl Shapes {
             // The visitors of all variants of an enum have the same type name.
             let variant = request.is_variant.then(|| path.clone());
             let index = *indexes.entry((request, variant)).or_insert_with(|| {
-                let shape = Shape::at(decoder, &path, request)?;
+                let shape = Shape::at(decoder, &path, request);
                 let paths = (0..shape.parts.len()).map(|part| [&path[..], &[part]].concat());
                 pending.extend(paths.map(|path| (shapes.len(), path)));
                 shapes.push(shape);
-                Some(shapes.len() - 1)
+                shapes.len() - 1
             });
             if let Some(&position) = path.last() {
-                shapes[parent].parts[position].shape = index;
+                shapes[parent].parts[position].shape = Some(index);
             }
         }
         Self(shapes)
@@ -83,17 +83,19 @@ pub(crate) fn variants_of<T: DeserializeOwned>() -> Vec<Vec<String>> {
 
 impl Shape {
     /// Returns the shape at this path, without the shapes of its parts.
-    fn at(decoder: Decoder, path: &[usize], request: Request) -> Option<Self> {
+    fn at(decoder: Decoder, path: &[usize], request: Request) -> Self {
         let names = match request.names {
             [] => vec![Vec::new(); request.unnamed_parts],
-            names => names_by_index(decoder, path, names)?,
+            // The number of fields counts even without their names, because it places the fields after this struct.
+            names => names_by_index(decoder, path, names)
+                .unwrap_or_else(|| vec![Vec::new(); names.len()]),
         };
         let parts = names.into_iter().map(|names| Part { names, shape: None });
-        Some(Self {
+        Self {
             kind: request.kind,
             name: request.name.into(),
             parts: parts.collect(),
-        })
+        }
     }
 }
 

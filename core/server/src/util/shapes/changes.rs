@@ -26,7 +26,7 @@ impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} in `{}`. The stored form is {}, and this binary has {}",
+            "{} in `{}`. The form recorded at an earlier start is {}, and this binary has {}",
             self.what, self.place, self.old_form, self.new_form
         )
     }
@@ -149,8 +149,15 @@ impl Slot<'_> {
         self.part.names.iter().any(is_shared)
     }
 
+    fn covers(&self, other: &Self) -> bool {
+        let end = |slot: &Self| slot.offset.saturating_add(slot.width);
+        self.offset <= other.offset && end(other) <= end(self)
+    }
+
     fn stays_in(&self, others: &[Self]) -> bool {
-        let is_here = |other: &&Self| other.index == self.index || other.offset == self.offset;
+        // A new group of fields can take the name of any of its fields.
+        let is_here =
+            |other: &&Self| other.index == self.index || other.covers(self) || self.covers(other);
         self.width == 0
             || others
                 .iter()

@@ -17,8 +17,10 @@ use serde::{Deserialize, Serialize, forward_to_deserialize_any};
 
 use crate::util::panics::catch_quietly;
 
-/// Ends the sample of a recursive type.
+/// Bounds the stack that a decoder needs.
 const MAX_DEPTH: usize = 48;
+/// What one level of a sample adds to the depth. The sample of a recursive type can use all the depth that is left.
+const SAMPLE_LEVEL: usize = 4;
 /// The longest tuple or array that is traced. serde itself supports no longer ones.
 const MAX_TUPLE: usize = 32;
 /// The samples for a string, which are tried in turn: common types parse a number, a date, a time or an address from it.
@@ -135,7 +137,7 @@ fn end<T>() -> Result<T, Error> {
 
 impl<'a> Probe<'a> {
     fn descend(mut self) -> Result<Self, Error> {
-        self.depth += 1;
+        self.depth += self.path.map_or(SAMPLE_LEVEL, |_| 1);
         self.run.is_over |= self.depth > MAX_DEPTH;
         if self.run.is_over { end() } else { Ok(self) }
     }

@@ -6,6 +6,7 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::net::SocketAddr;
 use std::num::NonZero;
+use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
 use serde::de::{Deserializer, Error as _, SeqAccess, Visitor};
@@ -182,6 +183,7 @@ fn renaming_and_appending_pass() {
 fn other_types_with_the_same_encoding_pass() {
     types! {
         struct Flat { first: u8, middle: i8, second: f32 }
+        struct Bounds { start: u8, end: u8, second: f32 }
         struct Marked { marker: PhantomData<u8>, first: u8, second: i8 }
     }
     type Plain = Pair<u8, i8>;
@@ -192,6 +194,8 @@ fn other_types_with_the_same_encoding_pass() {
     assert_eq!(changes::<Pair<Plain, f32>, Pair<u8, Pair<i8, f32>>>(), "");
     assert_eq!(changes::<Vec<Plain>, BTreeMap<u8, i8>>(), "");
     assert_eq!(changes::<Option<u32>, BTreeSet<u64>>(), "");
+    assert_eq!(changes::<Flat, Pair<u8, Pair<i8, f32>>>(), "");
+    assert_eq!(changes::<Bounds, Pair<Range<u8>, f32>>(), "");
     // `CString` requests bytes, as `serde_bytes` does.
     assert_eq!(changes::<Vec<u8>, CString>(), "");
 }
