@@ -16,6 +16,7 @@ use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 use uart::{Chip, ESP32_C3, NRF52840, NUCLEO, PICO, Uart};
 
+use crate::seeds::seeds_or;
 use crate::service::new_service;
 use crate::support::boards::Boards;
 
@@ -142,7 +143,7 @@ impl World {
 /// Checks the commands per minute, and that no frame loses its end. A long run takes five seeds, for a minute each.
 fn assert_rate(chips: &[Chip], least: u32) {
     let (seeds, seconds) = std::env::var_os("RAFTBARE_LONG").map_or((1, 15), |_| (5, 60));
-    for seed in 0..seeds {
+    for seed in seeds_or(0..seeds) {
         let mut world = World::new(chips, NORMAL, seed * 7_777);
         world.run(2_000);
         let rate = world.run(u64::from(seconds) * 1_000) * 60 / seconds;
@@ -179,7 +180,7 @@ fn five_different_boards_share_one_pair_of_wires() {
 
 #[test]
 fn five_boards_keep_a_current_state_during_a_failover() {
-    for seed in 0..std::env::var_os("RAFTBARE_LONG").map_or(2, |_| 50) {
+    for seed in seeds_or(0..std::env::var_os("RAFTBARE_LONG").map_or(2, |_| 50)) {
         let mut world = World::new(&[PICO; 5], NORMAL, seed);
         world.pause_ms.set(Some(1_000));
         let mut watchers: Vec<_> = world.services.iter().map(|it| it.watch()).collect();

@@ -14,6 +14,9 @@ mod decode;
 mod durable;
 mod link;
 mod minimal;
+#[allow(unreachable_pub, reason = "a library exports this file too")]
+#[path = "../../../tests/src/seeds.rs"]
+mod seeds;
 mod service;
 mod store;
 mod support;

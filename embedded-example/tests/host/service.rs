@@ -37,6 +37,7 @@ use raftbare_embedded::service::{Config, Error, Refused, STALE_MS, Service, Stop
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
+use crate::seeds::seeds_or;
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
 use crate::support::task::Task;
@@ -182,7 +183,7 @@ fn one_board_is_a_cluster_of_its_own() {
 
 #[test]
 fn the_power_can_fail_at_any_time_of_the_first_start() {
-    for seed in 0..100 {
+    for seed in seeds_or(0..100) {
         let mut cluster = Cluster::new(3, seed);
         (1..=3).for_each(|id| cluster.power_on(id));
         for _ in 0..4 {

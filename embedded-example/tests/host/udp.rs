@@ -14,6 +14,7 @@ use raftbare_embedded::link::{Kind, Network, Udp, UdpBuffers};
 use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Error, Service};
 
+use crate::seeds::seeds_or;
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
 use crate::support::random::Random;
@@ -160,7 +161,7 @@ fn two_boards_start_again_without_the_third() {
 
 #[test]
 fn no_write_is_lost_or_repeated_whatever_the_network_does() {
-    for seed in 0..5 {
+    for seed in seeds_or(0..5) {
         let mut cluster = Cluster::started(seed);
         cluster.ethernet.set_faults(10);
         let mut written = vec![0];

@@ -1,6 +1,7 @@
 // Members in simulated time, with seeds: people come and go, the network splits, data is deleted, pages load again.
 import { World, pass } from "./members.mjs";
 import { ended, randomFrom, seedNodes, sleep, until } from "./simulated.mjs";
+import { seedsUpTo } from "./random.mjs";
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -93,7 +94,7 @@ async function unite([first, ...others]) {
 }
 
 for (const isReckless of [false, true]) {
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
+  for (const seed of seedsUpTo(SEEDS)) {
     const name = isReckless
       ? "clusters that are recovered at any time never mix"
       : "nothing confirmed is lost or doubled";

@@ -6,3 +6,9 @@ export function randomFrom(seed) {
     return Math.floor((state / 2 ** 32) * end);
   };
 }
+
+/** Returns the seed of `RAFTBARE_SEED`, or else the seeds from 1 to `last`. */
+export function seedsUpTo(last) {
+  const { RAFTBARE_SEED } = process.env;
+  return RAFTBARE_SEED ? [Number(RAFTBARE_SEED)] : Array.from({ length: last }, (_, index) => index + 1);
+}

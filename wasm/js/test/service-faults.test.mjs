@@ -1,5 +1,6 @@
 // `raftbare/service` in one process and in simulated time: mistakes, lost packets and power failures.
 import { Disk, ended, ids, list, Network, randomFrom, seedNodes, start, stop, until, wait } from "./simulated.mjs";
+import { seedsUpTo } from "./random.mjs";
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Service, ServiceError, memory } from "raftbare/service";
@@ -212,7 +213,7 @@ test("a store that fails stops its node", async (t) => {
   await stop(services.slice(1));
 });
 
-for (let seed = 1; seed <= 20; seed += 1) {
+for (const seed of seedsUpTo(20)) {
   test(`lost packets, slow disks and power failures lose nothing, seed ${seed}`, async (t) => {
     errors(t);
     seedNodes(t, seed);

@@ -4,6 +4,7 @@
 
 use super::harness::Cluster;
 use super::{founded, get, put};
+use crate::seeds::seeds_or;
 use crate::support::random::Random;
 
 const BOARDS: [usize; 3] = [1, 2, 3];
@@ -164,7 +165,7 @@ impl Operator {
 }
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var_os("RAFTBARE_LONG").map_or(60, |_| 1_500)
+    seeds_or(0..std::env::var_os("RAFTBARE_LONG").map_or(60, |_| 1_500))
 }
 
 #[test]

@@ -9,6 +9,7 @@ use raftbare_embedded::service::{Config, Service};
 
 use super::Bare;
 use super::junction::{self, Junction, Light};
+use crate::seeds::seeds_or;
 use crate::support::boards::Boards;
 
 /// Two boards stand at road 0, one at road 1, and two more at neither: they only vote.
@@ -156,14 +157,14 @@ fn run(count: usize, seed: u64, bits_per_error: usize) {
 
 #[test]
 fn never_green_for_both_roads() {
-    for seed in 0..std::env::var_os("RAFTBARE_LONG").map_or(8, |_| 40) {
+    for seed in seeds_or(0..std::env::var_os("RAFTBARE_LONG").map_or(8, |_| 40)) {
         run(3, seed, 0);
     }
 }
 
 #[test]
 fn never_green_for_both_roads_with_five_boards_and_noise() {
-    for seed in 0..std::env::var_os("RAFTBARE_LONG").map_or(2, |_| 10) {
+    for seed in seeds_or(0..std::env::var_os("RAFTBARE_LONG").map_or(2, |_| 10)) {
         run(5, seed, 20_000);
     }
 }

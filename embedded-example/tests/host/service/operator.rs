@@ -4,6 +4,7 @@
 //! If the operator gets stuck, correct the advice, not the operator.
 
 use super::Cluster;
+use crate::seeds::seeds_or;
 
 const BOARDS: [usize; 3] = [1, 2, 3];
 
@@ -87,11 +88,8 @@ fn assert_survives(cluster: &mut Cluster, dead: usize, numbers: &mut Vec<u32>, s
     }
 }
 
-fn seeds() -> Vec<u64> {
-    match std::env::var("RAFTBARE_SEED") {
-        Ok(seed) => vec![seed.parse().expect("RAFTBARE_SEED is a number")],
-        Err(_) => (0..if is_long() { 400 } else { 12 }).collect(),
-    }
+fn seeds() -> std::ops::Range<u64> {
+    seeds_or(0..if is_long() { 400 } else { 12 })
 }
 
 fn is_long() -> bool {

@@ -11,6 +11,7 @@ use raftbare_embedded::service::{Config, Presence, Service};
 use super::locks::{self, Command, Locks};
 use super::pump::{self, Pump};
 use super::{Bare, new_service};
+use crate::seeds::seeds_or;
 use crate::support::boards::Boards;
 use crate::support::random::Random;
 
@@ -77,7 +78,7 @@ impl Pumps {
 
 #[test]
 fn another_board_takes_over_the_pump() {
-    for seed in 0..20 {
+    for seed in seeds_or(0..20) {
         let mut pumps = Pumps::new(seed, seed < 6);
         let first = pumps.run(5_000).expect("a pump runs");
         assert_eq!(pumps.run(20_000), Some(first), "it stays there");
@@ -93,7 +94,7 @@ fn another_board_takes_over_the_pump() {
 
 #[test]
 fn never_two_pumps() {
-    for seed in 0..20 {
+    for seed in seeds_or(0..20) {
         let mut pumps = Pumps::new(seed, seed < 6);
         for _ in 0..60 {
             let ms = 1 + pumps.boards.random.below(3_000) as u64;

@@ -10,6 +10,7 @@ use raftbare_embedded::watchdog::{
 };
 
 use super::Cluster;
+use crate::seeds::seeds_or;
 
 const STALENESS_MS: u64 = 5_000;
 
@@ -26,7 +27,7 @@ fn slow_cluster(count: usize, seed: u64) -> Cluster {
 
 #[test]
 fn a_failover_leaves_the_state_of_healthy_boards_current() {
-    for seed in 0..60 {
+    for seed in seeds_or(0..60) {
         let count = if seed % 3 == 0 { 5 } else { 3 };
         let mut cluster = slow_cluster(count, seed);
         let ms = cluster.boards.random.below(1_000) as u64;

@@ -5,6 +5,7 @@ use raftbare_embedded::{Context, StateMachine, decode};
 use serde::{Deserialize, Serialize};
 
 use super::Cluster;
+use crate::seeds::seeds_or;
 
 /// Version 0: a sum that grows by at most 10 at once.
 #[derive(Default, Clone, Serialize, Deserialize)]
@@ -140,7 +141,7 @@ fn put_back(cluster: &mut Cluster) -> (&'static Service<New>, &'static Service<O
 
 #[test]
 fn an_outdated_board_makes_the_majority_and_heals() {
-    for seed in 0..4 {
+    for seed in seeds_or(0..4) {
         let cluster = &mut Cluster::new(3, seed);
         let (_, old) = put_back(cluster);
         assert!(!view(cluster, old).is_current());

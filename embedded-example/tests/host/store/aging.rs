@@ -10,6 +10,7 @@ use raftbare_embedded::node::OPTIONS;
 use raftbare_embedded::store::{Layout, OpenError, Store, StoreError};
 
 use super::layout;
+use crate::seeds::seeds_or;
 use crate::support::nor::{Nor, Wear};
 use crate::support::random::Random;
 
@@ -105,7 +106,7 @@ fn all_sectors_wear_evenly_with_few_restarts_or_many() {
 
 #[test]
 fn worn_sectors_are_left_out_until_too_few_work() {
-    for seed in 0..10 {
+    for seed in seeds_or(0..10) {
         let (mut lone, mut random) = (Lone::new(40), Random::new(seed));
         let error = loop {
             let wear = [
