@@ -295,7 +295,7 @@ async fn recover_as_printed() {
 async fn a_certificate_from_the_future_casts_doubt_on_the_clocks() {
     let (cluster, authority) = running().await;
     authority.certify_with("node-3", HOST, |params| {
-        params.not_before = rcgen::date_time_ymd(2999, 2, 3)
+        params.not_before = rcgen::date_time_ymd(2999, 2, 3);
     });
     let output = until_renewals(&cluster, 1, &[3]).await;
     assert!(
