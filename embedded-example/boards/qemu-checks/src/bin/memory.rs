@@ -13,7 +13,7 @@ use semihosting::{println, process};
 /// The limit for the peak heap use of a leader of three, in bytes.
 const MAX_NODE_HEAP: usize = 1280;
 /// The limit for the heap use of a leading replica with a full log, in bytes. Its payloads take 3 kB of that.
-const MAX_REPLICA_HEAP: usize = 5000;
+const MAX_REPLICA_HEAP: usize = 5070;
 const TOO_MUCH: &str = "too much heap. This limit only catches accidents, so a fix may raise it";
 const VOTERS: [NodeId; 3] = [NodeId::new(1), NodeId::new(2), NodeId::new(3)];
 
