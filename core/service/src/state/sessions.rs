@@ -29,11 +29,16 @@ pub(crate) const FIRST_SEQ: u64 = 1;
 /// The sequence number of a write that has no command and only acknowledges responses.
 pub(crate) const ACK_ONLY: u64 = 0;
 
+/// A table is scanned until it has had more sessions than this. An index would take heap from a board's state in each copy.
+const MAX_UNINDEXED: usize = if cfg!(test) { 6 } else { 64 };
+
 /// The session table. It is encoded as the list of its sessions, sorted by ID. All other fields follow from that list.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Sessions {
     table: SortedList<Session>,
+    /// Has all sessions if the table `is_indexed`, and otherwise none.
     by_use: UseIndex,
+    is_indexed: bool,
     len: usize,
     /// The total length of all responses.
     cached_bytes: usize,
@@ -78,16 +83,34 @@ impl Sessions {
         let cached_bytes = session.responses.iter().map(|(_, bytes)| bytes.len()).sum();
         session.cached_bytes = cached_bytes;
         let entry = session.index_entry();
-        if self.table.insert(session) {
-            self.by_use.insert(entry);
-            self.len += 1;
-            self.cached_bytes += cached_bytes;
+        if !self.table.insert(session) {
+            return;
         }
+        self.len += 1;
+        self.cached_bytes += cached_bytes;
+        if self.is_indexed {
+            self.by_use.insert(entry);
+        } else if self.len > MAX_UNINDEXED {
+            self.is_indexed = true;
+            for session in self.table.iter() {
+                self.by_use.insert(session.index_entry());
+            }
+        }
+    }
+
+    /// Returns the sessions that are not in the index: all or none.
+    fn unindexed(&self) -> impl Iterator<Item = &Session> {
+        self.table.iter().take_while(|_| !self.is_indexed)
+    }
+
+    fn oldest(&self) -> Option<Use> {
+        let indexed = self.by_use.oldest().copied();
+        indexed.or_else(|| self.unindexed().map(Session::last_use).min())
     }
 
     /// Removes the least recently used session. Returns `None` if the table is empty.
     fn remove_oldest(&mut self) -> Option<()> {
-        let session = self.table.remove(self.by_use.oldest()?.id)?;
+        let session = self.table.remove(self.oldest()?.id)?;
         self.by_use.remove(session.index_entry());
         self.len -= 1;
         self.cached_bytes -= session.cached_bytes;
@@ -166,7 +189,7 @@ impl Sessions {
         self.cached_bytes = self.cached_bytes - old_bytes + session.cached_bytes;
         session.used_ms = now_ms;
         let new_entry = session.index_entry();
-        if new_entry != old_entry {
+        if self.is_indexed && new_entry != old_entry {
             self.by_use.remove(old_entry);
             self.by_use.insert(new_entry);
         }
@@ -181,18 +204,20 @@ impl Sessions {
     /// Returns how many other sessions would outlast this session in an eviction. `None` if the session is unknown.
     pub(crate) fn used_since(&self, id: u64) -> Option<usize> {
         let used_ms = self.table.get(id)?.used_ms;
-        self.by_use.since(used_ms).count().checked_sub(1)
+        self.changed_since(used_ms).count().checked_sub(1)
     }
 
     /// Returns the sessions that were used at this time or later, in no particular order.
     pub(super) fn changed_since(&self, since_ms: u64) -> impl Iterator<Item = &Session> {
         let uses = self.by_use.since(since_ms);
-        uses.filter_map(|last_use| self.table.get(last_use.id))
+        let indexed = uses.filter_map(|last_use| self.table.get(last_use.id));
+        let is_recent = move |session: &&Session| session.used_ms >= since_ms;
+        indexed.chain(self.unindexed().filter(is_recent))
     }
 
     /// Returns when the least recently used session was last used.
     pub(super) fn oldest_ms(&self) -> Option<u64> {
-        Some(self.by_use.oldest()?.used_ms)
+        Some(self.oldest()?.used_ms)
     }
 
     /// Continues a session from the log of an older application: see [`Predecessor`](crate::predecessor::Predecessor).
@@ -220,7 +245,7 @@ impl Sessions {
         self.oldest_ms().is_some_and(|used_ms| used_ms < before_ms)
     }
 
-    /// Lowers the cutoff of an expiry that would remove many more than `count` sessions.
+    /// Lowers the cutoff of an expiry that would remove many more than `count` sessions of an indexed table.
     pub(crate) fn limit_expiry(&self, before_ms: u64, count: usize) -> u64 {
         let last = self.by_use.after_oldest(count);
         last.map_or(before_ms, |last| {
@@ -236,7 +261,12 @@ impl Sessions {
         max: usize,
     ) -> impl Iterator<Item = (u64, u64)> {
         let mut excess = self.cached_bytes.saturating_sub(max);
-        let uses = self.by_use.caching();
+        let caching = self
+            .unindexed()
+            .filter(|session| excess > 0 && session.cached_bytes > 0);
+        let mut unindexed = Vec::from_iter(caching.map(Session::last_use));
+        unindexed.sort_unstable();
+        let uses = self.by_use.caching().copied().chain(unindexed);
         let mut idle = uses.filter_map(|last_use| self.table.get(last_use.id));
         let mut active = self.changed_since(since_ms);
         while excess > 0
@@ -278,6 +308,7 @@ impl<'de> Visitor<'de> for Sessions {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut list: A) -> Result<Self, A::Error> {
+        self.table = SortedList::with_capacity(list.size_hint().unwrap_or(0));
         while let Some(session) = list.next_element()? {
             self.insert(session);
         }
@@ -295,12 +326,17 @@ impl Keyed for Session {
 
 impl Session {
     #[inline]
+    fn last_use(&self) -> Use {
+        Use {
+            used_ms: self.used_ms,
+            id: self.id,
+        }
+    }
+
+    #[inline]
     fn index_entry(&self) -> IndexEntry {
         IndexEntry {
-            last_use: Use {
-                used_ms: self.used_ms,
-                id: self.id,
-            },
+            last_use: self.last_use(),
             is_caching: self.cached_bytes > 0,
         }
     }

@@ -29,6 +29,13 @@ impl<T> Default for SortedList<T> {
 }
 
 impl<T: Keyed> SortedList<T> {
+    /// Returns an empty list in which a few items take no more memory than they need.
+    pub(super) fn with_capacity(len: usize) -> Self {
+        Self {
+            chunks: alloc::vec![Vec::with_capacity(len.min(MAX_CHUNK))],
+        }
+    }
+
     /// Returns the number of the chunk for a key, and the position of its item in that chunk, or where to insert the item.
     fn search(&self, key: T::Key) -> (usize, Result<usize, usize>) {
         let begins_by_key = |chunk: &Vec<T>| chunk.first().is_some_and(|item| item.key() <= key);
