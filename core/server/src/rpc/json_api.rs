@@ -7,7 +7,6 @@ use std::convert::Infallible;
 use std::io;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use hyper::header::{CONNECTION, HeaderValue};
 use hyper::server::conn::http1;
@@ -37,18 +36,13 @@ mod request;
 mod routes;
 mod token;
 
+pub(crate) use routes::RequestLimits;
+
 /// The settings of the API.
 #[derive(Debug, Clone)]
 pub(crate) struct JsonApi {
     pub(crate) listen: String,
     pub(crate) limits: RequestLimits,
-}
-
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct RequestLimits {
-    /// How long a request waits for the cluster.
-    pub(crate) timeout: Duration,
-    pub(crate) max_command: usize,
 }
 
 impl JsonApi {

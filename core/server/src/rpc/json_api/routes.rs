@@ -1,6 +1,7 @@
 //! Turns each route into a call of the node, and its result into a response.
 
 use std::panic::resume_unwind;
+use std::time::Duration;
 
 use hyper::StatusCode;
 use hyper::body::Incoming;
@@ -8,7 +9,6 @@ use raftbare_service::engine::Error;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::RequestLimits;
 use super::failure::{Failure, UNAVAILABLE};
 use super::request::{Route, read_body, token_of};
 use super::token::Token;
@@ -21,6 +21,13 @@ use crate::util::tasks::job;
 
 /// The most bytes that are converted on the network's thread, which also sends the heartbeats.
 const MAX_INLINE: usize = 16 << 10;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RequestLimits {
+    /// How long a request waits for the cluster.
+    pub(crate) timeout: Duration,
+    pub(crate) max_command: usize,
+}
 
 pub(super) async fn respond(
     node: &Connections,
