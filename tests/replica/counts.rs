@@ -150,7 +150,7 @@ fn an_idle_replica_gives_its_memory_back() {
         let bytes = -allocation_counter::measure(|| drop(replica)).bytes_current;
         println!("{bytes} bytes");
         assert!(
-            bytes <= 5_000,
+            bytes <= 4_230,
             "{bytes} bytes. This limit only catches accidents, so a fix may raise it"
         );
     }

@@ -17,7 +17,7 @@ const hash = (page: Page) => page.evaluate("location.hash");
 test("the page is one file, within its size limit", ({ skip }) => {
   skip(process.env.RAFTBARE_CHECKS_SIZES === undefined, "the limit was measured with another toolchain");
   const remedy = "This limit only catches accidents, so a fix may raise it";
-  expect(statSync(variable("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_200_000);
+  expect(statSync(variable("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_170_000);
 });
 
 test("a newcomer only follows the sentence and its button: the value survives a crash", () =>
