@@ -111,7 +111,7 @@ fn with_released_core(today: &Compiler, release: Release) -> Result<Compiler> {
 fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, PathBuf)>> {
     let sources = release.sources()?;
     let mut compiler = with_released_core(today, release)?;
-    compiler.enable(&["ctl", "recording", "sqlite"]);
+    compiler.enable(&["ctl", "log", "recording", "sqlite"]);
     compiler.add(release, "raftbare_service", "core/service")?;
     compiler.add(release, "raftbare_server", "core/server")?;
     // The tests' own programs come from today's tree.
