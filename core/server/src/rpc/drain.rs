@@ -12,35 +12,41 @@ use tokio::time::Instant;
 
 /// The time at which the drain has begun, if it has. Clones refer to the same drain.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Drain(watch::Sender<Option<Instant>>);
+pub(crate) struct Drain {
+    begun_at: watch::Sender<Option<Instant>>,
+}
 
 /// Delays the shutdown until it is dropped, as does each clone. Its holder must limit that delay.
 #[derive(Debug, Clone)]
-pub(crate) struct DrainGuard(watch::Receiver<Option<Instant>>);
+pub(crate) struct DrainGuard {
+    begun_at: watch::Receiver<Option<Instant>>,
+}
 
 impl Drain {
     pub(crate) fn guard(&self) -> DrainGuard {
-        DrainGuard(self.0.subscribe())
+        DrainGuard {
+            begun_at: self.begun_at.subscribe(),
+        }
     }
 
     pub(crate) fn begin(&self) {
-        self.0
+        self.begun_at
             .send_modify(|begun| _ = begun.get_or_insert_with(Instant::now));
     }
 
     pub(crate) fn has_begun(&self) -> bool {
-        self.0.borrow().is_some()
+        self.begun_at.borrow().is_some()
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.0.is_closed() && self.has_begun()
+        self.begun_at.is_closed() && self.has_begun()
     }
 }
 
 impl DrainGuard {
     /// Waits until the drain has begun, and returns when that was.
     pub(crate) async fn begun(mut self) -> Instant {
-        let begun = self.0.wait_for(Option::is_some).await;
+        let begun = self.begun_at.wait_for(Option::is_some).await;
         begun
             .ok()
             .and_then(|begun| *begun)

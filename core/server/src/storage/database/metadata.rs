@@ -292,10 +292,12 @@ mod tests {
             }
             cursor.write(&connection, index, &state, &0).unwrap();
             let (rows, _) = read(&connection).unwrap();
-            let restored = MetadataCursor::restore(index, Indexes, rows).unwrap();
-            assert_eq!(restored.0.to_bytes(), state.to_bytes(), "entry {index}");
+            let (restored, restored_cursor) =
+                MetadataCursor::restore(index, Indexes, rows).unwrap();
+            assert_eq!(restored.to_bytes(), state.to_bytes(), "entry {index}");
             if index % 70 == 0 {
-                (state, cursor) = restored;
+                state = restored;
+                cursor = restored_cursor;
             }
         }
         assert!(state.session_count() < 51, "no session has expired");

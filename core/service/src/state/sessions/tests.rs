@@ -7,21 +7,21 @@ use crate::random::Random;
 /// The replicated rule, without shortcuts. `new` is the session that the write would open, with the write's response.
 fn apply_plainly(table: &mut Vec<Session>, mut new: Session) -> Option<Written> {
     let (number, response) = new.responses.remove(0);
-    if new.first_unacked <= FIRST_SEQ && table.iter().all(|it| it.id != new.id) {
-        table.retain(|it| it.used_ms + SESSION_TTL_MS > new.used_ms);
+    if new.first_unacked <= FIRST_SEQ && table.iter().all(|session| session.id != new.id) {
+        table.retain(|session| session.used_ms + SESSION_TTL_MS > new.used_ms);
         table.push(new.clone());
-        table.sort_by_key(|it| it.id);
+        table.sort_by_key(|session| session.id);
     }
     let mut answer = None;
-    if let Some(session) = table.iter_mut().find(|it| it.id == new.id) {
+    if let Some(session) = table.iter_mut().find(|session| session.id == new.id) {
         session.used_ms = new.used_ms;
         session.first_unacked = session.first_unacked.max(new.first_unacked);
         let responses = &mut session.responses;
         responses.push((number, response));
-        responses.sort_by_key(|it| it.0);
-        responses.dedup_by_key(|it| it.0);
-        responses.retain(|it| it.0 >= session.first_unacked);
-        answer = Some(responses.iter().find(|it| it.0 == number)?.1.clone());
+        responses.sort_by_key(|(seq, _)| *seq);
+        responses.dedup_by_key(|(seq, _)| *seq);
+        responses.retain(|(seq, _)| *seq >= session.first_unacked);
+        answer = Some(responses.iter().find(|(seq, _)| *seq == number)?.1.clone());
     }
     Some(Written {
         session: new.id,
@@ -93,13 +93,13 @@ fn results_and_snapshots_follow_the_plain_rule() {
                 1 => {
                     let before_ms = (now_ms + 1_u64).saturating_sub(random.below(4));
                     sessions.expire(before_ms);
-                    plain.retain(|it| it.used_ms >= before_ms);
+                    plain.retain(|session| session.used_ms >= before_ms);
                 }
                 2 => {
                     sessions.evict_to(3);
-                    plain.sort_by_key(|it| (it.used_ms, it.id));
+                    plain.sort_by_key(|session| (session.used_ms, session.id));
                     plain.drain(..plain.len().saturating_sub(3));
-                    plain.sort_by_key(|it| it.id);
+                    plain.sort_by_key(|session| session.id);
                 }
                 // Sessions reach the ages just before, at and after their expiry.
                 3..=5 => now_ms += SESSION_TTL_MS / 2 - random.below(2),
