@@ -100,9 +100,16 @@ impl<F: NorFlash> Store<F> {
         self.ring.area.layout.max_snapshot() as usize
     }
 
-    /// Maximum length of a snapshot, which holds the sessions besides the state.
-    pub(crate) fn max_snapshot(&self) -> usize {
-        self.ring.area.max_snapshot() as usize
+    /// Maximum length of a service's snapshot, which holds the sessions besides the state.
+    pub(crate) fn max_service_snapshot(&self) -> usize {
+        self.ring.area.max_service_snapshot() as usize
+    }
+
+    fn max_snapshot(&self) -> usize {
+        match matches!(self.content, Content::Service) {
+            true => self.max_service_snapshot(),
+            false => self.ring.area.max_snapshot() as usize,
+        }
     }
 
     /// Returns the flash.

@@ -4,13 +4,17 @@
 //! The leader finds that out in a dry run, on a copy of the state.
 //! The dry run comes after the entries in flight, and costs one copy for each write. A rejection needs no log entry, so it
 //! also works while a board is off, and between versions whose states differ in size.
+//!
+//! A snapshot also has a session for each recent boot, with the session's last answer. A growing state leaves room for all
+//! sessions, but answers can have any length. So the leader [discards](AdmissionControl::discard_answer) an answer that does not
+//! fit. The session stays, and still deduplicates the write.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use raftbare::replica::Replica;
 use raftbare_service::driver::ReplicatedState;
-use raftbare_service::engine::{Admission, Error, Proposal, Rejection, Replicated};
+use raftbare_service::engine::{Admission, Engine, Error, Proposal, Rejection, Replicated};
 use raftbare_service::{FormatError, StateMachine};
 
 use super::config::MAX_SESSIONS;
@@ -19,6 +23,7 @@ use super::status::Usage;
 use crate::board::{Board, now_ms};
 use crate::link::MAX_ADDRESS;
 use crate::note::{Command, Note};
+use crate::options::OPTIONS;
 
 /// An entry of the log.
 pub(super) type Payload = Vec<u8>;
@@ -35,9 +40,14 @@ const ENTRY: usize = 96;
 /// The most bytes that a `Presence` takes in a snapshot: a bit set, a length, and a node ID with a time for each board.
 const MAX_PRESENCE: usize = 3 + 1 + MAX_ADDRESS as usize * (1 + 10);
 
-/// The bytes of a snapshot that a growing state leaves for the sessions of later boots, each with a short answer. Most stores
-/// have that much room beyond the limit of the state.
-const SESSION_RESERVE: usize = MAX_SESSIONS * 32;
+/// The most bytes that a session without an answer takes in a snapshot.
+const BARE_SESSION: usize = 20;
+
+/// The bytes of a snapshot that answers leave free for the records of later membership changes.
+const MEMBERSHIP_RESERVE: usize = 128;
+
+/// The bytes of a snapshot that a growing state leaves free for answers, because each discarded answer costs a log entry.
+const ANSWER_RESERVE: usize = 128;
 
 /// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
 const BAN_MS: u64 = 60_000;
@@ -47,6 +57,13 @@ const BAN_MS: u64 = 60_000;
 pub(super) struct Capacity {
     pub(super) state: usize,
     pub(super) snapshot: usize,
+}
+
+/// An admitted write whose answer has no room in a snapshot.
+struct ExcessAnswer {
+    index: u64,
+    session: u64,
+    seq: u64,
 }
 
 pub(super) struct AdmissionControl<'a, B> {
@@ -69,6 +86,7 @@ pub(super) struct AdmissionControl<'a, B> {
     pub(super) tracks_presence: bool,
     /// This node's last update of the presence. Empty before the first.
     pub(super) roll: Vec<u8>,
+    excess_answer: Option<ExcessAnswer>,
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
@@ -84,11 +102,33 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             is_watched: false,
             tracks_presence: false,
             roll: Vec::new(),
+            excess_answer: None,
         }
     }
 
     pub(super) fn is_banned(&self, command: &[u8]) -> bool {
         self.banned.as_deref() == Some(command) && now_ms() < self.ban_end_ms
+    }
+
+    /// Acknowledges the last admitted write in its sender's place, if the answer has no room. Call this right after the engine
+    /// has used the admission control, so that both entries are stored together.
+    ///
+    /// The sender computes the answer when it applies the write. If the sender gets a snapshot instead, the write times out. So
+    /// does an earlier write of that sender that is not in the log yet.
+    #[inline(never)]
+    pub(super) fn discard_answer<M: StateMachine>(&mut self, engine: &mut Engine<M, Payload>) {
+        // The replica can refuse an admitted write. The acknowledgement would then cancel its retries.
+        if let Some(write) = self.excess_answer.take()
+            && engine.replica().node().log().last_position().index.get() >= write.index
+        {
+            engine.acknowledge(write.session, write.seq.saturating_add(1), now_ms());
+        }
+    }
+
+    /// Returns the bytes by which later boots and membership changes may lengthen a snapshot of this state.
+    fn reserve<M: StateMachine>(&self, state: &Replicated<M>) -> usize {
+        let sessions = MAX_SESSIONS.saturating_sub(state.session_count()) * BARE_SESSION;
+        (sessions + MEMBERSHIP_RESERVE).min(self.capacity.snapshot / 2)
     }
 
     /// Copies a state through a snapshot. Returns `None` if no copy may be tried.
@@ -136,8 +176,8 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         [present, growth]: [usize; 2],
     ) -> Usage {
         let (bytes, head) = (state.state_len(), head_len(state));
-        let sessions = SESSION_RESERVE.min(self.capacity.snapshot / 2);
-        let reserved = head.max(sessions) + usize::from(self.tracks_presence) * MAX_PRESENCE;
+        let presence = usize::from(self.tracks_presence) * MAX_PRESENCE;
+        let reserved = head + self.reserve(state) + ANSWER_RESERVE + presence;
         // The state and its view are resident. At the peak, the flash is writing one snapshot while a dry run decodes
         // its copy from another. Then a collection in the copy grows, and briefly holds both its old and its new
         // allocation.
@@ -162,9 +202,10 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     }
 
     /// Returns why a command must be rejected, or `None` if it is harmless or the dry run is not possible.
-    fn objection<M: StateMachine>(&self, proposal: &Proposal<'_, M, Payload>) -> Option<Error> {
+    fn objection<M: StateMachine>(&mut self, proposal: &Proposal<'_, M, Payload>) -> Option<Error> {
         let free = self.board.heap_free();
-        let taken = || free.saturating_sub(self.board.heap_free());
+        let board = self.board;
+        let taken = || free.saturating_sub(board.heap_free());
         let own = Note::dry_run(proposal.command);
         let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?.ok()?;
         let present = taken();
@@ -174,11 +215,27 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         with_note::<B, _>(&own, || {
             let before = copy.state_len();
             let snapshot_before = head_len(&copy) + before;
-            copy.apply(proposal.index(), &proposal.entry()).ok()?;
+            let index = proposal.index();
+            let written = copy.apply(index, &proposal.entry()).ok()?;
+            let mut answer_len = 0;
+            let answer = written.and_then(|written| {
+                answer_len = written.answer?.len();
+                Some(ExcessAnswer {
+                    index,
+                    session: written.session,
+                    seq: written.number,
+                })
+            });
             let growth = taken().saturating_sub(present);
             let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
             let snapshot = head_len(&copy) + usage.bytes;
-            let overflows = snapshot > self.capacity.snapshot;
+            let max = self.capacity.snapshot;
+            // One acknowledgement covers all writes of a turn. It must not take log entries from deletions in vain.
+            let helps = snapshot <= max + answer_len || self.excess_answer.is_some();
+            let discards = answer_len > 0 && helps && snapshot + self.reserve(&copy) > max;
+            let log_len = proposal.replica.node().log().entries().len() as u64;
+            let fills_log = log_len + 1 == OPTIONS.max_log;
+            let overflows = snapshot > max && (fills_log || !discards);
             let is_roll = !self.roll.is_empty() && proposal.command == self.roll;
             let is_refused = match usage.bytes.cmp(&before) {
                 // A full state must not keep a failed board present, so only the physical limits apply.
@@ -186,14 +243,21 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                     overflows || (growth > 0 && usage.heap_bytes > usage.max_heap_bytes)
                 }
                 Ordering::Greater => usage.percent() > 100,
-                // Long answers can exceed any reserve. A log that cannot be compacted must keep its room for deletions.
+                // A log that cannot be compacted must keep its room for deletions.
                 Ordering::Equal => overflows && snapshot >= snapshot_before && !is_roll,
-                Ordering::Less => false,
+                // No entry could follow that makes the snapshot fit again.
+                Ordering::Less => overflows && fills_log && snapshot_before <= max,
             };
             if is_refused {
                 return Some(Error::Full);
             }
-            (usage.bytes <= self.max_copy && !is_decodable(copy)).then_some(Error::Unreadable)
+            if usage.bytes <= self.max_copy && !is_decodable(copy) {
+                return Some(Error::Unreadable);
+            }
+            if discards {
+                self.excess_answer = answer;
+            }
+            None
         })
     }
 }

@@ -301,6 +301,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 }
                 Output::Answer(id, answer) => answers.push((id, answer)),
             })?;
+        self.admission.discard_answer(&mut self.engine);
         for (id, answer) in answers {
             if !self.freshness.finish(id, answer.is_ok()) {
                 self.answer(id, answer);

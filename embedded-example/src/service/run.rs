@@ -75,7 +75,7 @@ impl<M: StateMachine> Service<M> {
         let id = NodeId::new(u64::from(config.id));
         let capacity = Capacity {
             state: store.max_state(),
-            snapshot: store.max_snapshot(),
+            snapshot: store.max_service_snapshot(),
         };
         // Measured before the store is opened, which loads the log into the heap.
         let heap = board.heap_free();

@@ -147,15 +147,15 @@ impl fmt::Display for Waiting {
 ///
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
 /// checks, so give all boards the same memory. It cannot refuse growth in `wake`. Keep answers short, because the state
-/// retains the last answers of up to 32 boots for deduplication. If they leave no room for a snapshot, the leader accepts only
-/// commands that shorten the state or the snapshot. Delete enough before the log is full, or you must enlarge the store.
+/// retains the last answers of up to 32 boots for deduplication. Once they fill the snapshot, each write takes a second log
+/// entry, which discards its answer. If the state alone has outgrown the store, delete enough before the log is full, or you must
+/// enlarge the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {
     /// The size of the state in a snapshot.
     pub bytes: usize,
-    /// The limit of the [`Layout`](crate::store::Layout). A store without spare sectors reserves up to 1 KiB of it for
-    /// those answers.
+    /// The limit of the [`Layout`](crate::store::Layout). It is lower while those answers need a part of it.
     pub max_bytes: usize,
     /// The heap that the state needs with all its copies, if it is a `Vec` that doubles. A map needs less, and can
     /// exceed the limit.

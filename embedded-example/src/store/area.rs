@@ -13,6 +13,9 @@ use super::layout::Layout;
 /// The error for a write that does not read back.
 pub(super) const WORN: StoreError = StoreError::Flash(NorFlashErrorKind::Other);
 
+/// The bytes of a snapshot for a full table of sessions with short answers, and the records of about 100 replacements.
+const SERVICE_HEAD: u32 = 2048;
+
 /// The part of a flash that belongs to a store.
 pub(super) struct Area<F> {
     pub(super) flash: F,
@@ -80,6 +83,15 @@ impl<F: NorFlash> Area<F> {
         let sectors = self.sectors().saturating_sub(self.layout.log_sectors + 3) / 2;
         let planned = self.layout.max_snapshot();
         (sectors * self.snapshot_per_sector()).clamp(planned, 4 * planned)
+    }
+
+    /// Like [`max_snapshot`](Self::max_snapshot), for a service. A small ring gives up one of its three spare sectors, so that
+    /// the sessions and the membership fit beside a full state.
+    pub(super) fn max_service_snapshot(&self) -> u32 {
+        let sectors = self.sectors().saturating_sub(self.layout.log_sectors + 2);
+        let wanted = self.layout.max_snapshot() + SERVICE_HEAD;
+        let possible = sectors * self.snapshot_per_sector() / 2;
+        self.max_snapshot().max(wanted.min(possible))
     }
 
     /// Number of sectors that are kept free. The ring can skip `reserve - 1` consecutive worn sectors.
