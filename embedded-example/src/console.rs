@@ -108,6 +108,11 @@ impl Console {
         fault.map_or(Ok(text), Err)
     }
 
+    /// Returns whether a complete input line is waiting.
+    pub(crate) fn has_line(&self) -> bool {
+        !self.typed.is_empty()
+    }
+
     /// Queues an event, truncated to [`MAX_ANSWER`] bytes. The event is dropped if the output buffer is nearly full.
     #[doc(alias("print", "log"))]
     pub fn say(&self, text: fmt::Arguments<'_>) {

@@ -155,6 +155,8 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
             let mut waiting = Debounced::new(None);
             let mut members = Debounced::new(Members::UNKNOWN);
             let mut wiring = WiringReporter::default();
+            // A `format yes` that was typed during `replace` is meant for the spare, but no spare is refused any more.
+            let mut is_typed_ahead = false;
             loop {
                 let status = self.status();
                 if waiting.update(status.waiting) {
@@ -180,18 +182,26 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 }
                 let Ok(line) = with_timeout(Duration::from_millis(500), console.line()).await
                 else {
+                    is_typed_ahead = false;
                     continue;
                 };
                 match line.as_deref().map(str::trim) {
                     Err(usage) => console.answer(format_args!("error {usage}")),
                     Ok("help") => say_help("ok"),
                     Ok("status") => self.answer_status(&console).await,
+                    Ok("format yes") if is_typed_ahead => {
+                        is_typed_ahead = false;
+                        console.answer(format_args!(
+                            "error not erased: typed during `replace`. See `status` first"
+                        ));
+                    }
                     Ok(line) => {
                         if !self.execute(&console, line).await
                             && fallback(&console, line).await.is_none()
                         {
                             say_help("error unknown command: try");
                         }
+                        is_typed_ahead |= line.starts_with("replace ") && console.has_line();
                     }
                 }
             }
