@@ -11,7 +11,7 @@ use raftbare_embedded::store::Layout;
 
 fn main() {
     let mut arguments = std::env::args().skip(1);
-    let mut next = |default: u64| match arguments.next().map(|it| it.parse()) {
+    let mut next = |default: u64| match arguments.next().map(|argument| argument.parse()) {
         None => default,
         Some(Ok(number)) => number,
         Some(Err(error)) => {

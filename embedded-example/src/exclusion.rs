@@ -9,5 +9,7 @@ pub(crate) const TEXT: &str = "has lost data and is excluded: remove it at anoth
                                erase its store with `format yes`, and let it join as a new node";
 
 pub(crate) fn is_excluded<P: Payload>(replica: &Replica<P>) -> bool {
-    replica.problems().any(|it| it == Problem::LostData)
+    replica
+        .problems()
+        .any(|problem| problem == Problem::LostData)
 }

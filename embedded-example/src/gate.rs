@@ -106,7 +106,7 @@ impl<'a, N: Network> Gate<'a, N> {
     /// Returns whether this board has neither entries nor a cluster ID. Without a store, it has no `node`.
     pub(crate) fn is_blank(&self, node: Option<&Node>) -> bool {
         self.wanted.cluster.is_none()
-            && node.is_none_or(|it| it.log().last_position().index.get() == 0)
+            && node.is_none_or(|node| node.log().last_position().index.get() == 0)
     }
 
     /// Stamps and sends a message, unless it is empty or too long.

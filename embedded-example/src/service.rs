@@ -180,7 +180,7 @@ impl<M> Service<M> {
     /// Returns the role of the node, the members, whom it waits for, the state of its links, the size of its state, the
     /// wear of its flash, why it has restarted, and failing background work.
     pub fn status(&self) -> Status {
-        self.status.lock(|it| it.borrow().clone())
+        self.status.lock(|status| status.borrow().clone())
     }
 
     /// Returns why the node has stopped, if it has. It then needs a restart, or the remedy that the [`Stop`] names.
@@ -244,7 +244,9 @@ impl<M: StateMachine> Service<M> {
 
     async fn read_as<T: 'static>(&self, read: Call<M>) -> Result<T, Error> {
         match self.call(read).await? {
-            Response::Read(part) => part.downcast().map_or(Err(Error::TimedOut), |it| Ok(*it)),
+            Response::Read(part) => part
+                .downcast()
+                .map_or(Err(Error::TimedOut), |value| Ok(*value)),
             Response::Written(_) => Err(Error::TimedOut),
         }
     }

@@ -68,7 +68,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
             Timer::after_millis(100).await;
         }
     });
-    let ports = pin!(join_array(ports.map(|it| port::serve(&shared, it))));
+    let ports = pin!(join_array(ports.map(|port| port::serve(&shared, port))));
     let console = pin!(console::serve(&shared, console, &board));
     let (rotating, blinking) = (pin!(shared.rotate_store()), pin!(led.run()));
     join(opening, join5(ports, console, rotating, watching, blinking)).await;

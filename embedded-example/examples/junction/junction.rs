@@ -87,8 +87,8 @@ pub(crate) async fn run(
             if view.current() != phase.as_ref() {
                 phase = view.current().copied();
                 show(phase.map_or(Light::Blinking, |_| Light::Red));
-                let own = phase.filter(|it| it.road() == road);
-                green = own.map_or(Instant::MAX, |it| Instant::now() + it.red());
+                let own = phase.filter(|phase| phase.road() == road);
+                green = own.map_or(Instant::MAX, |phase| Instant::now() + phase.red());
             }
         }
     };

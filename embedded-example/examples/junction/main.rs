@@ -32,7 +32,7 @@ async fn firmware(parts: Parts, light: Rc<Cell<Light>>) {
     let node = junction.run(config, parts.ports, parts.store, Host);
     // Boards 1 and 3 stand at road 0, board 2 at road 1.
     let road = u32::from(parts.id == 2);
-    let lights = junction::run(&junction, parts.id, road, |it| light.set(it));
+    let lights = junction::run(&junction, parts.id, road, |color| light.set(color));
     join(node, lights).await;
 }
 

@@ -84,7 +84,7 @@ fn leads_with_replicated_config(node: &Node) -> bool {
     let has_config = |id| {
         let entry = node
             .match_index(id)
-            .and_then(|it| node.log().get_position_and_config(it));
+            .and_then(|index| node.log().get_position_and_config(index));
         entry.is_some_and(|(_, config)| config == node.config())
     };
     node.role().is_leader() && node.peers().all(has_config)

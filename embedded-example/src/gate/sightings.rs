@@ -72,15 +72,15 @@ impl Sightings {
     }
 
     pub(crate) fn peers(&self) -> NodeSet {
-        self.matching(|it| matches!(it, Sighting::Peer { .. }))
+        self.matching(|sighting| matches!(sighting, Sighting::Peer { .. }))
     }
 
     pub(crate) fn blanks(&self) -> NodeSet {
-        self.matching(|it| matches!(it, Sighting::Blank { .. }))
+        self.matching(|sighting| matches!(sighting, Sighting::Blank { .. }))
     }
 
     pub(crate) fn strangers(&self) -> NodeSet {
-        self.matching(|it| matches!(it, Sighting::Stranger))
+        self.matching(|sighting| matches!(sighting, Sighting::Stranger))
     }
 
     pub(crate) fn damaged(&self) -> NodeSet {
@@ -91,7 +91,7 @@ impl Sightings {
 
     fn matching(&self, matches: fn(Sighting) -> bool) -> NodeSet {
         (1..MAX_ADDRESS + 1)
-            .filter(|&it| self.get(it).is_some_and(matches))
+            .filter(|&address| self.get(address).is_some_and(matches))
             .collect()
     }
 }

@@ -87,7 +87,7 @@ impl Bus {
     ///
     /// This is for board crates. A low threshold costs CPU time, which firmware without a bus can save.
     pub fn on_use(prepare: fn()) {
-        PREPARE.lock(|it| it.set(prepare));
+        PREPARE.lock(|hook| hook.set(prepare));
     }
 
     /// Returns the port for a UART.

@@ -202,7 +202,7 @@ impl<const PORTS: usize> Router<PORTS> {
         }
         let next = DedupWindow::new(frame.number, port, now);
         let window = &mut self.peers[usize::from(frame.from)].window;
-        let Some(merged) = window.map_or(Some(next), |it| it.followed_by(next)) else {
+        let Some(merged) = window.map_or(Some(next), |window| window.followed_by(next)) else {
             self.counters.duplicates = self.counters.duplicates.wrapping_add(1);
             return None;
         };

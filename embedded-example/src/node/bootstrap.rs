@@ -46,7 +46,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
         if !is_certain
             && !list.is_empty()
-            && let Some(member) = self.find_member(|it| it.voters != list)
+            && let Some(member) = self.find_member(|member| member.voters != list)
         {
             return self.refuse_second_cluster(member);
         }
@@ -101,9 +101,9 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
 
     /// Prints a second cluster, or voters that are missing, once. A node that seems healthy would not be asked.
     pub(super) fn report_advice(&mut self) {
-        let is_unexpected = |it: &Advice| {
+        let is_unexpected = |advice: &Advice| {
             matches!(
-                it,
+                advice,
                 Advice::TwoClusters(_)
                     | Advice::Stranger(_)
                     | Advice::EmptyVoter(_)
@@ -132,11 +132,13 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         let gate = &self.handler.gate;
         let strangers = gate.sightings.strangers();
         if self.is_empty() {
-            return Some(match self.find_member(|it| it.voters.contains(own)) {
-                None => Advice::Bootstrap(own),
-                Some(_) if !strangers.is_empty() => Advice::EmptyVoter(own),
-                Some(member) => Advice::FormatVoters(member.voters),
-            });
+            return Some(
+                match self.find_member(|member| member.voters.contains(own)) {
+                    None => Advice::Bootstrap(own),
+                    Some(_) if !strangers.is_empty() => Advice::EmptyVoter(own),
+                    Some(member) => Advice::FormatVoters(member.voters),
+                },
+            );
         }
         if let Some(stranger) = self.find_stranger(|_| true) {
             return Some(Advice::TwoClusters(stranger));
@@ -191,7 +193,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     /// Returns whether the messages of a node must be ignored, because they could overwrite this node's committed entries.
     pub(super) fn is_foreign(&self, id: u8) -> bool {
         self.member(id)
-            .is_some_and(|it| it.began_apart_from(self.announced()))
+            .is_some_and(|member| member.began_apart_from(self.announced()))
     }
 
     fn voters(&self) -> NodeSet {
@@ -211,8 +213,11 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     /// Finds a node whose cluster has begun with other voters than this node's, or has no voter in common with it.
     pub(super) fn find_stranger(&self, matches: impl Fn(u8) -> bool) -> Option<Member> {
         let own = self.announced();
-        let is_disjoint = |it: &Member| !own.voters.is_empty() && it.voters.0 & own.voters.0 == 0;
-        self.find_member(|it| matches(it.id) && (it.began_apart_from(own) || is_disjoint(it)))
+        let is_disjoint =
+            |member: &Member| !own.voters.is_empty() && member.voters.0 & own.voters.0 == 0;
+        self.find_member(|member| {
+            matches(member.id) && (member.began_apart_from(own) || is_disjoint(member))
+        })
     }
 
     /// Finds a node that was heard in the last seconds, and belongs to a cluster.
@@ -232,6 +237,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     /// Returns whether this node has a store, and has neither voted nor stored anything.
     fn is_empty(&self) -> bool {
         let node = self.node();
-        node.is_some_and(|it| it.current_term() == Term::ZERO) && self.handler.gate.is_blank(node)
+        node.is_some_and(|node| node.current_term() == Term::ZERO)
+            && self.handler.gate.is_blank(node)
     }
 }

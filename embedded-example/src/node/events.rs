@@ -48,8 +48,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
             }
             Event::ReadReady(ticket) => self.pending.confirm_read(ticket),
             Event::ReadLost(ticket) => {
-                let matches =
-                    |awaited: &Awaited| matches!(awaited, Awaited::Read(it, _) if *it == ticket);
+                let matches = |awaited: &Awaited| matches!(awaited, Awaited::Read(read, _) if *read == ticket);
                 if self.pending.take(matches).is_some() {
                     self.error(format_args!("no longer the leader: try again"));
                 }
@@ -140,8 +139,8 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
             return;
         }
         let awaited = self.pending.take(|awaited| match awaited {
-            Awaited::Add(it, _) => Some(*it) == ticket,
-            Awaited::Remove(it) => it.position().index < position.index,
+            Awaited::Add(proposal, _) => Some(*proposal) == ticket,
+            Awaited::Remove(proposal) => proposal.position().index < position.index,
             _ => false,
         });
         match awaited {

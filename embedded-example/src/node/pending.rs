@@ -46,7 +46,9 @@ impl PendingRequest {
     /// Takes the pending request if it has this ticket.
     pub(super) fn take_ticket(&mut self, ticket: Ticket) -> Option<(Awaited, u64)> {
         self.take(|awaited| match awaited {
-            Awaited::Command(it) | Awaited::Add(it, _) | Awaited::Remove(it) => *it == ticket,
+            Awaited::Command(proposal) | Awaited::Add(proposal, _) | Awaited::Remove(proposal) => {
+                *proposal == ticket
+            }
             _ => false,
         })
     }
@@ -54,8 +56,8 @@ impl PendingRequest {
     /// Records that the leader has confirmed this read.
     pub(super) fn confirm_read(&mut self, ticket: ReadTicket) {
         if let Some((awaited, _)) = &mut self.0
-            && let Awaited::Read(it, key) = awaited
-            && *it == ticket
+            && let Awaited::Read(read, key) = awaited
+            && *read == ticket
         {
             *awaited = Awaited::CurrentState(core::mem::take(key));
         }

@@ -72,13 +72,15 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         let payload = command.encode().unwrap_or_default();
         self.begin(|replica| {
             let proposed = replica.propose(payload);
-            proposed.map(Awaited::Command).map_err(|it| it.reason)
+            proposed
+                .map(Awaited::Command)
+                .map_err(|rejected| rejected.reason)
         });
     }
 
     fn change_voters(&mut self, id: u8, is_added: bool) {
         // The two logs have different entries at the same positions, which Raft cannot repair.
-        if is_added && let Some(stranger) = self.find_stranger(|it| it == id) {
+        if is_added && let Some(stranger) = self.find_stranger(|other| other == id) {
             let advice = Advice::TwoClusters(stranger);
             return self.handler.error(format_args!("{advice}"));
         }

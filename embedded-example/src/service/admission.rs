@@ -186,7 +186,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();
         let log: usize = entries
-            .filter_map(|it| replica.payload(it.0))
+            .filter_map(|(position, _)| replica.payload(position))
             .map(Vec::len)
             .sum();
         let unused = free.saturating_add(resident * present + log);
@@ -266,7 +266,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 fn is_decodable<M: StateMachine>(copy: Replicated<M>) -> bool {
     let snapshot = copy.to_bytes();
     drop(copy);
-    snapshot.is_ok_and(|it| Replicated::<M>::default().load(&it).is_ok())
+    snapshot.is_ok_and(|bytes| Replicated::<M>::default().load(&bytes).is_ok())
 }
 
 /// Returns the bytes that a snapshot has besides the state, such as the sessions.

@@ -29,7 +29,7 @@ impl<M> Service<M> {
     pub(super) fn raise_error(&self, error: BackgroundError) {
         let is_new = self.status.lock(|status| {
             let current = &mut status.borrow_mut().background_error;
-            current.is_none_or(|it| discriminant(&it) == discriminant(&error))
+            current.is_none_or(|current| discriminant(&current) == discriminant(&error))
                 && current.replace(error) != Some(error)
         });
         if is_new {
@@ -39,7 +39,7 @@ impl<M> Service<M> {
 
     pub(super) fn clear_error(&self, is_over: fn(&mut BackgroundError) -> bool) {
         self.status
-            .lock(|it| it.borrow_mut().background_error.take_if(is_over));
+            .lock(|status| status.borrow_mut().background_error.take_if(is_over));
     }
 }
 

@@ -66,7 +66,7 @@ pub(super) async fn wait_for_cluster<M: StateMachine, N: Network, B: Board>(
             }
         }
     };
-    service.stop.lock(|it| it.set(None));
+    service.stop.lock(|stop| stop.set(None));
     service.set_waiting(None);
     Ok(identity)
 }

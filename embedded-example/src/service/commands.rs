@@ -90,7 +90,7 @@ impl<M: StateMachine> Service<M> {
 /// Returns the first line and the rest, if there are several lines. Only prose may be wrapped: data would change its meaning.
 fn split_line(text: &str, wraps: bool) -> Option<(&str, &str)> {
     let split = text.split_once('\n');
-    match wraps && split.map_or(text, |it| it.0).len() > MAX_TEXT {
+    match wraps && split.map_or(text, |(line, _)| line).len() > MAX_TEXT {
         true => (0..=MAX_TEXT)
             .rev()
             .find_map(|at| text.split_at_checked(at)),

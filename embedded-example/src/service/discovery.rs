@@ -67,7 +67,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         if self.engine.stall().is_some() {
             return false;
         }
-        let probed_ms = self.probed_ms.map(|it| it.saturating_add(STALE_MS));
+        let probed_ms = self
+            .probed_ms
+            .map(|probed_ms| probed_ms.saturating_add(STALE_MS));
         self.io.service.publisher.is_watched() || probed_ms.is_some_and(|end_ms| now_ms < end_ms)
     }
 

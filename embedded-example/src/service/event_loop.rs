@@ -183,7 +183,10 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             true => self.freshness.deadline(has_leader),
             false => u64::MAX,
         };
-        let probe_ms = self.bootstrap.as_ref().map(|it| it.next.as_millis());
+        let probe_ms = self
+            .bootstrap
+            .as_ref()
+            .map(|bootstrap| bootstrap.next.as_millis());
         self.engine
             .deadline(now_ms)
             .min(confirm_ms)
@@ -242,7 +245,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 engine::Done::Stored(batch)
             }
             Done::Saved(new, Ok(())) => {
-                service.clear_error(|it| !matches!(it, BackgroundError::Presence(_)));
+                service.clear_error(|error| !matches!(error, BackgroundError::Presence(_)));
                 engine::Done::Saved(new)
             }
             Done::Saved(new, Err(StoreError::SnapshotTooLong)) => {
@@ -348,7 +351,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let has_leader = replica.node().leader_id().is_some();
         let identity = self.gate.unsaved().or_else(|| {
             // A store without a cluster ID stays readable for 0.1.6.
-            let stored = Some(self.gate.identity()).filter(|it| it.cluster.is_some());
+            let stored = Some(self.gate.identity()).filter(|identity| identity.cluster.is_some());
             // Unlike the node's commit index, this one covers only entries that are in this flash.
             stored.filter(|_| {
                 self.commit_mark
@@ -362,7 +365,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     }
 
     fn answer(&mut self, id: RequestId, answer: Result<Vec<u8>, engine::Error>) {
-        let Some(index) = self.requests.iter().position(|it| it.id == id) else {
+        let Some(index) = self.requests.iter().position(|request| request.id == id) else {
             return;
         };
         let Request { call, read, .. } = self.requests.swap_remove(index);

@@ -101,11 +101,14 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let config = node.config();
         let membership = self.engine.replicated().membership();
         // The records are sorted, so the last one has the newest generation.
-        let mut recorded = membership.members().iter().map(|it| NodeId::new(it.id));
+        let mut recorded = membership
+            .members()
+            .iter()
+            .map(|record| NodeId::new(record.id));
         let id = config
             .unique_nodes()
-            .find(|&it| address(it) == at)
-            .or_else(|| recorded.rfind(|&it| address(it) == at))
+            .find(|&id| address(id) == at)
+            .or_else(|| recorded.rfind(|&id| address(id) == at))
             .unwrap_or(raft_id(at, 0));
         let record = membership.get(id.get());
         let mut upgraded = self.gate.sightings.peers();
@@ -113,11 +116,11 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         upgraded.insert(at);
         Seat {
             id,
-            state: record.map(|it| it.standing),
-            store: record.map(|it| it.store),
+            state: record.map(|record| record.standing),
+            store: record.map(|record| record.store),
             is_marked: membership.get(replacement_mark(id)).is_some(),
             is_voter: config.voters.contains(&id) || config.new_voters.contains(&id),
-            is_absent: self.absent.is_some_and(|it| it.contains(at)),
+            is_absent: self.absent.is_some_and(|absent| absent.contains(at)),
             sighting: self.gate.sightings.get(at),
             observer: self.gate.identity(),
             are_others_upgraded: NodeSet::of_config(config).without(upgraded).is_empty(),
@@ -168,7 +171,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                     self.gate.tell(to, Subject::Absent(absent));
                 }
             }
-        } else if let Some(leader) = node.leader_id().filter(|&it| it != node.id()) {
+        } else if let Some(leader) = node.leader_id().filter(|&leader| leader != node.id()) {
             if is_due && self.absent.is_none() {
                 self.gate.introduce(Some(node), address(leader));
             }
@@ -190,7 +193,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         // A board with data that is outside of a working leader's configuration was removed, even if it has no record.
         let has_leader = node
             .leader_id()
-            .is_some_and(|it| node.config().contains(it));
+            .is_some_and(|leader| node.config().contains(leader));
         let removed = match has_leader && node.config().voters.contains(&node.id()) {
             true => sightings.peers().without(all),
             false => NodeSet::EMPTY,

@@ -51,7 +51,7 @@ use crate::board::now_ms;
 /// }
 ///
 /// async fn task(station: &Service<Station>) {
-///     station.track_presence(|it| &it.boards, Command::Roll).await
+///     station.track_presence(|state| &state.boards, Command::Roll).await
 /// }
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +83,7 @@ impl Presence {
     /// Records the boards that have come or gone.
     pub fn apply(&mut self, Roll(present): Roll, context: &Context) {
         for id in node_ids(self.present ^ present) {
-            self.changes.retain(|it| it.0 != id);
+            self.changes.retain(|&(changed, _)| changed != id);
             self.changes.push((id, context.time_ms));
         }
         self.present = present;
@@ -101,7 +101,7 @@ impl Presence {
         self.changes
             .iter()
             .copied()
-            .filter(|it| self.contains(it.0))
+            .filter(|&(id, _)| self.contains(id))
     }
 
     /// Like [`present`](Self::present), for the boards that have gone or were removed.
@@ -109,7 +109,7 @@ impl Presence {
         self.changes
             .iter()
             .copied()
-            .filter(|it| !self.contains(it.0))
+            .filter(|&(id, _)| !self.contains(id))
     }
 }
 
@@ -141,7 +141,7 @@ impl<M: StateMachine> Service<M> {
             match self.update_presence(presence, command, &mut paid_ms).await {
                 // `stopped` and `version_problem` report these two errors.
                 Ok(()) | Err(Error::Stopped(_) | Error::NeedsVersion(_)) => {
-                    self.clear_error(|it| matches!(it, BackgroundError::Presence(_)));
+                    self.clear_error(|error| matches!(error, BackgroundError::Presence(_)));
                 }
                 Err(error) => self.raise_error(BackgroundError::Presence(error)),
             }

@@ -48,7 +48,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             self.measured = (applied, now_ms + MEASURE_MS);
         }
         match usage {
-            Some(Ok(_)) => service.clear_error(|it| matches!(it, BackgroundError::StateUnreadable)),
+            Some(Ok(_)) => {
+                service.clear_error(|error| matches!(error, BackgroundError::StateUnreadable))
+            }
             Some(Err(_)) => service.raise_error(BackgroundError::StateUnreadable),
             None => {}
         }
@@ -59,8 +61,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         #[cfg(feature = "defmt")]
         log_problems(service, versions, panic.as_ref());
         service.set_waiting(self.waiting(now_ms));
-        service.versions.lock(|it| it.set(versions));
-        service.liveness.lock(|it| it.set(liveness));
+        service.versions.lock(|shared| shared.set(versions));
+        service.liveness.lock(|shared| shared.set(liveness));
         service.status.lock(|status| {
             let mut status = status.borrow_mut();
             (status.light, status.applied, status.panic) = (light, applied, panic);
@@ -114,7 +116,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             Some(_) => self
                 .engine
                 .stalled_command()
-                .and_then(|it| Command::from_slice(it.1).ok()),
+                .and_then(|(_, command)| Command::from_slice(command).ok()),
             None => Some(self.admission.banned.clone()?),
         };
         Some(Panic {

@@ -29,7 +29,8 @@ const ANNOUNCEMENT_INTERVAL_MS: u64 = 500;
 
 impl<M> Service<M> {
     pub(super) fn set_waiting(&self, waiting: Option<Waiting>) {
-        self.status.lock(|it| it.borrow_mut().waiting = waiting);
+        self.status
+            .lock(|status| status.borrow_mut().waiting = waiting);
     }
 }
 
@@ -51,7 +52,8 @@ impl<M: StateMachine> Service<M> {
         let node = pin!(self.run_on(config, &link, store, board));
         let monitor = pin!(link.monitor(|| {
             let wiring = link.wiring();
-            self.status.lock(|it| it.borrow_mut().wiring = wiring);
+            self.status
+                .lock(|status| status.borrow_mut().wiring = wiring);
         }));
         join3(links, node, monitor).await.1
     }
@@ -90,7 +92,7 @@ impl<M: StateMachine> Service<M> {
             status.start_reason = reason;
         });
         let crash = Crash::of(&board);
-        self.crash.lock(|it| it.set(crash));
+        self.crash.lock(|shared| shared.set(crash));
         let fatal = fatal_work(&board);
         // A node that knows which operation to avoid needs no backoff.
         let unexplained = crash.filter(|_| fatal.is_none());
@@ -134,8 +136,9 @@ impl<M: StateMachine> Service<M> {
 
     pub(super) fn set_stopped(&self, stop: Stop) {
         log!(error, "stopped: {}", stop);
-        self.stop.lock(|it| it.set(Some(stop)));
-        self.versions.lock(|it| it.set(Versions::UNKNOWN));
+        self.stop.lock(|shared| shared.set(Some(stop)));
+        self.versions
+            .lock(|versions| versions.set(Versions::UNKNOWN));
         self.status.lock(|status| {
             let mut status = status.borrow_mut();
             status.light = Light::Stopped;
@@ -143,7 +146,7 @@ impl<M: StateMachine> Service<M> {
         });
         self.set_waiting(None);
         self.clear_error(|_| true);
-        self.liveness.lock(|it| it.set(None));
+        self.liveness.lock(|liveness| liveness.set(None));
         self.publisher.mark_stale();
         self.calls.fail_all(Error::Stopped(stop));
     }

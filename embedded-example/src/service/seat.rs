@@ -74,7 +74,10 @@ impl Seat {
     }
 
     pub(super) fn is_occupied(&self) -> bool {
-        self.is_voter || self.state.is_some_and(|it| it != MemberState::Removed)
+        self.is_voter
+            || self
+                .state
+                .is_some_and(|state| state != MemberState::Removed)
     }
 
     /// Returns whether a new board was to take this seat, and does not vote yet. Generation 0 does not count: without a

@@ -85,7 +85,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
         };
         io.service
             .status
-            .lock(|it| it.borrow_mut().is_opening = false);
+            .lock(|status| status.borrow_mut().is_opening = false);
         let opened = match done {
             Done::Opened(Err(OpenError::Blank)) => {
                 let identity = wait_for_cluster(io, config, initial_cluster).await?;

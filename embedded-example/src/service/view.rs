@@ -69,37 +69,38 @@ impl<M> Publisher<M> {
 
     /// Returns whether a watcher was ever created.
     pub(super) fn is_watched(&self) -> bool {
-        self.0.lock(|it| it.borrow().copy.is_some())
+        self.0.lock(|published| published.borrow().copy.is_some())
     }
 
     /// Publishes the state at this index, unless the view would not change.
     pub(super) fn publish(&self, state: &M, index: u64, is_current: bool) {
-        let copy = self.0.lock(|it| {
-            let it = it.borrow();
-            let view = it.view.as_ref();
-            let is_new = view.is_none_or(|view| view.is_current != is_current || it.index != index);
-            it.copy.filter(|_| is_new)
+        let copy = self.0.lock(|published| {
+            let published = published.borrow();
+            let view = published.view.as_ref();
+            let is_new =
+                view.is_none_or(|view| view.is_current != is_current || published.index != index);
+            published.copy.filter(|_| is_new)
         });
         let Some(copy) = copy else {
             return;
         };
         // Outside the lock, which disables interrupts.
         let state = copy(state);
-        let old = self.0.lock(|it| {
-            let mut it = it.borrow_mut();
-            it.index = index;
-            it.replace(View { state, is_current })
+        let old = self.0.lock(|published| {
+            let mut published = published.borrow_mut();
+            published.index = index;
+            published.replace(View { state, is_current })
         });
         drop(old);
     }
 
     /// Marks the view as no longer current.
     pub(super) fn mark_stale(&self) {
-        self.0.lock(|it| {
-            let mut it = it.borrow_mut();
-            if let Some(view) = it.view.take() {
+        self.0.lock(|published| {
+            let mut published = published.borrow_mut();
+            if let Some(view) = published.view.take() {
                 let is_current = false;
-                it.replace(View { is_current, ..view });
+                published.replace(View { is_current, ..view });
             }
         });
     }
@@ -154,7 +155,9 @@ pub struct Watcher<'a, M> {
 
 impl<'a, M: Clone> Watcher<'a, M> {
     pub(super) fn new(publisher: &'a Publisher<M>) -> Self {
-        publisher.0.lock(|it| it.borrow_mut().copy = Some(M::clone));
+        publisher
+            .0
+            .lock(|published| published.borrow_mut().copy = Some(M::clone));
         Self {
             publisher,
             seen: None,

@@ -145,7 +145,7 @@ impl<F: NorFlash> Area<F> {
 
     /// Reads the sequence of a sector, whose header may be torn. The checksum of each item covers it.
     pub(super) async fn sequence(&mut self, sector: u32) -> Result<Option<u32>, StoreError> {
-        Ok(Header::decode_unchecked(&self.block(sector).await?).map(|it| it.sequence))
+        Ok(Header::decode_unchecked(&self.block(sector).await?).map(|header| header.sequence))
     }
 
     /// Reads the item at an address, if the item is complete and belongs to the sector with this sequence number.
@@ -162,7 +162,7 @@ impl<F: NorFlash> Area<F> {
             self.read(address, &mut start).await?;
         }
         let bytes = buffer.get_mut(..Item::announced_len(start));
-        let Some(bytes) = bytes.filter(|it| it.len() <= remaining as usize) else {
+        let Some(bytes) = bytes.filter(|bytes| bytes.len() <= remaining as usize) else {
             return Ok(None);
         };
         self.read(address, bytes).await?;

@@ -58,7 +58,7 @@ pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Resul
     let sectors = |first, len| {
         layout.start + first * layout.sector_len..layout.start + (first + len) * layout.sector_len
     };
-    let banks = [0, 1].map(|it| sectors(1 + it * layout.log_sectors, layout.log_sectors));
+    let banks = [0, 1].map(|bank| sectors(1 + bank * layout.log_sectors, layout.log_sectors));
     let (mut newest, mut in_use) = (0, None);
     for addresses in &banks {
         let bank = Bank::read(&mut ring.area, addresses.clone(), u64::MAX).await?;
@@ -151,7 +151,11 @@ impl Bank {
             (1.., [tag @ (Self::RECORD | Self::CUT), rest @ ..]) => {
                 let (index, value) = rest.split_first_chunk()?;
                 let index = u64::from_le_bytes(*index);
-                while self.records.pop_if(|it| it.0 >= index).is_some() {}
+                while self
+                    .records
+                    .pop_if(|(stored, _)| *stored >= index)
+                    .is_some()
+                {}
                 if *tag == Self::RECORD && index > after {
                     self.records.push((index, value.to_vec()));
                 }
@@ -169,6 +173,8 @@ impl Bank {
             stored.load(STATE_KEY, state).map_err(OpenError::Stored)?;
         }
         let snapshot = stored.snapshot;
-        Ok(snapshot.map_or((0, 0), |it| (it.position().index.get(), it.len() as usize)))
+        Ok(snapshot.map_or((0, 0), |snapshot| {
+            (snapshot.position().index.get(), snapshot.len() as usize)
+        }))
     }
 }

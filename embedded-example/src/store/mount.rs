@@ -120,7 +120,7 @@ impl<F: NorFlash> Ring<F> {
             sector = self.area.sector_of(end - 1);
             let block = self.area.block(sector).await?;
             let before = Header::decode_unchecked(&block);
-            let before = before.filter(|it| it.sequence < header.sequence);
+            let before = before.filter(|before| before.sequence < header.sequence);
             header = before.ok_or(OpenError::Damaged)?;
             chain.push((header.sequence, end, !header::has_checksum(&block)));
         }

@@ -165,7 +165,7 @@ impl<F: NorFlash> Ring<F> {
             if sector == self.head.tail && self.phase != Phase::Unstarted {
                 break;
             }
-            if self.skipped.iter().any(|it| it.contains(&sector)) {
+            if self.skipped.iter().any(|range| range.contains(&sector)) {
                 continue;
             }
             match self.begin(sector, self.head.sequence + steps).await {
@@ -215,7 +215,7 @@ impl<F: NorFlash> Ring<F> {
             true => (1 + self.area.reserve()) * sector_len,
             false => 0,
         };
-        let last = self.last.as_ref().map_or(self.end, |it| it.address);
+        let last = self.last.as_ref().map_or(self.end, |last| last.address);
         // Leave room for the last item, unless the ring is so full that this head must release a sector.
         let limit = match self.area.distance(sector, self.head.tail) > sector_len {
             true => sector + sector_len - (self.end - last),
@@ -250,8 +250,8 @@ impl<F: NorFlash> Ring<F> {
     /// Returns the distance and the address of the first item in the table that is more than `done` bytes after a sector.
     pub(super) fn next_live(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
         let all = self.table.addresses();
-        all.map(|it| (self.area.distance(sector, it), it))
-            .filter(|it| it.0 > done)
+        all.map(|address| (self.area.distance(sector, address), address))
+            .filter(|&(distance, _)| distance > done)
             .min()
     }
 

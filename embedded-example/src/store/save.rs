@@ -35,7 +35,9 @@ impl<F: NorFlash> Store<F> {
             self.write_chunk(chunk.offset(), chunk.bytes(), total)
                 .await?;
         }
-        let snapshot = batch.snapshot().map(|it| it.position().index.get());
+        let snapshot = batch
+            .snapshot()
+            .map(|snapshot| snapshot.position().index.get());
         for change in batch.changes() {
             self.apply(change, snapshot).await?;
         }

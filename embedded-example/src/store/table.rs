@@ -46,12 +46,17 @@ impl Table {
     pub(super) fn address(&self, kind: Kind, key: u64) -> Option<u32> {
         let run = &self.runs[kind as usize];
         let offset = usize::try_from(key.checked_sub(run.first)?).ok()?;
-        run.addresses.get(offset).copied().filter(|&it| it != GAP)
+        run.addresses
+            .get(offset)
+            .copied()
+            .filter(|&address| address != GAP)
     }
 
     pub(super) fn addresses(&self) -> impl Iterator<Item = u32> {
-        let all = self.runs.iter().flat_map(|it| &it.addresses);
-        all.chain(&self.metadata).copied().filter(|&it| it != GAP)
+        let all = self.runs.iter().flat_map(|run| &run.addresses);
+        all.chain(&self.metadata)
+            .copied()
+            .filter(|&address| address != GAP)
     }
 
     /// The slot that holds the current snapshot.

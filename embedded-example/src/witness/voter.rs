@@ -116,7 +116,8 @@ impl<F: NorFlash> Voter<F> {
         let step = engine.receive(frame, begun_ms);
         // Under a grant, the leader needs the witness but not its flash, so a failed probe would stop the service.
         let is_due = begun_ms >= self.probe_at_ms;
-        let must_save = |it: &Record| step.record.is_some() || (is_due && it.alone.is_none());
+        let must_save =
+            |record: &Record| step.record.is_some() || (is_due && record.alone.is_none());
         if let Some(record) = engine.record().filter(must_save) {
             if let Err(error) = self.store.save(record).await {
                 self.stop(error.into());
@@ -137,7 +138,7 @@ impl<F: NorFlash> Voter<F> {
             return Light::Stopped;
         };
         match engine.servers(now_ms()).count() {
-            _ if engine.record().is_none_or(|it| it.has_left) => Light::NoStore,
+            _ if engine.record().is_none_or(|record| record.has_left) => Light::NoStore,
             0 => Light::Follower,
             1 => Light::Candidate,
             _ => Light::Leader,
@@ -160,7 +161,7 @@ fn respond_without_store(frame: Sealed) -> Vec<u8> {
 /// The response to `status`.
 impl<F: NorFlash> fmt::Display for Voter<F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.engine.as_ref().map(|it| (it, it.record())) {
+        match self.engine.as_ref().map(|engine| (engine, engine.record())) {
             Err(_) => f.write_str("witness stopped")?,
             Ok((engine, Some(record))) if !record.has_left => {
                 let (seat, (term, index)) = (record.seat, record.last);

@@ -21,7 +21,7 @@ fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
     };
     // A search by bytes takes less code than one by characters.
     let path = location.file();
-    let separator = path.bytes().rposition(|it| matches!(it, b'/' | b'\\'));
+    let separator = path.bytes().rposition(|byte| matches!(byte, b'/' | b'\\'));
     let file = separator.and_then(|at| path.get(at + 1..)).unwrap_or(path);
     report(format_args!("panic:{file}:{}", location.line()), info)
 }

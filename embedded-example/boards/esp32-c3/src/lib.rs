@@ -191,7 +191,7 @@ fn layout(flash: &mut FlashStorage<'_>) -> Option<(Layout, u32)> {
         let area = table
             .as_ref()?
             .iter()
-            .find(|it| it.label_as_str() == label)?;
+            .find(|partition| partition.label_as_str() == label)?;
         Some(area.offset()..area.offset() + area.len())
     };
     let area = find(PARTITION)?;
@@ -201,7 +201,7 @@ fn layout(flash: &mut FlashStorage<'_>) -> Option<(Layout, u32)> {
         log_sectors: ((area.end - area.start) / SECTOR_LEN - 1) / 2 - 1,
         snapshot_sectors: 1,
     };
-    let spread = find("spread").filter(|it| it.start == area.end);
+    let spread = find("spread").filter(|spread| spread.start == area.end);
     Some((layout, spread.unwrap_or(area).end))
 }
 

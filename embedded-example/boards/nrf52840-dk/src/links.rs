@@ -85,7 +85,7 @@ pub(crate) unsafe fn start(link: usize, baudrate: Baudrate) -> BufferedUarte<'st
     };
     // The driver leaves the input floating: an unplugged wire would pick up noise.
     let input = pac::P1.pin_cnf(INPUTS[link]);
-    input.modify(|it| it.set_pull(pac::gpio::vals::Pull::Pullup));
+    input.modify(|w| w.set_pull(pac::gpio::vals::Pull::Pullup));
     driver
 }
 
@@ -101,7 +101,7 @@ pub(crate) fn restart_after_overrun() {
             // SAFETY: the UART is disabled. The node calls this between its polls of the ports.
             let mut driver = unsafe { start(link, uart.baudrate().read().baudrate()) };
             // The next byte wakes a waiting reader, and sending a frame delimiter wakes a waiting writer.
-            uart.intenset().write(|it| it.set_rxdrdy(true));
+            uart.intenset().write(|w| w.set_rxdrdy(true));
             let _ = driver.try_write(&[0]);
             core::mem::forget(driver);
         });
@@ -119,10 +119,10 @@ fn stop(link: usize) {
     perform(uart.tasks_dma().rx().stop(), uart.events_rxto());
     let dma = uart.dma().rx();
     dma.ptr().write_value(&raw mut DISCARDED as u32);
-    dma.maxcnt().write(|it| it.set_maxcnt(8));
+    dma.maxcnt().write(|w| w.set_maxcnt(8));
     perform(uart.tasks_flushrx(), uart.events_dma().rx().end());
     uart.enable()
-        .write(|it| it.set_enable(pac::uarte::vals::Enable::Disabled));
+        .write(|w| w.set_enable(pac::uarte::vals::Enable::Disabled));
 }
 
 type Register<Access> = pac::common::Reg<u32, Access>;

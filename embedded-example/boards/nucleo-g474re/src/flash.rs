@@ -40,7 +40,7 @@ pub(crate) fn disable_boot0_pin() {
     // Error flags of earlier operations would block this one.
     FLASH.sr().write_value(FLASH.sr().read());
     FLASH.optr().write_value(options);
-    FLASH.cr().modify(|it| it.set_optstrt(true));
+    FLASH.cr().modify(|w| w.set_optstrt(true));
     while FLASH.sr().read().bsy() {}
-    FLASH.cr().modify(|it| it.set_obl_launch(true));
+    FLASH.cr().modify(|w| w.set_obl_launch(true));
 }

@@ -218,6 +218,6 @@ fn lower_read_thresholds() {
     // The levels are 4, 8, 16, 24 and 28 bytes.
     let level = (Bus::read_threshold(board_common::BAUD) / 8).min(4) as u8;
     for uart in [pac::UART0, pac::UART1] {
-        uart.uartifls().modify(|it| it.set_rxiflsel(level));
+        uart.uartifls().modify(|w| w.set_rxiflsel(level));
     }
 }

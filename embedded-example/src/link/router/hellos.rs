@@ -64,7 +64,8 @@ impl<const PORTS: usize> Router<PORTS> {
         let hello = Hello::of(frame);
         let is_direct = frame.hops_left == HOPS;
         let has_own_address = frame.from == self.own;
-        let is_duplicate = has_own_address && hello.is_some_and(|it| it.nonce != self.hellos.nonce);
+        let is_duplicate =
+            has_own_address && hello.is_some_and(|hello| hello.nonce != self.hellos.nonce);
         let monitor = &mut self.monitors[port];
         if is_direct && has_own_address && !is_duplicate {
             // Only a hello shows which board has sent it.

@@ -54,7 +54,10 @@ impl Item {
     }
 
     pub(super) fn head(head: &Head) -> Self {
-        let record = head.record.map(|it| it.encode()).unwrap_or_default();
+        let record = head
+            .record
+            .map(|record| record.encode())
+            .unwrap_or_default();
         let (generation, records) = (head.generation.to_le_bytes(), head.records.to_le_bytes());
         Self::new(&[MAGIC, &generation, &records, &record])
     }

@@ -67,7 +67,7 @@ impl<F: NorFlash> WitnessStore<F> {
             let bytes = self.read(sector, 0).await;
             has_node |= bytes.starts_with(NODE_MAGIC);
             has_witness |= bytes[1..].starts_with(MAGIC);
-            let Some(head) = Item::decode(bytes).and_then(|it| it.as_head()) else {
+            let Some(head) = Item::decode(bytes).and_then(|item| item.as_head()) else {
                 continue;
             };
             if head.generation > self.head.generation {

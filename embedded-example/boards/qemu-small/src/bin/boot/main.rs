@@ -146,7 +146,7 @@ impl<F: Firmware> Run<'_, F> {
             // Only uncommitted entries take the log beyond the next snapshot, up to its limit.
             self.machine.replace_others(Vec::new);
             let last = counter + OPTIONS.max_uncommitted as u32;
-            (counter + 1..=last).for_each(|it| self.firmware.submit(self.machine, it));
+            (counter + 1..=last).for_each(|number| self.firmware.submit(self.machine, number));
             self.power_off();
             self.boot(last);
             self.power_off();
@@ -165,7 +165,7 @@ fn check(machine: &mut Machine, name: &str, heap: usize, firmware: impl Firmware
     };
     take_heap_peak();
     run.check();
-    let [booting, running] = [run.booting, run.running].map(|it| it + heap - HEAP_LEN);
+    let [booting, running] = [run.booting, run.running].map(|used| used + heap - HEAP_LEN);
     println!("{name}: {booting} of {heap} bytes to boot, {running} to run");
     assert!(booting <= running, "a boot needs more heap than running");
 }

@@ -105,7 +105,9 @@ impl Firmware for NotesFirmware {
     }
 
     fn read(&mut self, machine: &mut Machine) -> u32 {
-        let read = self.service.read(|it| (it.counter, it.notes.len()));
+        let read = self
+            .service
+            .read(|state| (state.counter, state.notes.len()));
         let (counter, count) = machine.wait(pin!(read)).expect("the node has booted");
         assert_eq!(count, self.count);
         u32::from_le_bytes(counter)

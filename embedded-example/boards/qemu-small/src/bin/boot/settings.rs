@@ -116,9 +116,14 @@ impl Firmware for SettingsFirmware {
     fn read(&mut self, machine: &mut Machine) -> u32 {
         let response = ask(machine, format_args!("get {:0MAX_KEY$}", 0));
         let status = ask(machine, format_args!("status"));
-        let mut words = status.split([' ', '/']).skip_while(|it| *it != "settings");
+        let mut words = status
+            .split([' ', '/'])
+            .skip_while(|word| *word != "settings");
         assert_eq!(words.nth(1).map(str::parse), Some(Ok(MAX_SETTINGS)));
-        let value = response.split(' ').nth(3).and_then(|it| it.parse().ok());
+        let value = response
+            .split(' ')
+            .nth(3)
+            .and_then(|word| word.parse().ok());
         value.expect("the response has a value")
     }
 

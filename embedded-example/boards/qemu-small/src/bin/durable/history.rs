@@ -75,7 +75,7 @@ impl History {
         let last_command = |state: &State| state.as_chunks().0[slot(count(state))];
         let mut applied = states.iter().map(last_command);
         for command in self.acknowledged.borrow().iter() {
-            let is_applied = applied.any(|it| it == *command);
+            let is_applied = applied.any(|entry| entry == *command);
             assert!(is_applied, "an acknowledged command is lost");
         }
     }
@@ -117,12 +117,12 @@ impl<'a> Client<'a> {
         let node = &self.history.nodes[self.index];
         match node.count.replace(Some(count(state))) {
             // The first state is shown before any frame is handled.
-            None if count(state) > 0 => node.restarts_from_snapshot.update(|it| it + 1),
+            None if count(state) > 0 => node.restarts_from_snapshot.update(|count| count + 1),
             Some(before) if before != count(state) => {
                 assert!(before < count(state), "a state has gone back");
                 let leader = &self.history.nodes[self.history.leader.get()];
-                leader.snapshots_sent.update(|it| it + 1);
-                node.snapshots_received.update(|it| it + 1);
+                leader.snapshots_sent.update(|count| count + 1);
+                node.snapshots_received.update(|count| count + 1);
             }
             None | Some(_) => {}
         }
@@ -153,7 +153,7 @@ impl Application for Client<'_> {
             pending::<()>().await;
         }
         self.next_at = Instant::now() + PERIOD;
-        self.history.proposed.update(|it| it + 1);
+        self.history.proposed.update(|count| count + 1);
         self.command = self.history.proposed.get().to_le_bytes();
         self.command
     }
