@@ -37,9 +37,11 @@ pub(crate) async fn node(
         replica.create_cluster(&voters);
     }
     let count = async {
-        let (mut deadline, mut tick) = (Instant::now(), Instant::now());
+        let mut deadline = Instant::now();
+        let mut tick = Instant::now();
         // The state, and the last snapshot of it.
-        let (mut value, mut saved) = (0, 0);
+        let mut value = 0;
+        let mut saved = 0;
         loop {
             while let Some(batch) = replica.next_batch() {
                 // Here a store would write the batch. This example only keeps an incoming snapshot.
@@ -126,7 +128,8 @@ pub(crate) fn run(seconds: u64) -> [u8; 2] {
     use support::{random::Random, wire::Wire};
     let [there, back] = [Wire::default(), Wire::default()];
     let shown = [Cell::new(0), Cell::new(0)];
-    let (one, two) = ((back.clone(), there.clone()), (there.clone(), back.clone()));
+    let one = (back.clone(), there.clone());
+    let two = (there.clone(), back.clone());
     let mut one = pin!(node(1, &[1, 2], one, |value| shown[0].set(value)));
     let mut two = pin!(node(2, &[1, 2], two, |value| shown[1].set(value)));
     let mut context = Context::from_waker(std::task::Waker::noop());

@@ -19,7 +19,8 @@ fn main() {
             std::process::exit(2);
         }
     };
-    let (cuts, seed) = (next(100_000), next(1));
+    let cuts = next(100_000);
+    let seed = next(1);
     run::<4, 512>(3, cuts / 4, seed);
     run::<1, 512>(3, cuts / 4, seed + 1);
     run::<8, 1024>(2, cuts / 4, seed + 2);

@@ -36,7 +36,8 @@ impl Note {
     const DRY_RUN: u8 = 0x54;
 
     fn new(kind: u8, content: &[u8]) -> Self {
-        let (mut note, start) = (Self::EMPTY, [kind, content.len() as u8]);
+        let mut note = Self::EMPTY;
+        let start = [kind, content.len() as u8];
         let bytes = start.iter().chain(content);
         note.0
             .iter_mut()

@@ -171,7 +171,8 @@ impl<F: NorFlash> Store<F> {
         limits: Limits,
     ) -> Result<Stored<P>, OpenError> {
         self.is_open = false;
-        let (ring, owner) = (&mut self.ring, Owner::new(id, self.content));
+        let ring = &mut self.ring;
+        let owner = Owner::new(id, self.content);
         let has_banks = banks::has_label(&mut ring.area, id, self.content).await?;
         match has_banks {
             true => banks::copy(ring, owner).await?,

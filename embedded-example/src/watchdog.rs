@@ -96,7 +96,8 @@ pub const fn min_takeover_ms(watchdog_ms: u32) -> u64 {
 /// const TAKEOVER_MS: u64 = 8_000;
 /// const _: () = assert!(TAKEOVER_MS >= min_takeover_ms_with_staleness(WATCHDOG_MS, STALENESS_MS));
 ///
-/// # let (id, seed) = (1, 0);
+/// # let id = 1;
+/// # let seed = 0;
 /// let config = Config::new(id, seed).timing(200, 1_000).max_staleness::<STALENESS_MS>();
 /// ```
 #[must_use]

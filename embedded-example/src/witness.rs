@@ -70,6 +70,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     });
     let ports = pin!(join_array(ports.map(|port| port::serve(&shared, port))));
     let console = pin!(console::serve(&shared, console, &board));
-    let (rotating, blinking) = (pin!(shared.rotate_store()), pin!(led.run()));
+    let rotating = pin!(shared.rotate_store());
+    let blinking = pin!(led.run());
     join(opening, join5(ports, console, rotating, watching, blinking)).await;
 }

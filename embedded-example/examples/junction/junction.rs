@@ -76,7 +76,8 @@ pub(crate) async fn run(
 ) {
     let lights = async {
         let mut watcher = junction.watch();
-        let (mut phase, mut green) = (None, Instant::MAX);
+        let mut phase = None;
+        let mut green = Instant::MAX;
         show(Light::Blinking);
         loop {
             let Ok(view) = with_deadline(green, watcher.changed()).await else {
@@ -99,7 +100,8 @@ pub(crate) async fn run(
 /// have seen it or will notice that they are cut off.
 async fn end_phases(junction: &Service<Junction>, id: u8) {
     let mut watcher = junction.watch();
-    let (mut phase, mut end) = (None, Instant::now());
+    let mut phase = None;
+    let mut end = Instant::now();
     loop {
         match with_deadline(end, watcher.changed()).await {
             Ok(view) => {

@@ -56,7 +56,8 @@ impl StateMachine for Locks {
 pub(crate) async fn pump(locks: &Service<Locks>, id: u8, mut set_pin: impl FnMut(bool)) {
     loop {
         // The pump stops before the lease ends: at most 1 s here and 1 s below pass without a new one.
-        let (lock, owner) = ("pump".into(), format!("board {id}"));
+        let lock = "pump".into();
+        let owner = format!("board {id}");
         let take = locks.write(Command::Take {
             lock,
             owner,

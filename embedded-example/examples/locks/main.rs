@@ -55,7 +55,8 @@ fn main() {
             let now = (1..=3).find(|id| pumps[id - 1].get());
             if now != runs {
                 let time = Instant::now().as_millis();
-                let (seconds, ms) = (time / 1_000, time % 1_000);
+                let seconds = time / 1_000;
+                let ms = time % 1_000;
                 match now {
                     Some(id) => println!("{seconds:>6}.{ms:03}  board {id} runs the pump"),
                     None => println!("{seconds:>6}.{ms:03}  the pump stands still"),

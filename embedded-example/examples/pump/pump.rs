@@ -52,7 +52,8 @@ impl StateMachine for Pump {
 pub(crate) async fn run(pump: &Service<Pump>, id: u8, mut set_pin: impl FnMut(bool)) {
     let drive = async {
         let mut watcher = pump.watch();
-        let (mut turn, mut start) = (None, Instant::MAX);
+        let mut turn = None;
+        let mut start = Instant::MAX;
         loop {
             let Ok(view) = with_deadline(start, watcher.changed()).await else {
                 set_pin(true);
@@ -63,7 +64,8 @@ pub(crate) async fn run(pump: &Service<Pump>, id: u8, mut set_pin: impl FnMut(bo
             let own = first.filter(|(board, _since)| *board == id);
             if own != turn {
                 set_pin(false);
-                (turn, start) = (own, own.map_or(Instant::MAX, |_| Instant::now() + TAKEOVER));
+                turn = own;
+                start = own.map_or(Instant::MAX, |_| Instant::now() + TAKEOVER);
             }
         }
     };

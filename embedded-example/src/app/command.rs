@@ -71,7 +71,8 @@ impl<'a> Command<'a> {
     pub fn decode(bytes: &'a [u8]) -> Option<Self> {
         let (&first, rest) = bytes.split_first()?;
         let (key, value) = rest.split_at_checked(usize::from(first & !DELETE))?;
-        let (key, value) = (str::from_utf8(key).ok()?, str::from_utf8(value).ok()?);
+        let key = str::from_utf8(key).ok()?;
+        let value = str::from_utf8(value).ok()?;
         if key.len() > MAX_KEY || value.len() > MAX_VALUE {
             return None;
         }

@@ -24,7 +24,8 @@ impl Draft {
     pub(super) fn show(&mut self, text: &str) -> [&str; 3] {
         let before = core::mem::take(&mut self.0);
         self.0 = Line::try_from(text).unwrap_or_default();
-        let (before, now) = (before.as_str(), self.0.as_str());
+        let before = before.as_str();
+        let now = self.0.as_str();
         let is_removed = |gone: &str| gone.len() == 1;
         match now.strip_prefix(before) {
             Some("") => [""; 3],

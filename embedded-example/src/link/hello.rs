@@ -30,7 +30,8 @@ pub(super) struct Hello {
 
 impl Hello {
     pub(super) fn frame(self, from: u8, number: u16, hops_left: u8) -> Frame {
-        let ([a, b], [c, d]) = (self.nonce.to_le_bytes(), self.label.to_le_bytes());
+        let [a, b] = self.nonce.to_le_bytes();
+        let [c, d] = self.label.to_le_bytes();
         let bytes = [a, b, c, d, self.hears.unwrap_or(0)];
         Frame {
             to: EVERYBODY,

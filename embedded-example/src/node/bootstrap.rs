@@ -23,10 +23,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     /// Creates an empty store unless there is one, and with `ids` a cluster. Overwriting data needs a confirmation,
     /// because the node forgets its vote.
     pub(super) fn format(&mut self, is_certain: bool, ids: &[u8]) {
-        let (own, list) = (
-            self.config.address(),
-            ids.iter().copied().collect::<NodeSet>(),
-        );
+        let own = self.config.address();
+        let list = ids.iter().copied().collect::<NodeSet>();
         if !list.is_empty() && !list.contains(own) {
             return self.handler.error(format_args!(
                 "this board is node {own}, which is not in the list: list all nodes of the cluster, or check the node ID pins"

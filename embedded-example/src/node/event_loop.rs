@@ -126,7 +126,9 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     /// Waits for an input, then drains the received frames: a heartbeat among them must be seen before the election
     /// timeout.
     async fn handle_inputs(&mut self) {
-        let (link, console, flash) = (self.handler.link, self.handler.console, self.flash);
+        let link = self.handler.link;
+        let console = self.handler.console;
+        let flash = self.flash;
         let is_free = self.next_request.is_none();
         let request = async {
             match is_free {
@@ -247,7 +249,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
 
     /// Starts the driver from the stored data.
     fn start(&mut self, opened: Result<Opened<Payload>, OpenError>) {
-        let (id, options) = (self.config.id, self.config.driver());
+        let id = self.config.id;
+        let options = self.config.driver();
         self.driver = opened.and_then(|opened| {
             let identity = opened.metadata.identity;
             self.handler.gate = Gate::new(
@@ -266,7 +269,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             Ok(_) if self.is_invited => {}
             Ok(driver) => {
                 let node = driver.replica().node();
-                let (term, last) = (node.current_term(), node.log().last_position());
+                let term = node.current_term();
+                let last = node.log().last_position();
                 console.say(format_args!("* node {id} starts in term {term} at {last}"));
                 if !self.initial_cluster.is_empty() {
                     driver.replica_mut().create_cluster(&self.initial_cluster);
@@ -332,9 +336,11 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
 
     /// Announces the voters to the other boards, and reports changes of the wiring and of the advice at the console.
     fn report_links(&mut self) {
-        let (link, console) = (self.handler.link, self.handler.console);
+        let link = self.handler.link;
+        let console = self.handler.console;
         link.set_label(self.announced().label());
-        let (id, misses_nodes) = (self.config.address(), !self.has_had_leader());
+        let id = self.config.address();
+        let misses_nodes = !self.has_had_leader();
         self.wiring
             .report(console, id, &link.wiring(), misses_nodes);
         if now_ms() >= self.next_advice_ms {
@@ -352,7 +358,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             self.led.set(Light::NoStore);
             return;
         };
-        let (replica, node) = (driver.replica(), driver.replica().node());
+        let replica = driver.replica();
+        let node = driver.replica().node();
         self.changes.observe(node);
         self.led.set(match node.role() {
             _ if replica.is_stopped() => Light::Stopped,

@@ -24,8 +24,10 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         self.say_damage();
         let now = Instant::now().as_millis();
         let frames = self.handler.link.counters();
-        let (heap, stack) = (self.board.heap_free(), self.board.stack_free());
-        let (id, start) = (self.config.id, self.board.start_reason());
+        let heap = self.board.heap_free();
+        let stack = self.board.stack_free();
+        let id = self.config.id;
+        let start = self.board.start_reason();
         let rest = format_args!(
             "frames in {} out {} passed {} damaged {} dropped {} heap {heap} stack {stack} start {start} up {now} ms",
             frames.received, frames.sent, frames.forwarded, frames.damaged, frames.dropped
@@ -33,7 +35,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         match &self.driver {
             Err(error) => self.handler.ok(format_args!("node {id} {rest}: {error}")),
             Ok(driver) => {
-                let (replica, node) = (driver.replica(), driver.replica().node());
+                let replica = driver.replica();
+                let node = driver.replica().node();
                 if is_excluded(replica) {
                     self.handler
                         .console
@@ -70,7 +73,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     }
 
     fn print_wiring(&self, is_shown: fn(LinkState) -> bool) {
-        let (id, wiring) = (self.config.address(), self.handler.link.wiring());
+        let id = self.config.address();
+        let wiring = self.handler.link.wiring();
         self.handler.console.say_wiring(id, &wiring, is_shown);
     }
 

@@ -175,13 +175,15 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         free: usize,
         [present, growth]: [usize; 2],
     ) -> Usage {
-        let (bytes, head) = (state.state_len(), head_len(state));
+        let bytes = state.state_len();
+        let head = head_len(state);
         let presence = usize::from(self.tracks_presence) * MAX_PRESENCE;
         let reserved = head + self.reserve(state) + ANSWER_RESERVE + presence;
         // The state and its view are resident. At the peak, the flash is writing one snapshot while a dry run decodes
         // its copy from another. Then a collection in the copy grows, and briefly holds both its old and its new
         // allocation.
-        let (resident, snapshot) = (1 + usize::from(self.is_watched), head + bytes);
+        let resident = 1 + usize::from(self.is_watched);
+        let snapshot = head + bytes;
         let transient = snapshot + present + snapshot.max(2 * growth);
         let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();

@@ -85,7 +85,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     /// Returns why this node has no cluster, or no leader.
     pub(super) fn waiting(&self, now_ms: u64) -> Option<Waiting> {
         let node = self.engine.replica().node();
-        let (own, first_nodes) = (address(node.id()), NodeSet(self.initial_cluster));
+        let own = address(node.id());
+        let first_nodes = NodeSet(self.initial_cluster);
         if self.is_removed {
             return Some(Waiting::Removed);
         }

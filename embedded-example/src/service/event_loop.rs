@@ -329,7 +329,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     fn start_job(&mut self, job: engine::Job<Payload>) -> Result<(), Stop> {
         let job = match job {
             engine::Job::SaveCopy(new) => {
-                let (state, note) = (self.engine.replicated(), Note::state(self.engine.applied()));
+                let state = self.engine.replicated();
+                let note = Note::state(self.engine.applied());
                 if with_note::<B, _>(&note, || self.admission.is_unreadable(state)) {
                     // The next successful measurement lifts the hold.
                     self.engine.hold_snapshots(true);

@@ -57,7 +57,8 @@ impl FailureDetector {
             absent: u16::MAX,
         };
         for id in node.config().unique_nodes().map(address) {
-            let (bit, heard_ms) = (bit(id)?, self.heard_ms[usize::from(id)]);
+            let bit = bit(id)?;
+            let heard_ms = self.heard_ms[usize::from(id)];
             if now_ms < heard_ms.max(self.lead.1) + self.silence_ms {
                 liveness.absent &= !bit;
                 liveness.present |= if heard_ms >= self.lead.1 { bit } else { 0 };

@@ -162,7 +162,8 @@ impl<M: StateMachine> Service<M> {
         let before = self
             .read_stale(move |state| presence(state).present)
             .await?;
-        let (mut after, now_ms) = (before & !liveness.absent, now_ms());
+        let mut after = before & !liveness.absent;
+        let now_ms = now_ms();
         if after == before && *paid_ms < now_ms + BURST * RETURN_MS {
             after |= liveness.present;
         }

@@ -29,9 +29,11 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         if self.engine.stall().is_some() {
             self.freshness.reset();
         }
-        let (is_current, liveness) = (self.freshness.is_current(now_ms), self.liveness(now_ms));
+        let is_current = self.freshness.is_current(now_ms);
+        let liveness = self.liveness(now_ms);
         let members = self.track_members(liveness, now_ms);
-        let (engine, service) = (&self.engine, self.io.service);
+        let engine = &self.engine;
+        let service = self.io.service;
         let applied = engine.applied();
         self.admission.avoided.take_if(|index| applied >= *index);
         let is_due = applied != self.measured.0 && now_ms >= self.measured.1;
@@ -56,7 +58,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
         self.admission.is_watched = service.publisher.is_watched();
         self.admission.tracks_presence = service.tracks_presence.load(Relaxed);
-        let (versions, light, panic) = (Versions::of(engine), self.light(), self.panic());
+        let versions = Versions::of(engine);
+        let light = self.light();
+        let panic = self.panic();
         self.changes.observe(engine.replica().node());
         #[cfg(feature = "defmt")]
         log_problems(service, versions, panic.as_ref());
@@ -65,7 +69,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         service.liveness.lock(|shared| shared.set(liveness));
         service.status.lock(|status| {
             let mut status = status.borrow_mut();
-            (status.light, status.applied, status.panic) = (light, applied, panic);
+            status.light = light;
+            status.applied = applied;
+            status.panic = panic;
             status.leader = engine.replica().node().leader_id().map(address);
             status.usage = usage.and_then(Result::ok).unwrap_or(status.usage);
             status.members = members;

@@ -66,7 +66,8 @@ impl<M: StateMachine> Service<M> {
         store: Store<impl NorFlash>,
         board: impl Board,
     ) -> ! {
-        let (jobs, led) = (Jobs::new(), Led::new(&board));
+        let jobs = Jobs::new();
+        let led = Led::new(&board);
         let io = NodeIo {
             service: self,
             network,

@@ -59,11 +59,13 @@ pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Resul
         layout.start + first * layout.sector_len..layout.start + (first + len) * layout.sector_len
     };
     let banks = [0, 1].map(|bank| sectors(1 + bank * layout.log_sectors, layout.log_sectors));
-    let (mut newest, mut in_use) = (0, None);
+    let mut newest = 0;
+    let mut in_use = None;
     for addresses in &banks {
         let bank = Bank::read(&mut ring.area, addresses.clone(), u64::MAX).await?;
         if bank.is_complete && bank.generation > newest {
-            (newest, in_use) = (bank.generation, Some((addresses, bank.snapshot()?)));
+            newest = bank.generation;
+            in_use = Some((addresses, bank.snapshot()?));
         }
     }
     let (addresses, (index, len)) = in_use.ok_or(OpenError::Damaged)?;
@@ -73,7 +75,8 @@ pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Resul
 
     // An interrupted migration may have left headers.
     ring.find_head().await?;
-    (ring.head.owner, ring.head.sequence) = (owner, ring.head.sequence.max(newest));
+    ring.head.owner = owner;
+    ring.head.sequence = ring.head.sequence.max(newest);
     ring.go_before(banks[0].start);
     ring.skipped = [sectors(0, 1), addresses.clone(), slot.clone()];
     ring.advance().await?;
@@ -119,7 +122,8 @@ impl Bank {
         addresses: Range<u32>,
         after: u64,
     ) -> Result<Self, StoreError> {
-        let (mut bank, mut buffer) = (Self::default(), [0; MAX_VALUE]);
+        let mut bank = Self::default();
+        let mut buffer = [0; MAX_VALUE];
         let mut queue = QueueStorage::new(
             &mut area.flash,
             QueueConfig::new(addresses),
@@ -146,7 +150,8 @@ impl Bank {
                 self.generation = u32::from_le_bytes(rest.try_into().ok()?);
             }
             (1.., [Self::STATE, slot, value @ ..]) => {
-                (self.slot, self.state) = (u32::from(slot & 1), Some(value.to_vec()));
+                self.slot = u32::from(slot & 1);
+                self.state = Some(value.to_vec());
             }
             (1.., [tag @ (Self::RECORD | Self::CUT), rest @ ..]) => {
                 let (index, value) = rest.split_first_chunk()?;

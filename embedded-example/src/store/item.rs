@@ -93,7 +93,8 @@ impl<'a> Item<'a> {
         word: usize,
         buffer: &'b mut Buffer,
     ) -> &'b [u8] {
-        let (key_len, len) = (self.key_len(), self.len(1) as usize);
+        let key_len = self.key_len();
+        let len = self.len(1) as usize;
         let start =
             len | (key_len - 1) << 9 | (self.kind as usize) << 12 | usize::from(self.is_copy) << 15;
         let bytes = &mut buffer[..self.len(word) as usize];

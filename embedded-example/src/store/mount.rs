@@ -17,9 +17,11 @@ impl<F: NorFlash> Ring<F> {
     /// Resets the state in memory, and finds the sector with the newest header. Returns whether any sector has a
     /// header.
     pub(super) async fn find_head(&mut self) -> Result<bool, StoreError> {
-        (self.table, self.head, self.phase) =
-            (Table::default(), Header::default(), Phase::Unstarted);
-        (self.skipped, self.last) = Default::default();
+        self.table = Table::default();
+        self.head = Header::default();
+        self.phase = Phase::Unstarted;
+        self.skipped = Default::default();
+        self.last = None;
         self.is_damaged = false;
         self.go_before(self.area.layout.start);
         for steps in 0..self.area.sectors() {
@@ -27,7 +29,8 @@ impl<F: NorFlash> Ring<F> {
             if let Some(header) = self.area.header(sector).await?
                 && header.sequence > self.head.sequence
             {
-                (self.head, self.end) = (header, sector + header::LEN);
+                self.head = header;
+                self.end = sector + header::LEN;
             }
         }
         Ok(self.head.sequence > 0)
@@ -110,7 +113,8 @@ impl<F: NorFlash> Ring<F> {
     /// Returns the sequence and the end of each sector from the head back to the tail, and whether its header
     /// fails its checksum.
     async fn chain(&mut self) -> Result<Vec<(u32, u32, bool)>, OpenError> {
-        let (mut sector, mut header) = (self.sector(), self.head);
+        let mut sector = self.sector();
+        let mut header = self.head;
         let mut chain = alloc::vec![(header.sequence, sector + self.area.layout.sector_len, false)];
         while sector != self.head.tail {
             let end = header.previous;
@@ -129,7 +133,8 @@ impl<F: NorFlash> Ring<F> {
 
     /// Returns whether a valid item follows the first invalid item in the head. A power cut cannot explain that.
     pub(super) async fn has_later_item(&mut self) -> Result<bool, StoreError> {
-        let (mut buffer, sequence) = (BUFFER, self.head.sequence);
+        let mut buffer = BUFFER;
+        let sequence = self.head.sequence;
         let end = self.sector() + self.area.layout.sector_len;
         let start = self.end + F::WRITE_SIZE as u32;
         for address in (start..end.min(self.end + buffer.len() as u32 + 1)).step_by(F::WRITE_SIZE) {
@@ -180,7 +185,8 @@ impl<F: NorFlash> Ring<F> {
         self.table
             .keep(self.table.slot(), 0..len.div_ceil(PIECE as u64));
         self.table.keep(self.table.spare_slot(), 0..0);
-        let (mut digest, mut buffer) = (CRC.digest(), [0; PIECE]);
+        let mut digest = CRC.digest();
+        let mut buffer = [0; PIECE];
         for offset in (0..len).step_by(PIECE) {
             let piece = &mut buffer[..PIECE.min((len - offset) as usize)];
             self.read_snapshot(offset, piece).await?;
@@ -206,7 +212,8 @@ impl<F: NorFlash> Ring<F> {
             let (part, rest) = bytes.split_at_mut(bytes.len().min(PIECE - start));
             let stored = piece.get(start..start + part.len());
             part.copy_from_slice(stored.ok_or(StoreError::NoSnapshot)?);
-            (offset, bytes) = (offset + part.len() as u64, rest);
+            offset = offset + part.len() as u64;
+            bytes = rest;
         }
         Ok(())
     }

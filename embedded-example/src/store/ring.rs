@@ -101,7 +101,10 @@ impl<F: NorFlash> Ring<F> {
                         self.insert(item);
                         return Ok(());
                     }
-                    Err(error) => (self.phase, failure) = (Phase::Closed, error),
+                    Err(error) => {
+                        self.phase = Phase::Closed;
+                        failure = error;
+                    }
                 }
             }
             self.advance().await?;
@@ -191,7 +194,8 @@ impl<F: NorFlash> Ring<F> {
             let next = end + bytes.len() as u32;
             if next <= sector + self.area.layout.sector_len {
                 self.area.write(end, bytes).await?;
-                (end, previous) = (next, last.address);
+                end = next;
+                previous = last.address;
             }
         }
         let head = Header {
@@ -202,7 +206,8 @@ impl<F: NorFlash> Ring<F> {
             tail,
         };
         self.area.write(sector, &head.encode()).await?;
-        (self.head, self.phase) = (head, Phase::Writing);
+        self.head = head;
+        self.phase = Phase::Writing;
         Ok(end)
     }
 
@@ -221,7 +226,9 @@ impl<F: NorFlash> Ring<F> {
             true => sector + sector_len - (self.end - last),
             false => sector + sector_len,
         };
-        let (mut end, mut done, mut buffer) = (sector + header::LEN, 0, BUFFER);
+        let mut end = sector + header::LEN;
+        let mut done = 0;
+        let mut buffer = BUFFER;
         while let Some((distance, address)) = self.next_live(sector, done) {
             if distance >= reach || address == last {
                 return Ok((end, self.area.sector_of(address)));
@@ -240,7 +247,8 @@ impl<F: NorFlash> Ring<F> {
             }
             item.is_copy = true;
             self.write(end, &item, sequence).await?;
-            (end, done) = (next, distance);
+            end = next;
+            done = distance;
             // A flash driver that blocks during writes never yields, so other tasks get their turn here.
             yield_now().await;
         }

@@ -65,7 +65,8 @@ impl<F: NorFlash> Store<F> {
         if total > self.max_snapshot() as u64 {
             return Err(StoreError::SnapshotTooLong);
         }
-        let (slot, pieces) = (self.ring.table.spare_slot(), &mut self.pieces);
+        let slot = self.ring.table.spare_slot();
+        let pieces = &mut self.pieces;
         if offset == 0 {
             *pieces = Pieces::default();
             self.ring.table.keep(slot, 0..0);
@@ -95,8 +96,10 @@ impl<F: NorFlash> Store<F> {
         change: Change<'_, P>,
         snapshot: Option<u64>,
     ) -> Result<(), StoreError> {
-        let (table, mut buffer) = (&self.ring.table, [0; MAX_VALUE]);
-        let (slot, records) = (table.slot(), table.keys(Kind::Record));
+        let table = &self.ring.table;
+        let mut buffer = [0; MAX_VALUE];
+        let slot = table.slot();
+        let records = table.keys(Kind::Record);
         let item = match change {
             // Compaction needs no item, because the state item has the snapshot's index. Nor does a truncation beyond
             // the log.

@@ -136,7 +136,8 @@ impl<F: NorFlash> WitnessStore<F> {
     pub fn writes_left(&self) -> u64 {
         let rated = u64::from(self.rated_cycles) * u64::from(self.area.sectors());
         let pairs = rated.saturating_sub(self.erases()) / 2;
-        let (start, limit) = (Item::head(&self.head).len::<F>(), self.limit());
+        let start = Item::head(&self.head).len::<F>();
+        let limit = self.limit();
         let steps = |end: u32| u64::from(end.saturating_sub(start) / item::unit::<F>());
         (pairs * steps(limit)).saturating_sub(steps(self.end.unwrap_or(0)))
     }

@@ -32,7 +32,9 @@ pub(super) async fn serve(
     (reader, writer): (impl Read, impl Write),
     board: &impl Board,
 ) {
-    let (console, typed, writer) = (Console::new(), Pipe::new(), Mutex::new(writer));
+    let console = Console::new();
+    let typed = Pipe::new();
+    let writer = Mutex::new(writer);
     if let Some(crash) = Crash::of(board) {
         console.say(format_args!("{crash}"));
     }
@@ -52,8 +54,11 @@ async fn demultiplex(
     mut writer: impl Write,
     typed: &Pipe<NoopRawMutex, 64>,
 ) {
-    let (mut frames, mut buffer) = (Reader::default(), [0; 64]);
-    let (mut is_in_frame, mut has_text, mut heard_ms) = (false, false, 0);
+    let mut frames = Reader::default();
+    let mut buffer = [0; 64];
+    let mut is_in_frame = false;
+    let mut has_text = false;
+    let mut heard_ms = 0;
     loop {
         let bytes = port::read(&mut reader, &mut buffer).await;
         for &byte in bytes.unwrap_or_default() {
@@ -84,7 +89,8 @@ async fn answer(shared: &Shared<impl NorFlash>, console: &Console, board: &impl 
                 if let Some(error) = voter.error() {
                     console.say(format_args!("* stopped: {error}"));
                 }
-                let (start, stack) = (board.start_reason(), board.stack_free());
+                let start = board.start_reason();
+                let stack = board.stack_free();
                 console.answer(format_args!("ok {} start {start} stack {stack}", *voter));
             }
             Ok(Request::Format { is_certain, voters }) if is_certain && voters.is_empty() => {

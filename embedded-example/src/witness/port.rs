@@ -13,7 +13,8 @@ pub(super) async fn serve(
     shared: &Shared<impl NorFlash>,
     (mut reader, mut writer): (impl Read, impl Write),
 ) {
-    let (mut frames, mut buffer) = (Reader::default(), [0; 64]);
+    let mut frames = Reader::default();
+    let mut buffer = [0; 64];
     loop {
         // An error ends the current frame, whose checksum then fails. The lost byte may be the next frame's delimiter.
         for &byte in read(&mut reader, &mut buffer).await.unwrap_or(&[0]) {

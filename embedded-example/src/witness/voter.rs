@@ -82,7 +82,8 @@ impl<F: NorFlash> Voter<F> {
                 let mut engine = Engine::restart(record);
                 // Opening has written the record. Its duration says nothing about a vote, because it includes erases.
                 engine.store_ms = Some(0);
-                (self.engine, self.probe_at_ms) = (Ok(engine), now_ms() + PROBE_MS);
+                self.engine = Ok(engine);
+                self.probe_at_ms = now_ms() + PROBE_MS;
             }
             Err(error) => self.stop(error),
         }
@@ -164,7 +165,8 @@ impl<F: NorFlash> fmt::Display for Voter<F> {
         match self.engine.as_ref().map(|engine| (engine, engine.record())) {
             Err(_) => f.write_str("witness stopped")?,
             Ok((engine, Some(record))) if !record.has_left => {
-                let (seat, (term, index)) = (record.seat, record.last);
+                let seat = record.seat;
+                let (term, index) = record.last;
                 write!(f, "witness {} cluster {:016x}", seat.id, seat.cluster)?;
                 write!(f, " term {} vote ", record.term)?;
                 match record.vote {

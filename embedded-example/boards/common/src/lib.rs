@@ -163,7 +163,8 @@ pub fn stack_free() -> usize {
         static _stack_end: u32;
         static _stack_start: u32;
     }
-    let (end, start) = (&raw const _stack_end, &raw const _stack_start);
+    let end = &raw const _stack_end;
+    let start = &raw const _stack_start;
     let words = (start.addr() - end.addr()) / size_of::<u32>();
     let is_painted = |&at: &usize| {
         // SAFETY: the address is within the stack, which is readable memory.

@@ -52,7 +52,8 @@ impl<I: Interrupt, const LINK: usize> Handler<I> for NoteOverrun<LINK> {
 ///
 /// The UART reports an overrun only when its FIFO is full, too, which would cost the next frame.
 fn has_filled_buffer(link: usize) -> bool {
-    let (uart, counter) = (UARTS[link], COUNTERS[link]);
+    let uart = UARTS[link];
+    let counter = COUNTERS[link];
     if uart.events_dma().rx().end().read() == 0 {
         return false;
     }

@@ -21,7 +21,8 @@ fn main() -> ! {
 #[embassy_executor::task]
 async fn run(machine: Machine) {
     let [id, seed] = qemu_mps2::straps();
-    let (usual, slowdown) = (Timing::default(), qemu_mps2::slowdown());
+    let usual = Timing::default();
+    let slowdown = qemu_mps2::slowdown();
     let (shortest, longest) = usual.election_ms;
     let config = Config {
         id: NodeId::new(u64::from(id)),

@@ -128,7 +128,8 @@ mod tests {
     const LABEL: u16 = 0x5678;
 
     fn sent(router: &mut Router<2>) -> Vec<u8> {
-        let (mut bytes, mut wire) = (Vec::new(), [0; MAX_WIRE]);
+        let mut bytes = Vec::new();
+        let mut wire = [0; MAX_WIRE];
         while let Some(frame) = router.next(0) {
             let len = frame.encode(&mut wire);
             bytes.extend(&wire[..len]);
@@ -145,7 +146,8 @@ mod tests {
 
     #[test]
     fn the_released_hellos_are_sent() {
-        let (mut neighbour, mut router) = (Router::new(1, 0), Router::new(2, NONCE));
+        let mut neighbour = Router::new(1, 0);
+        let mut router = Router::new(2, NONCE);
         router.set_label(LABEL);
         let mut bytes = sent(&mut router);
         neighbour.send_hellos();

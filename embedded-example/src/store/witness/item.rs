@@ -42,7 +42,8 @@ pub(super) struct Item([u8; MAX_LEN]);
 
 impl Item {
     fn new(parts: &[&[u8]]) -> Self {
-        let (mut bytes, mut end) = ([0xff; MAX_LEN], 1);
+        let mut bytes = [0xff; MAX_LEN];
+        let mut end = 1;
         for part in parts {
             bytes[end..end + part.len()].copy_from_slice(part);
             end += part.len();
@@ -58,7 +59,8 @@ impl Item {
             .record
             .map(|record| record.encode())
             .unwrap_or_default();
-        let (generation, records) = (head.generation.to_le_bytes(), head.records.to_le_bytes());
+        let generation = head.generation.to_le_bytes();
+        let records = head.records.to_le_bytes();
         Self::new(&[MAGIC, &generation, &records, &record])
     }
 

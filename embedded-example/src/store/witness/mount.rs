@@ -61,8 +61,11 @@ impl core::error::Error for WitnessError {}
 impl<F: NorFlash> WitnessStore<F> {
     /// Reads the newest pair, without writing. The store is not open afterwards.
     pub(super) async fn mount(&mut self) -> Result<(), WitnessError> {
-        (self.head, self.pair, self.end) = (Head::default(), None, None);
-        let (mut has_node, mut has_witness) = (false, false);
+        self.head = Head::default();
+        self.pair = None;
+        self.end = None;
+        let mut has_node = false;
+        let mut has_witness = false;
         for sector in self.sectors() {
             let bytes = self.read(sector, 0).await;
             has_node |= bytes.starts_with(NODE_MAGIC);
@@ -71,7 +74,8 @@ impl<F: NorFlash> WitnessStore<F> {
                 continue;
             };
             if head.generation > self.head.generation {
-                (self.head, self.pair) = (head, Some([sector; 2]));
+                self.head = head;
+                self.pair = Some([sector; 2]);
             } else if let Some(pair) = self.pair.as_mut().filter(|_| head == self.head) {
                 pair[1] = sector;
             }

@@ -45,7 +45,8 @@ fn measure_node() {
         }
         done = commands;
         assert_eq!(node.commit_index(), node.log().last_position().index);
-        let (heap, new) = (Heap::since(before), Heap::now().allocations - allocations);
+        let heap = Heap::since(before);
+        let new = Heap::now().allocations - allocations;
         println!(
             "after {commands} commands: {} bytes, {} at most so far, {new} allocations for them",
             heap.live, heap.peak
@@ -115,7 +116,8 @@ fn measure_replica() {
     assert!(replica.node().role().is_leader(), "it is elected");
     let mut done = 0;
     for commands in [0_u64, 100, 1000, 10_000] {
-        let (mut for_commands, mut for_snapshots) = (0, 0);
+        let mut for_commands = 0;
+        let mut for_snapshots = 0;
         for _ in done..commands {
             let before = meter.allocations;
             meter.of(|| {

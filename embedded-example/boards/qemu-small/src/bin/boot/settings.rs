@@ -66,7 +66,8 @@ fn ask(machine: &mut Machine, request: fmt::Arguments<'_>) -> Line {
 }
 
 async fn response() -> Line {
-    let (mut line, mut byte) = (Line::new(), [0]);
+    let mut line = Line::new();
+    let mut byte = [0];
     loop {
         CONSOLES[0][1].read(&mut byte).await;
         match byte {
