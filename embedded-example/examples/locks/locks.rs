@@ -55,7 +55,7 @@ impl StateMachine for Locks {
 /// board that hangs with its pump on, which this lease is too short for.
 pub(crate) async fn pump(locks: &Service<Locks>, id: u8, mut set_pin: impl FnMut(bool)) {
     loop {
-        // The pump stops before the lease ends: at most 1 s here and 1 s below pass without a new one.
+        // The pump stops before the lease ends: at most 1 s here and 1 s below pass without a renewal.
         let lock = "pump".into();
         let owner = format!("board {id}");
         let take = locks.write(Command::Take {

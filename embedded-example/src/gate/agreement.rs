@@ -32,7 +32,7 @@ const ROUND_MS: u64 = 500;
 impl<N: Network> Gate<'_, N> {
     /// Takes the leader's next step, if it is due. Call this in each turn.
     #[inline(never)]
-    pub(crate) fn agree(&mut self, node: &Node, now_ms: u64) {
+    pub(crate) fn negotiate_cluster_id(&mut self, node: &Node, now_ms: u64) {
         if self.stored.is_final || self.unsaved().is_some() || !leads_with_replicated_config(node) {
             self.next_round_ms = 0;
             return;

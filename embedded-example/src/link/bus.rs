@@ -124,7 +124,7 @@ impl Bus {
     async fn wait_for_turn(&self) {
         loop {
             let busy = self.busy.get();
-            // Even if it was quiet for long: boards often want to send at the same moment.
+            // Back off even if the bus has been idle: boards often want to send at the same moment.
             Timer::after(SLOT * self.next_slots()).await;
             // Otherwise, another board has started first.
             if self.busy.get() == busy {

@@ -129,7 +129,7 @@ impl PortMonitor {
 
     fn weigh_noise(&mut self, damaged: u16) {
         let new = damaged.wrapping_sub(core::mem::replace(&mut self.damaged, damaged));
-        // The 2 lets an idle link recover within seconds.
+        // The constant term lets an idle link recover within seconds.
         let credit = u32::from(core::mem::take(&mut self.frames)) + 2;
         let before = u32::from(self.noise);
         let noise = (before + DAMAGE_WEIGHT * u32::from(new)).saturating_sub(credit);

@@ -97,7 +97,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         ));
     }
 
-    /// Prints a second cluster, or voters that are missing, once. A node that seems healthy would not be asked.
+    /// Prints a second cluster, or voters that are missing, once. Nobody types `status` at a node that seems healthy.
     pub(super) fn report_advice(&mut self) {
         let is_unexpected = |advice: &Advice| {
             matches!(

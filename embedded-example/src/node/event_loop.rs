@@ -304,7 +304,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         }
         let gate = &mut self.handler.gate;
         gate.tick(driver.replica().node(), now_ms);
-        gate.agree(driver.replica().node(), now_ms);
+        gate.negotiate_cluster_id(driver.replica().node(), now_ms);
         if !self.is_busy
             && let Some(identity) = gate.unsaved()
         {

@@ -55,7 +55,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
 
     fn refuse(&self, refusal: Refusal) {
         match self.advice() {
-            // To try again later would not help.
+            // A retry would not help.
             Some(advice) if refusal == Refusal::NotLeader(None) => self.handler.error(
                 format_args!("this node does not lead, and knows of no leader: {advice}"),
             ),

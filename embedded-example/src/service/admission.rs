@@ -70,12 +70,12 @@ pub(super) struct AdmissionControl<'a, B> {
     board: &'a B,
     capacity: Capacity,
     /// Number of log entries that triggers compaction.
-    full_log: usize,
+    snapshot_after: usize,
     /// The index of the entry or snapshot at which the board has panicked. Until the state is past that index, there
     /// are no copies and no dry runs: another panic would overwrite the note.
-    pub(super) avoided: Option<u64>,
+    pub(super) poison_index: Option<u64>,
     /// The poison command in whose dry run the board has panicked. It is rejected until `ban_end_ms`.
-    pub(super) banned: Option<Command>,
+    pub(super) poison_command: Option<Command>,
     ban_end_ms: u64,
     /// A longer state is not copied, because a copy has crashed the board. Commands are then admitted without a dry
     /// run, so that a command can still shrink the state.
@@ -85,29 +85,29 @@ pub(super) struct AdmissionControl<'a, B> {
     /// Whether other commands must leave room in the snapshot for a presence.
     pub(super) tracks_presence: bool,
     /// This node's last update of the presence. Empty before the first.
-    pub(super) roll: Vec<u8>,
+    pub(super) presence_update: Vec<u8>,
     excess_answer: Option<ExcessAnswer>,
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
-    pub(super) fn new(board: &'a B, capacity: Capacity, full_log: u64) -> Self {
+    pub(super) fn new(board: &'a B, capacity: Capacity, snapshot_after: u64) -> Self {
         Self {
             board,
             capacity,
-            full_log: full_log as usize,
-            avoided: None,
-            banned: None,
+            snapshot_after: snapshot_after as usize,
+            poison_index: None,
+            poison_command: None,
             ban_end_ms: now_ms() + BAN_MS,
             max_copy: usize::MAX,
             is_watched: false,
             tracks_presence: false,
-            roll: Vec::new(),
+            presence_update: Vec::new(),
             excess_answer: None,
         }
     }
 
     pub(super) fn is_banned(&self, command: &[u8]) -> bool {
-        self.banned.as_deref() == Some(command) && now_ms() < self.ban_end_ms
+        self.poison_command.as_deref() == Some(command) && now_ms() < self.ban_end_ms
     }
 
     /// Acknowledges the last admitted write in its sender's place, if the answer has no room. Call this right after the engine
@@ -136,7 +136,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         &self,
         state: &Replicated<M>,
     ) -> Option<Result<Replicated<M>, FormatError>> {
-        let len = self.avoided.is_none().then(|| state.state_len());
+        let len = self.poison_index.is_none().then(|| state.state_len());
         let len = len.filter(|&len| len <= self.max_copy)?;
         Some(with_note::<B, _>(&Note::copy(len), || state.duplicate()).ok_or(FormatError))
     }
@@ -199,12 +199,15 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                 .state
                 .min(self.capacity.snapshot.saturating_sub(reserved)),
             heap_bytes,
-            max_heap_bytes: unused.saturating_sub(self.full_log * ENTRY + FRAMES),
+            max_heap_bytes: unused.saturating_sub(self.snapshot_after * ENTRY + FRAMES),
         }
     }
 
     /// Returns why a command must be rejected, or `None` if it is harmless or the dry run is not possible.
-    fn objection<M: StateMachine>(&mut self, proposal: &Proposal<'_, M, Payload>) -> Option<Error> {
+    fn reason_to_reject<M: StateMachine>(
+        &mut self,
+        proposal: &Proposal<'_, M, Payload>,
+    ) -> Option<Error> {
         let free = self.board.heap_free();
         let board = self.board;
         let taken = || free.saturating_sub(board.heap_free());
@@ -238,15 +241,16 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             let log_len = proposal.replica.node().log().entries().len() as u64;
             let fills_log = log_len + 1 == OPTIONS.max_log;
             let overflows = snapshot > max && (fills_log || !discards);
-            let is_roll = !self.roll.is_empty() && proposal.command == self.roll;
+            let is_presence_update =
+                !self.presence_update.is_empty() && proposal.command == self.presence_update;
             let is_refused = match usage.bytes.cmp(&before) {
                 // A full state must not keep a failed board present, so only the physical limits apply.
-                Ordering::Greater if is_roll => {
+                Ordering::Greater if is_presence_update => {
                     overflows || (growth > 0 && usage.heap_bytes > usage.max_heap_bytes)
                 }
                 Ordering::Greater => usage.percent() > 100,
                 // A log that cannot be compacted must keep its room for deletions.
-                Ordering::Equal => overflows && snapshot >= snapshot_before && !is_roll,
+                Ordering::Equal => overflows && snapshot >= snapshot_before && !is_presence_update,
                 // No entry could follow that makes the snapshot fit again.
                 Ordering::Less => overflows && fills_log && snapshot_before <= max,
             };
@@ -264,7 +268,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     }
 }
 
-/// Returns whether a snapshot of this copy can be decoded. The copy goes first, so that the heap never holds two.
+/// Returns whether a snapshot of this copy can be decoded. The copy is dropped first, so that the heap never holds two.
 fn is_decodable<M: StateMachine>(copy: Replicated<M>) -> bool {
     let snapshot = copy.to_bytes();
     drop(copy);
@@ -288,6 +292,6 @@ impl<M: StateMachine, B: Board> Admission<M, Payload> for AdmissionControl<'_, B
 
     #[inline(never)]
     fn dry_run(&mut self, proposal: &Proposal<'_, M, Payload>) -> Result<(), Error> {
-        self.objection(proposal).map_or(Ok(()), Err)
+        self.reason_to_reject(proposal).map_or(Ok(()), Err)
     }
 }

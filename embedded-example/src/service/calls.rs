@@ -25,11 +25,11 @@ pub(super) enum Call<M> {
     /// Apply this command.
     Write(Vec<u8>),
     /// Apply this update of the presence, which may exceed the size limit of the state.
-    Roll(Vec<u8>),
+    UpdatePresence(Vec<u8>),
     /// Add or remove a node.
     Change(Change),
-    /// Read the [`Seat`](super::seat::Seat) with this node ID, and ask the boards for fresh sightings.
-    Seat(u8),
+    /// Read the [`MemberSlot`](super::member_slot::MemberSlot) with this node ID, and ask the boards for fresh sightings.
+    ReadSlot(u8),
     /// A linearizable read.
     Read(Box<Read<M>>),
     /// A stale read of the local state.

@@ -1,4 +1,4 @@
-//! The calls that add, replace and remove boards. They run in the caller's task, and take the steps that a [`Seat`] names.
+//! The calls that add, replace and remove boards. They run in the caller's task, and take the steps that a [`MemberSlot`] names.
 
 use embassy_time::{Duration, Instant, Timer};
 use raftbare_service::StateMachine;
@@ -6,7 +6,7 @@ use raftbare_service::engine::Change;
 
 use super::calls::Call;
 use super::config::bit;
-use super::seat::Seat;
+use super::member_slot::MemberSlot;
 use super::{Error, Refused, Service};
 
 /// The timeout of a membership change, which has several steps and can send a snapshot to the new node.
@@ -27,7 +27,7 @@ impl<M: StateMachine> Service<M> {
     /// Returns when the node belongs to the cluster. After [`Error::TimedOut`], a second call continues the change.
     #[doc(alias("add_member", "join"))]
     pub async fn add_node(&self, id: u8) -> Result<(), Error> {
-        self.fill_seat(id, Seat::step_to_add).await
+        self.fill_slot(id, MemberSlot::step_to_add).await
     }
 
     /// Gives the node ID of a dead or removed member to a blank board. Switch that board on first, with the same firmware
@@ -37,7 +37,7 @@ impl<M: StateMachine> Service<M> {
     /// [`Error::TimedOut`], call this again: until then, the cluster is not healthy. [`Refused`] has the limits.
     #[doc(alias("replace_member", "spare"))]
     pub async fn replace_node(&self, id: u8) -> Result<(), Error> {
-        self.fill_seat(id, Seat::step_to_replace).await
+        self.fill_slot(id, MemberSlot::step_to_replace).await
     }
 
     /// Removes a node, whether it is running or not. Only [`replace_node`](Self::replace_node) can use its node ID again.
@@ -50,33 +50,33 @@ impl<M: StateMachine> Service<M> {
         if bit(id).is_none() {
             return Ok(());
         }
-        match self.clear_seat(id).await {
+        match self.clear_slot(id).await {
             Err(Error::Removed) if id == self.status().id => Ok(()),
             removed => removed,
         }
     }
 
-    async fn clear_seat(&self, id: u8) -> Result<(), Error> {
-        for removal in self.seat(id).await?.steps_to_remove() {
+    async fn clear_slot(&self, id: u8) -> Result<(), Error> {
+        for removal in self.slot(id).await?.steps_to_remove() {
             self.change(removal, Instant::now()).await?;
         }
         Ok(())
     }
 
-    async fn fill_seat(
+    async fn fill_slot(
         &self,
         id: u8,
-        mut next_step: fn(&Seat) -> Result<Change, Refused>,
+        mut next_step: fn(&MemberSlot) -> Result<Change, Refused>,
     ) -> Result<(), Error> {
         bit(id).ok_or(Error::Refused(Refused::Silent))?;
         let start = Instant::now();
         let mut refused_since = None;
         loop {
-            let refused = match next_step(&self.seat(id).await?) {
+            let refused = match next_step(&self.slot(id).await?) {
                 Ok(removal @ Change::Remove(_)) => {
                     self.change(removal, start).await?;
                     // An addition gets here if an earlier attempt has left a learner behind.
-                    next_step = Seat::step_to_replace;
+                    next_step = MemberSlot::step_to_replace;
                     refused_since = None;
                     continue;
                 }
@@ -97,11 +97,11 @@ impl<M: StateMachine> Service<M> {
         }
     }
 
-    /// Returns a seat after all changes that are committed so far.
-    pub(super) async fn seat(&self, id: u8) -> Result<Seat, Error> {
+    /// Returns a slot after all changes that are committed so far.
+    pub(super) async fn slot(&self, id: u8) -> Result<MemberSlot, Error> {
         match self.read(|_| ()).await {
             // An outdated node still has the configuration, and the leader refuses a Raft ID that was used.
-            Ok(()) | Err(Error::Outdated) => self.read_as(Call::Seat(id)).await,
+            Ok(()) | Err(Error::Outdated) => self.read_as(Call::ReadSlot(id)).await,
             Err(error) => Err(error),
         }
     }

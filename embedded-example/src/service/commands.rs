@@ -25,7 +25,7 @@ impl<M: StateMachine> Service<M> {
                     Err(usage) => console.answer(format_args!("error {usage}")),
                 }
             }
-            ("format", "yes") if self.is_guarded() => {
+            ("format", "yes") if self.refuses_format() => {
                 console.answer(format_args!("error {NOT_ERASED}"));
             }
             ("format", "yes") => {
@@ -48,7 +48,7 @@ impl<M: StateMachine> Service<M> {
     }
 
     /// Returns whether `format yes` gets the response [`NOT_ERASED`].
-    fn is_guarded(&self) -> bool {
+    fn refuses_format(&self) -> bool {
         let Status {
             id,
             leader,
@@ -67,8 +67,8 @@ impl<M: StateMachine> Service<M> {
         let (result, outcome) = match command {
             "add" => (self.add_node(id).await, "added"),
             "replace" => (self.replace_node(id).await, "replaced"),
-            _ => match self.seat(id).await {
-                Ok(seat) if seat.is_occupied() || seat.is_vacant() => {
+            _ => match self.slot(id).await {
+                Ok(slot) if slot.is_occupied() || slot.is_vacant() => {
                     (self.remove_node(id).await, "removed")
                 }
                 // `remove_node` would succeed, and hide the typo.

@@ -15,7 +15,7 @@ pub(super) struct CommitMark {
     pub(super) index: u64,
     written_ms: u64,
     /// When the writes so far would have been made, at one per period.
-    paid_ms: u64,
+    penalty_end_ms: u64,
 }
 
 impl CommitMark {
@@ -23,20 +23,20 @@ impl CommitMark {
         Self {
             index,
             written_ms: 0,
-            paid_ms: 0,
+            penalty_end_ms: 0,
         }
     }
 
     /// Raises the mark to `index` if a write is due, and returns whether it is.
     pub(super) fn advance(&mut self, index: u64, has_leader: bool, now_ms: u64) -> bool {
-        let has_budget = self.paid_ms < now_ms + BURST * PERIOD_MS;
+        let has_budget = self.penalty_end_ms < now_ms + BURST * PERIOD_MS;
         let is_due =
             index > self.index && now_ms >= self.written_ms + GAP_MS && (has_budget || !has_leader);
         if is_due {
             self.index = index;
             self.written_ms = now_ms;
             if has_budget {
-                self.paid_ms = self.paid_ms.max(now_ms) + PERIOD_MS;
+                self.penalty_end_ms = self.penalty_end_ms.max(now_ms) + PERIOD_MS;
             }
         }
         is_due

@@ -46,7 +46,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         // The membership can lack the record of a removed initial node.
         let may_be_initial = bit(from).is_none_or(|bit| self.initial_cluster & bit != 0);
         if own == BootstrapState::New
-            || self.seat(from).was_taken()
+            || self.slot(from).was_taken()
             || (may_be_initial && !is_final)
         {
             return Some(own);

@@ -70,11 +70,12 @@ pub(super) struct EventLoop<'a, M, N, B> {
     /// When a joining node last asked whether it is a member.
     pub(super) probed_ms: Option<u64>,
     pub(super) admission: AdmissionControl<'a, B>,
-    /// The index at which the state was last measured, and the earliest time of the next measurement.
-    pub(super) measured: (u64, u64),
+    /// The index at which the size of the state was last measured.
+    pub(super) measured_index: u64,
+    pub(super) next_measurement_ms: u64,
     pub(super) detector: FailureDetector,
     pub(super) changes: ChangeLog,
-    /// The voters that the leader misses. `None` without a leader, or without its report.
+    /// The voters that do not respond to the leader. `None` without a leader, or without its report.
     pub(super) absent: Option<NodeSet>,
     /// When this node, if it leads, next reports `absent` to the others.
     pub(super) next_report_ms: u64,
@@ -86,9 +87,9 @@ pub(super) struct EventLoop<'a, M, N, B> {
     /// The commit index at the start. Calls wait until the state has reached it.
     restored_index: u64,
     /// Whether a flash job is in progress.
-    pub(super) is_busy: bool,
+    pub(super) is_flash_busy: bool,
     /// A snapshot that was too long for the flash, and when to discard it and try the next snapshot.
-    too_long: Option<(NewSnapshot, u64)>,
+    oversized_snapshot: Option<(NewSnapshot, u64)>,
 }
 
 impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
@@ -103,8 +104,9 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         config: &Config,
     ) -> Self {
         let id = config.id;
-        let creates = node_ids(initial_cluster).next() == Some(id);
-        let bootstrap = creates.then(|| Bootstrap::new(id, initial_cluster, BootstrapState::New));
+        let has_lowest_id = node_ids(initial_cluster).next() == Some(id);
+        let bootstrap =
+            has_lowest_id.then(|| Bootstrap::new(id, initial_cluster, BootstrapState::New));
         Self {
             io,
             gate: Gate::new(io.network, id, config.seed, metadata.identity),
@@ -116,7 +118,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             freshness: Freshness::new(config.stale_ms),
             probed_ms: None,
             admission,
-            measured: (0, 0),
+            measured_index: 0,
+            next_measurement_ms: 0,
             detector: FailureDetector::new(config.silence_ms()),
             changes: ChangeLog::default(),
             absent: None,
@@ -124,8 +127,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             is_removed: false,
             invitation: None,
             commit_mark: CommitMark::new(metadata.commit_index),
-            is_busy: false,
-            too_long: None,
+            is_flash_busy: false,
+            oversized_snapshot: None,
         }
     }
 
@@ -165,7 +168,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         match select4(flash.done(), network.receive(), call, wake_up).await {
             Either4::First(done) => self.on_flash_done(done)?,
             Either4::Second((from, payload)) => self.on_message(from, &payload)?,
-            Either4::Third((id, call)) => self.begin(id, call),
+            Either4::Third((id, call)) => self.submit(id, call),
             Either4::Fourth(()) => {}
         }
         for _ in 0..MESSAGES_PER_TURN {
@@ -195,34 +198,36 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     }
 
     #[inline(never)]
-    fn begin(&mut self, call: CallId, what: Call<M>) {
+    fn submit(&mut self, call: CallId, operation: Call<M>) {
         let now_ms = now_ms();
         let calls = &self.io.service.calls;
         let has_capacity = !self.requests.is_full() && self.io.board.heap_free() >= HEAP_RESERVE;
-        let (begun, read) = match what {
+        let (submitted, read) = match operation {
             Call::StaleRead(read) if self.engine.stall().is_none() => {
-                let part = read(self.engine.machine());
-                return calls.complete(call, Ok(Response::Read(part)));
+                let result = read(self.engine.machine());
+                return calls.complete(call, Ok(Response::Read(result)));
             }
             _ if self.is_removed => return calls.complete(call, Err(Error::Removed)),
-            Call::Seat(id) => {
-                return calls.complete(call, Ok(Response::Read(Box::new(self.survey(id)))));
+            Call::ReadSlot(id) => {
+                return calls.complete(call, Ok(Response::Read(Box::new(self.probe_slot(id)))));
             }
             _ if !has_capacity => (Err(engine::Error::Busy), None),
             _ if self.panicked_at().is_some() => (Err(engine::Error::Panics), None),
-            Call::Write(command) | Call::Roll(command) if self.admission.is_banned(&command) => {
+            Call::Write(command) | Call::UpdatePresence(command)
+                if self.admission.is_banned(&command) =>
+            {
                 (Err(engine::Error::Panics), None)
             }
             Call::Write(command) => (self.engine.write(command, now_ms), None),
-            Call::Roll(command) => {
-                self.admission.roll.clone_from(&command);
+            Call::UpdatePresence(command) => {
+                self.admission.presence_update.clone_from(&command);
                 (self.engine.write(command, now_ms), None)
             }
             Call::StaleRead(_) => (Err(engine::Error::Outdated), None),
             Call::Change(change) => (self.engine.change_members(change, now_ms), None),
             Call::Read(read) => (self.engine.read(now_ms), Some(read)),
         };
-        match begun {
+        match submitted {
             Ok(id) => drop(self.requests.push(Request { id, call, read })),
             Err(error) => calls.complete(call, Err(error.into())),
         }
@@ -231,7 +236,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     /// Handles the result of a flash job.
     #[inline(never)]
     fn on_flash_done(&mut self, done: Done<Payload>) -> Result<(), Stop> {
-        self.is_busy = false;
+        self.is_flash_busy = false;
         let service = self.io.service;
         let done = match done {
             Done::Opened(_) | Done::Erased(_) => return Ok(()),
@@ -250,13 +255,13 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             }
             Done::Saved(new, Err(StoreError::SnapshotTooLong)) => {
                 service.raise_error(BackgroundError::SnapshotTooLong);
-                self.too_long = Some((new, now_ms().saturating_add(SNAPSHOT_RETRY_MS)));
+                self.oversized_snapshot = Some((new, now_ms().saturating_add(SNAPSHOT_RETRY_MS)));
                 return Ok(());
             }
             Done::Saved(_, Err(error)) => return Err(error.into()),
             Done::Loaded(snapshot, bytes) => {
                 let index = snapshot.position().index.get();
-                let done = match self.admission.avoided == Some(index) {
+                let done = match self.admission.poison_index == Some(index) {
                     true => engine::Done::Decoded(snapshot, Err(Fault::Panicked)),
                     false => engine::Done::Loaded(snapshot, bytes?),
                 };
@@ -265,7 +270,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             }
             Done::Chunk(_, Err(error)) => {
                 service.raise_error(BackgroundError::SendSnapshot(error));
-                // The state in memory is intact.
+                // The state in memory is intact, so a new snapshot can replace the unreadable one.
                 self.engine.save_soon();
                 return Ok(());
             }
@@ -282,7 +287,10 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     #[inline(never)]
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         self.create_cluster();
-        if let Some((new, _)) = self.too_long.take_if(|(_, end_ms)| now_ms >= *end_ms) {
+        if let Some((new, _)) = self
+            .oversized_snapshot
+            .take_if(|(_, end_ms)| now_ms >= *end_ms)
+        {
             self.engine.finish(engine::Done::NotSaved(new));
         }
         let has_leader = self.engine.replica().node().leader_id().is_some();
@@ -310,14 +318,15 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 self.answer(id, answer);
             }
         }
-        self.gate.agree(self.engine.replica().node(), now_ms);
-        if !self.is_busy
+        self.gate
+            .negotiate_cluster_id(self.engine.replica().node(), now_ms);
+        if !self.is_flash_busy
             && let Some(metadata) = self.due_metadata(now_ms)
         {
-            self.is_busy = true;
+            self.is_flash_busy = true;
             self.io.flash.start(Job::SaveMetadata(metadata));
         }
-        if !self.is_busy
+        if !self.is_flash_busy
             && let Some(job) = self.engine.next_job()
         {
             self.start_job(job)?;
@@ -332,7 +341,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 let state = self.engine.replicated();
                 let note = Note::state(self.engine.applied());
                 if with_note::<B, _>(&note, || self.admission.is_unreadable(state)) {
-                    // The next successful measurement lifts the hold.
+                    // Snapshots resume when `publish` has copied the state successfully.
                     self.engine.hold_snapshots(true);
                     self.engine.reject_snapshot(new);
                     return Ok(());
@@ -342,7 +351,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             }
             job => job,
         };
-        self.is_busy = true;
+        self.is_flash_busy = true;
         self.io.flash.start(Job::Replica(job));
         Ok(())
     }
@@ -353,7 +362,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let identity = self.gate.unsaved().or_else(|| {
             // A store without a cluster ID stays readable for 0.1.6.
             let stored = Some(self.gate.identity()).filter(|identity| identity.cluster.is_some());
-            // Unlike the node's commit index, this one covers only entries that are in this flash.
+            // Unlike the node's commit index, the applied index covers only entries that are in this flash.
             stored.filter(|_| {
                 self.commit_mark
                     .advance(replica.applied().get(), has_leader, now_ms)
@@ -371,7 +380,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         };
         let Request { call, read, .. } = self.requests.swap_remove(index);
         let answer = match (answer, read) {
-            (Err(engine::Error::TimedOut), _) if self.too_long.is_some() => {
+            (Err(engine::Error::TimedOut), _) if self.oversized_snapshot.is_some() => {
                 Err(Error::StateTooLong)
             }
             (Err(engine::Error::TimedOut), _) if is_excluded(self.engine.replica()) => {

@@ -6,7 +6,7 @@ use raftbare_service::engine::MemberState;
 
 use super::event_loop::EventLoop;
 use super::liveness::Liveness;
-use super::seat::{Seat, awaited_address, replacement_mark};
+use super::member_slot::{MemberSlot, awaited_address, replacement_mark};
 use super::{Error, Members};
 use crate::board::{Board, now_ms};
 use crate::gate::{Received, Sighting, Subject};
@@ -47,13 +47,13 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                 self.notify_if_removed(id);
             }
             Received::Blank(nonce) => {
-                let seat = self.seat(from);
-                if seat.is_reserved_for(nonce) {
-                    self.gate.invite(node, seat.id, nonce);
+                let slot = self.slot(from);
+                if slot.is_reserved_for(nonce) {
+                    self.gate.invite(node, slot.id, nonce);
                 }
             }
             // The leader repeats its invitation.
-            Received::Invited(identity) if !self.is_busy => self.invitation = Some(identity),
+            Received::Invited(identity) if !self.is_flash_busy => self.invitation = Some(identity),
             _ => {}
         }
     }
@@ -86,7 +86,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             return member.standing == MemberState::Removed;
         }
         // A removal can end before an initial node has a record. Any other node gets its record before it joins.
-        if generation(self.seat(address(id)).id) > generation(id) {
+        if generation(self.slot(address(id)).id) > generation(id) {
             return true;
         }
         generation(id) == 0
@@ -96,7 +96,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     }
 
     #[inline(never)]
-    pub(super) fn seat(&self, at: u8) -> Seat {
+    pub(super) fn slot(&self, board: u8) -> MemberSlot {
         let node = self.engine.replica().node();
         let config = node.config();
         let membership = self.engine.replicated().membership();
@@ -107,41 +107,41 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             .map(|record| NodeId::new(record.id));
         let id = config
             .unique_nodes()
-            .find(|&id| address(id) == at)
-            .or_else(|| recorded.rfind(|&id| address(id) == at))
-            .unwrap_or(raft_id(at, 0));
+            .find(|&id| address(id) == board)
+            .or_else(|| recorded.rfind(|&id| address(id) == board))
+            .unwrap_or(raft_id(board, 0));
         let record = membership.get(id.get());
         let mut upgraded = self.gate.sightings.peers();
         upgraded.insert(address(node.id()));
-        upgraded.insert(at);
-        Seat {
+        upgraded.insert(board);
+        MemberSlot {
             id,
             state: record.map(|record| record.standing),
             store: record.map(|record| record.store),
             is_marked: membership.get(replacement_mark(id)).is_some(),
             is_voter: config.voters.contains(&id) || config.new_voters.contains(&id),
-            is_absent: self.absent.is_some_and(|absent| absent.contains(at)),
-            sighting: self.gate.sightings.get(at),
+            is_absent: self.absent.is_some_and(|absent| absent.contains(board)),
+            sighting: self.gate.sightings.get(board),
             observer: self.gate.identity(),
             are_others_upgraded: NodeSet::of_config(config).without(upgraded).is_empty(),
         }
     }
 
-    fn vacant_seats(&self, members: NodeSet) -> NodeSet {
+    fn vacant_slots(&self, members: NodeSet) -> NodeSet {
         let records = self.engine.replicated().membership().members();
         let awaited = records.iter().filter_map(awaited_address);
         awaited
-            .filter(|&at| !members.contains(at) && self.seat(at).is_vacant())
+            .filter(|&board| !members.contains(board) && self.slot(board).is_vacant())
             .collect()
     }
 
-    /// Returns a seat, and asks for the sightings that the next call needs.
-    pub(super) fn survey(&self, at: u8) -> Seat {
+    /// Returns a slot, and asks its board and all members to announce themselves before the next call.
+    pub(super) fn probe_slot(&self, board: u8) -> MemberSlot {
         let node = self.engine.replica().node();
         let mut boards = NodeSet::of_config(node.config());
-        boards.insert(at);
+        boards.insert(board);
         self.gate.ask(Some(node), boards);
-        self.seat(at)
+        self.slot(board)
     }
 
     /// Sends the announcements that are due, and returns this node's view of the boards. Call this in each turn.
@@ -201,7 +201,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let mut joining = all
             .without(voters)
             .union(sightings.blanks().without(working))
-            .union(self.vacant_seats(all));
+            .union(self.vacant_slots(all));
         // A new board has no configuration yet, or one with its predecessor.
         if !node.config().voters.contains(&node.id()) {
             joining.insert(address(node.id()));

@@ -135,10 +135,13 @@ impl<M: StateMachine> Service<M> {
         command: fn(Roll) -> M::Command,
     ) -> ! {
         self.tracks_presence.store(true, Relaxed);
-        let mut paid_ms = 0;
+        let mut penalty_end_ms = 0;
         loop {
             Timer::after_millis(250).await;
-            match self.update_presence(presence, command, &mut paid_ms).await {
+            match self
+                .update_presence(presence, command, &mut penalty_end_ms)
+                .await
+            {
                 // `stopped` and `version_problem` report these two errors.
                 Ok(()) | Err(Error::Stopped(_) | Error::NeedsVersion(_)) => {
                     self.clear_error(|error| matches!(error, BackgroundError::Presence(_)));
@@ -154,7 +157,7 @@ impl<M: StateMachine> Service<M> {
         &self,
         presence: fn(&M) -> &Presence,
         command: fn(Roll) -> M::Command,
-        paid_ms: &mut u64,
+        penalty_end_ms: &mut u64,
     ) -> Result<(), Error> {
         let Some(liveness) = self.liveness.lock(Cell::get) else {
             return Ok(());
@@ -164,15 +167,15 @@ impl<M: StateMachine> Service<M> {
             .await?;
         let mut after = before & !liveness.absent;
         let now_ms = now_ms();
-        if after == before && *paid_ms < now_ms + BURST * RETURN_MS {
+        if after == before && *penalty_end_ms < now_ms + BURST * RETURN_MS {
             after |= liveness.present;
         }
         if after != before {
             let roll = encode_command::<M>(&command(Roll(after)))?;
-            self.call(Call::Roll(roll)).await?;
+            self.call(Call::UpdatePresence(roll)).await?;
         }
         if after & !before != 0 {
-            *paid_ms = now_ms.max(*paid_ms) + RETURN_MS;
+            *penalty_end_ms = now_ms.max(*penalty_end_ms) + RETURN_MS;
         }
         Ok(())
     }

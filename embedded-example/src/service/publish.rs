@@ -35,8 +35,10 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let engine = &self.engine;
         let service = self.io.service;
         let applied = engine.applied();
-        self.admission.avoided.take_if(|index| applied >= *index);
-        let is_due = applied != self.measured.0 && now_ms >= self.measured.1;
+        self.admission
+            .poison_index
+            .take_if(|index| applied >= *index);
+        let is_due = applied != self.measured_index && now_ms >= self.next_measurement_ms;
         let usage = with_note::<B, _>(&Note::state(applied), || {
             service
                 .publisher
@@ -47,7 +49,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             })
         });
         if is_due {
-            self.measured = (applied, now_ms + MEASURE_MS);
+            self.measured_index = applied;
+            self.next_measurement_ms = now_ms + MEASURE_MS;
         }
         match usage {
             Some(Ok(_)) => {
@@ -123,7 +126,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                 .engine
                 .stalled_command()
                 .and_then(|(_, command)| Command::from_slice(command).ok()),
-            None => Some(self.admission.banned.clone()?),
+            None => Some(self.admission.poison_command.clone()?),
         };
         Some(Panic {
             place: self.io.board.start_reason(),

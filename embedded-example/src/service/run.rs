@@ -24,7 +24,7 @@ use crate::link::{Link, Network, NodeSet};
 use crate::log::log;
 use crate::store::Store;
 
-/// Several announcements of a stopped node fit into the life of a sighting.
+/// A stopped node announces itself several times before the other boards would forget it.
 const ANNOUNCEMENT_INTERVAL_MS: u64 = 500;
 
 impl<M> Service<M> {

@@ -40,7 +40,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
     heap: usize,
     mut fatal: Option<Work>,
 ) -> Stop {
-    let full_log = match heap >= LARGE_HEAP {
+    let snapshot_after = match heap >= LARGE_HEAP {
         true => OPTIONS.snapshot_after,
         false => ReplicaOptions::small().snapshot_after,
     };
@@ -49,14 +49,15 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
         Err(stop) => return stop,
     };
     loop {
-        let (mut engine, metadata) = match start(&io, config, initial_cluster, full_log).await {
+        let (mut engine, metadata) = match start(&io, config, initial_cluster, snapshot_after).await
+        {
             Ok(started) => started,
             Err(stop) => return stop,
         };
-        let mut admission = AdmissionControl::new(io.board, capacity, full_log);
+        let mut admission = AdmissionControl::new(io.board, capacity, snapshot_after);
         match fatal.take() {
-            Some(Work::State(index)) => admission.avoided = Some(engine.halt_before(index)),
-            Some(Work::DryRun(command)) => admission.banned = Some(command),
+            Some(Work::State(index)) => admission.poison_index = Some(engine.halt_before(index)),
+            Some(Work::DryRun(command)) => admission.poison_command = Some(command),
             Some(Work::Copy(len)) => admission.max_copy = len / 2,
             None => {}
         }
@@ -74,7 +75,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
     io: &NodeIo<'_, M, N, B>,
     config: &Config,
     initial_cluster: u16,
-    full_log: u64,
+    snapshot_after: u64,
 ) -> Result<(Box<Engine<M, Payload>>, Metadata), Stop> {
     loop {
         // To format or convert a store can take longer than the watchdog period.
@@ -96,7 +97,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
             _ => continue,
         };
         let metadata = opened.metadata;
-        return Ok((restart::<M, B>(config, opened, full_log)?, metadata));
+        return Ok((restart::<M, B>(config, opened, snapshot_after)?, metadata));
     }
 }
 
@@ -105,12 +106,12 @@ async fn start<M: StateMachine, N: Network, B: Board>(
 fn restart<M: StateMachine, B: Board>(
     config: &Config,
     opened: Opened<Payload>,
-    full_log: u64,
+    snapshot_after: u64,
 ) -> Result<Box<Engine<M, Payload>>, OpenError> {
     let id = raft_id(config.id, opened.metadata.identity.generation);
     let mut options = config.engine(id, opened.incarnation, MAX_REQUESTS + 1, REQUEST_MS);
     options.driver.guard = Some(guard::<B>);
-    options.driver.replica.snapshot_after = full_log;
+    options.driver.replica.snapshot_after = snapshot_after;
     let engine = Engine::restart(id, M::default(), options, opened.stored, now_ms());
     let mut engine = engine.map(Box::new).map_err(OpenError::Stored)?;
     engine.set_commands_per_turn(COMMANDS_PER_TURN);

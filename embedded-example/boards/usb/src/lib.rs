@@ -81,7 +81,7 @@ async fn serve_as<D: Driver<'static>>(
     product: &'static str,
     serial_number: Option<&'static str>,
 ) {
-    // Of the pid.codes range for tests and private use.
+    // These IDs are from the pid.codes range for tests and private use.
     let mut config = Config::new(0x1209, 0x0001);
     config.manufacturer = Some("raftbare");
     config.product = Some(product);

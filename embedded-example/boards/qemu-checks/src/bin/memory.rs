@@ -136,7 +136,7 @@ fn measure_replica() {
              {for_snapshots} for snapshots",
             meter.live, meter.peak
         );
-        // Until the first snapshot the log has grown.
+        // The log grows until the first snapshot.
         if commands > 100 {
             assert_eq!(for_commands, 0, "a command takes no memory");
         }

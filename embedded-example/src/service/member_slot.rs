@@ -1,10 +1,10 @@
-//! [`Seat`]: a node ID with the boards that have held it, and the rule for giving it to a blank board.
+//! [`MemberSlot`]: a node ID with the boards that have held it, and the rule for giving it to a blank board.
 //!
 //! A replacement consists of two ordinary membership changes: the removal of the old [generation](crate::identity), and
 //! the addition of the next. Each step follows from the replicated membership, so any member can continue after a power cut.
 //!
 //! Between the two, the cluster would look as if it was made smaller on purpose. So a replacement first commits a
-//! [mark](replacement_mark), and the seat is [vacant](Seat::is_vacant) until a later generation votes, or is removed.
+//! [mark](replacement_mark), and the slot is [vacant](MemberSlot::is_vacant) until a later generation votes, or is removed.
 //!
 //! # Why no two stores vote under one Raft ID
 //!
@@ -38,7 +38,7 @@ pub(super) fn replacement_mark(member: NodeId) -> u64 {
     member.get() << u8::BITS
 }
 
-/// Returns the address of the seat that a record can leave vacant.
+/// Returns the address of the slot that a record can leave vacant.
 pub(super) fn awaited_address(record: &Member) -> Option<u8> {
     let id = match record.id >> u8::BITS {
         0 => (record.standing == MemberState::Joining).then_some(record.id)?,
@@ -48,7 +48,7 @@ pub(super) fn awaited_address(record: &Member) -> Option<u8> {
 }
 
 /// What one node knows about a node ID.
-pub(super) struct Seat {
+pub(super) struct MemberSlot {
     /// The Raft ID in the configuration, which has at most one generation of a node. Otherwise, that of the newest generation.
     pub(super) id: NodeId,
     /// From the record of `id` in the membership, like `store`. Initial nodes and unused IDs have no record.
@@ -57,17 +57,17 @@ pub(super) struct Seat {
     /// Whether the membership has the [`replacement_mark`] of `id`.
     pub(super) is_marked: bool,
     pub(super) is_voter: bool,
-    /// Whether the leader misses this voter.
+    /// Whether this voter does not respond to the leader.
     pub(super) is_absent: bool,
     /// The board that has the node ID now.
     pub(super) sighting: Option<Sighting>,
-    /// The identity of the node that knows all this.
+    /// The identity of the node whose view this is.
     pub(super) observer: Identity,
     /// Whether all other members have just shown that their firmware knows cluster IDs.
     pub(super) are_others_upgraded: bool,
 }
 
-impl Seat {
+impl MemberSlot {
     /// Returns whether the newest generation is a voter, or has left. A learner has no vote that it could have forgotten.
     pub(super) fn was_taken(&self) -> bool {
         self.is_voter || self.state > Some(MemberState::Joining)
@@ -80,7 +80,7 @@ impl Seat {
                 .is_some_and(|state| state != MemberState::Removed)
     }
 
-    /// Returns whether a new board was to take this seat, and does not vote yet. Generation 0 does not count: without a
+    /// Returns whether a new board was to take this slot, and does not vote yet. Generation 0 does not count: without a
     /// cluster ID, even a mistyped addition leaves a record.
     pub(super) fn is_vacant(&self) -> bool {
         let is_invited = self.state == Some(MemberState::Joining) && generation(self.id) > 0;
