@@ -46,7 +46,7 @@ fn a_full_table_refuses_new_keys_and_nothing_else() {
 }
 
 #[test]
-fn snapshots_bring_all_back_and_are_the_same_whatever_the_order() {
+fn a_snapshot_restores_all_settings_and_does_not_depend_on_their_order() {
     let mut one = Settings::new();
     let mut other = Settings::new();
     for number in 0..20 {
@@ -72,7 +72,7 @@ fn snapshots_bring_all_back_and_are_the_same_whatever_the_order() {
 }
 
 #[test]
-fn what_is_too_long_is_no_command() {
+fn an_oversized_key_or_value_is_rejected() {
     let long = "x".repeat(MAX_VALUE + 1);
     assert_eq!(
         Command::Put {
@@ -136,7 +136,7 @@ fn every_line_is_a_request_or_says_what_to_type() {
 }
 
 #[test]
-fn lines_are_made_of_bytes() {
+fn the_line_reader_splits_input_into_lines() {
     let mut reader = LineReader::default();
     let mut lines =
         |text: &[u8]| -> Vec<_> { text.iter().filter_map(|&byte| reader.push(byte)).collect() };

@@ -73,7 +73,7 @@ fn three_boards_elect_commit_and_go_on_without_the_leader() {
 }
 
 #[test]
-fn what_was_answered_survives_when_all_lose_their_power_at_once() {
+fn acknowledged_writes_survive_a_power_cut_of_all_boards() {
     let mut cluster = founded(3, 2);
     for round in 0..8 {
         let value = format!("v{round}");
@@ -214,7 +214,7 @@ fn pasted_lines_are_all_answered_in_order() {
 }
 
 #[test]
-fn a_store_is_formatted_only_when_that_is_certain() {
+fn formatting_an_existing_store_needs_confirmation() {
     let mut cluster = Cluster::new(3, 6);
     let blank = cluster.ask(1, "put a 1");
     assert!(
@@ -252,7 +252,7 @@ fn a_store_is_formatted_only_when_that_is_certain() {
 }
 
 #[test]
-fn the_same_seed_tells_the_same_story() {
+fn the_same_seed_gives_the_same_console_output() {
     let story = |seed| {
         let mut cluster = founded(3, seed);
         cluster.boards.bits_per_error = 5_000;

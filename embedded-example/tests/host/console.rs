@@ -120,7 +120,7 @@ fn session(test: impl FnOnce(&Console, &mut Session<'_>)) {
 }
 
 #[test]
-fn what_is_typed_is_shown_and_answered() {
+fn input_is_echoed_and_gets_a_response() {
     session(|_, session| {
         session.slowly("stat");
         assert_eq!(session.screen(), ["* > stat"]);
@@ -197,7 +197,7 @@ fn programs_can_switch_the_echo_off() {
 }
 
 #[test]
-fn a_line_that_is_too_long_can_be_mended() {
+fn a_line_that_is_too_long_can_be_shortened() {
     session(|_, session| {
         session.keys(&format!("get a{}", " ".repeat(200)));
         session.keys("\r");
@@ -213,7 +213,7 @@ fn a_line_that_is_too_long_can_be_mended() {
 
 /// Linux sends back what comes in by a port that no program has set up: `cat /dev/ttyACM0`.
 #[test]
-fn what_a_port_sends_back_is_not_answered() {
+fn echoed_output_is_not_taken_for_a_command() {
     session(|console, session| {
         session.keys("status\n");
         console.say(format_args!("* 1/3 put a b"));

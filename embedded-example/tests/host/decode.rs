@@ -74,14 +74,14 @@ fn a_frame_is_sent_once_and_arrives_once_whatever_way_it_takes() {
 }
 
 #[test]
-fn what_is_lost_on_a_cut_wire_was_sent() {
+fn a_frame_on_a_cut_wire_is_recorded_as_sent() {
     let lines = [format!("10 cut 1 2 {}", hex(&frame(7)))];
     let sent = format!(r#"{{"at":10,"did":"send",{MESSAGE}:1,"to":2}}"#);
     assert_eq!(decoded(&lines), [sent]);
 }
 
 #[test]
-fn power_and_consoles_are_told() {
+fn power_changes_and_console_lines_are_recorded() {
     let lines = [
         "1 power 2 on",
         "2 said 2 * \"leader\" of term 3",
@@ -98,7 +98,7 @@ fn power_and_consoles_are_told() {
 }
 
 #[test]
-fn what_cannot_be_read_is_named() {
+fn malformed_input_is_reported() {
     for (line, error) in [
         ("x power 1 on", "`x` is not a number"),
         ("1 jump 1 on", "there is no `jump`"),

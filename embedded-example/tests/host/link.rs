@@ -40,7 +40,7 @@ fn received(receiver: &mut Receiver, bytes: &[u8]) -> Vec<Frame> {
 }
 
 #[test]
-fn frames_of_every_length_come_back() {
+fn frames_of_every_length_round_trip() {
     let mut random = Random::new(1);
     let mut receiver = Receiver::new();
     for len in 0..=MAX_PAYLOAD {
@@ -57,7 +57,7 @@ fn frames_of_every_length_come_back() {
 }
 
 #[test]
-fn a_frame_in_full_is_what_the_table_says() {
+fn a_frame_has_the_documented_encoding() {
     let payload = heapless::Vec::from_slice(&[0x22, 2, 1, 0]).expect("it fits");
     let frame = Frame {
         to: 3,
@@ -78,7 +78,7 @@ fn a_frame_in_full_is_what_the_table_says() {
 }
 
 #[test]
-fn after_noise_the_next_frame_is_there() {
+fn the_decoder_resynchronizes_after_noise() {
     let mut random = Random::new(2);
     let mut receiver = Receiver::new();
     for _ in 0..2_000 {
@@ -92,7 +92,7 @@ fn after_noise_the_next_frame_is_there() {
 }
 
 #[test]
-fn no_bit_error_and_no_missing_byte_comes_through() {
+fn a_frame_with_a_flipped_bit_or_a_missing_byte_is_dropped() {
     let mut random = Random::new(3);
     let mut receiver = Receiver::new();
     for _ in 0..300 {
@@ -226,7 +226,7 @@ fn known_routes_are_short_and_a_cut_one_is_replaced() {
 }
 
 #[test]
-fn raft_goes_before_snapshots_and_others_take_turns_with_own_frames() {
+fn raft_frames_precede_snapshots_and_forwarded_frames_alternate_with_local_ones() {
     let mut router = Router::<2>::new(1, 0);
     let now = Instant::from_millis(1);
     let payload = |byte| heapless::Vec::from_slice(&[byte]).expect("it fits");

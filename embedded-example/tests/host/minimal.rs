@@ -19,7 +19,7 @@ use crate::support::random::Random;
 use crate::support::wire::Wire;
 
 #[test]
-fn it_counts_on_when_its_log_was_full_long_ago() {
+fn the_counter_keeps_rising_after_log_compaction() {
     let _clock = clock();
     // Three times what the log holds; the number is a byte.
     let [one, other] = example::run(300);

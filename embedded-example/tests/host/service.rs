@@ -159,7 +159,7 @@ fn every_board_writes_and_reads() {
 }
 
 #[test]
-fn a_cluster_begins_when_all_boards_are_there() {
+fn a_cluster_bootstraps_when_all_initial_nodes_run() {
     let mut cluster = Cluster::new(3, 2);
     cluster.power_on(1);
     cluster.power_on(2);
@@ -295,7 +295,7 @@ fn a_member_with_an_older_flash_says_that_it_is_excluded() {
 }
 
 #[test]
-fn a_broken_board_is_replaced_by_one_with_a_new_number() {
+fn a_broken_board_is_replaced_by_one_with_a_new_node_id() {
     let mut cluster = Cluster::new(4, 14);
     cluster.first_nodes = vec![1, 2, 3];
     (1..=3).for_each(|id| cluster.power_on(id));

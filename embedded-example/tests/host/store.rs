@@ -40,7 +40,7 @@ fn cuts<const WORD: usize, const SECTOR: usize>(layout: Layout, seed: u64, enoug
 
 /// Four kinds of flash, 50,000 cuts in all, and as many second ones.
 #[test]
-fn nothing_is_lost_at_any_cut() {
+fn no_power_cut_loses_stored_data() {
     let reports = [
         cuts::<4, 512>(layout(512, 3, 1), 1, 20_000),
         cuts::<1, 512>(layout(512, 3, 1), 2, 12_500),

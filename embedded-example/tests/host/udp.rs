@@ -203,7 +203,7 @@ fn datagrams_of_strangers_are_dropped() {
 }
 
 #[test]
-fn a_flood_of_rubbish_does_no_harm() {
+fn a_flood_of_invalid_datagrams_does_not_stop_the_cluster() {
     let mut cluster = Cluster::started(4);
     let ethernet = &cluster.ethernet;
     cluster.boards.power_on(4, |parts| {

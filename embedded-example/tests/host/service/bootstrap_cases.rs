@@ -45,7 +45,7 @@ impl Network for Peers {
 }
 
 #[test]
-fn a_board_decides_as_the_table_says() {
+fn a_board_follows_the_table_of_bootstrap_cases() {
     for case in Case::all("board") {
         let id = case.id as usize;
         let mut cluster: Cluster = Cluster::new(3, 1);

@@ -256,7 +256,7 @@ fn a_command_that_panics_stays_out_of_the_log() {
 }
 
 #[test]
-fn boards_that_panic_at_stored_data_rest_until_a_new_firmware_heals_them() {
+fn boards_that_panic_at_stored_data_halt_apply_until_the_firmware_is_corrected() {
     for (bug, writes) in [(Bug::Apply, 0), (Bug::Save, 0), (Bug::Load, 100)] {
         let mut shelves = Shelves::new(Bug::None);
         assert_eq!(shelves.add(1, 13), Ok(13));

@@ -93,7 +93,7 @@ fn another_board_takes_over_the_pump() {
 }
 
 #[test]
-fn never_two_pumps() {
+fn two_pumps_never_run_at_once() {
     for seed in seeds_or(0..20) {
         let mut pumps = Pumps::new(seed, seed < 6);
         for _ in 0..60 {

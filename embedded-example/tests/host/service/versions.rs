@@ -85,7 +85,7 @@ fn view(cluster: &mut Cluster, board: &Service<Old>) -> View<Old> {
 }
 
 #[test]
-fn a_new_version_begins_when_the_last_board_has_it() {
+fn a_new_version_is_finalized_when_the_last_board_runs_it() {
     let cluster = &mut Cluster::new(3, 20);
     let [.., old] = install_all::<Old>(cluster);
     // Enough for a snapshot.
@@ -114,7 +114,7 @@ fn a_new_version_begins_when_the_last_board_has_it() {
 }
 
 #[test]
-fn three_boards_with_three_versions_agree_on_the_lowest() {
+fn three_boards_with_three_versions_finalize_the_lowest() {
     let cluster = &mut Cluster::new(3, 24);
     cluster.boards.bits_per_error = 50_000;
     let (old, one, two) = (
@@ -140,7 +140,7 @@ fn put_back(cluster: &mut Cluster) -> (&'static Service<New>, &'static Service<O
 }
 
 #[test]
-fn an_outdated_board_makes_the_majority_and_heals() {
+fn an_outdated_board_counts_for_the_quorum_and_recovers_after_its_upgrade() {
     for seed in seeds_or(0..4) {
         let cluster = &mut Cluster::new(3, seed);
         let (_, old) = put_back(cluster);

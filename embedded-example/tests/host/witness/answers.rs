@@ -211,7 +211,7 @@ fn the_server_that_has_dismissed_the_witness_is_in_the_flash() {
 }
 
 #[test]
-fn the_lamp_says_who_is_there() {
+fn the_led_shows_how_many_servers_are_connected() {
     let mut bench = Bench::new();
     assert_eq!(lamp(&mut bench, &[]), (200, 4));
     bench.card(0, &Frame::Offer(SEAT));
