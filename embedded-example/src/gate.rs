@@ -167,7 +167,7 @@ impl<'a, N: Network> Gate<'a, N> {
                 self.sightings.record(from, Sighting::Blank { nonce });
                 Received::Blank(nonce)
             }
-            // A blank board is no member, so it must not copy a provisional ID that it overhears.
+            // A blank board is not a member, so it must not copy a provisional ID that it overhears.
             _ if self.is_blank(node) && !identity.is_final => Received::Nothing,
             _ if self.admit(node, from, identity) => {
                 let generation = identity.generation;

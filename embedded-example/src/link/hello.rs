@@ -11,7 +11,7 @@
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 
-/// The destination of a hello. It is no node's address, so releases up to 0.1.5 drop the frame before they route or count it.
+/// The destination of a hello. No node has this address, so releases up to 0.1.5 drop the frame before they route or count it.
 const EVERYBODY: u8 = 0xff;
 
 /// Stands for the neighbour in the hellos of a board that has not listened for long enough.

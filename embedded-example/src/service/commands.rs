@@ -15,7 +15,7 @@ const MAX_TEXT: usize = 300;
 const _: () = assert!("error ".len() + MAX_TEXT <= MAX_ANSWER);
 
 impl<M: StateMachine> Service<M> {
-    /// Executes a line and responds. Returns `false` if the line is no built-in command.
+    /// Executes a line and responds. Returns `false` if the line is not a built-in command.
     pub(super) async fn execute(&self, console: &Console, line: &str) -> bool {
         let (command, rest) = line.split_once(' ').unwrap_or((line, ""));
         match (command, rest.trim()) {

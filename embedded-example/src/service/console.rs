@@ -138,7 +138,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
         .await
     }
 
-    /// `fallback` responds to a line that is no built-in command, or returns `None`.
+    /// `fallback` responds to a line that is not a built-in command, or returns `None`.
     async fn serve(
         &self,
         reader: impl Read,

@@ -87,7 +87,7 @@ impl World {
                             if let Some(ms) = pause_ms.get() {
                                 Timer::after_millis(ms).await;
                             }
-                            // Echoes and collisions are no faults of a bus.
+                            // Echoes and collisions are not faults of a bus.
                             let wiring = counter.status().wiring;
                             assert!(!wiring.links.iter().any(|it| it.is_faulty()), "{wiring:?}");
                             assert!(!wiring.has_duplicate_id);

@@ -21,7 +21,7 @@ impl std::error::Error for Quit {}
 
 /// Prints a prompt, and returns the next line of input. Fails with [`Quit`].
 pub(super) fn ask(prompt: &str) -> Result<String> {
-    // A key that was pressed earlier does not answer this prompt. The call fails if the input is no terminal.
+    // A key that was pressed earlier does not answer this prompt. The call fails if the input is not a terminal.
     let _ = tcflush(io::stdin(), QueueSelector::IFlush);
     println!("\n>>> {}", prompt.replace('\n', "\n    "));
     let mut bytes = Vec::new();

@@ -294,7 +294,7 @@ fn a_fault_that_the_cluster_works_around_is_reported_once_and_so_is_its_repair()
         bench.said(2);
         bench.assert_quiet_cluster();
     }
-    // A rare error is no fault.
+    // A rare error is not a fault.
     bench.wire((2, 1), Path::Noisy((3, 0), 1_000));
     bench.settle();
     bench.assert_quiet_cluster();

@@ -159,7 +159,7 @@ impl Bench {
         self.send(port, frame);
         match self.receive(port, 1000)? {
             Frame::Card(card) => Some(card),
-            other => panic!("{other:?} is no card"),
+            other => panic!("{other:?} is not a card"),
         }
     }
 
@@ -169,7 +169,7 @@ impl Bench {
         self.ports[port].0.wire.feed(&bytes);
         match self.receive(port, 1000)? {
             Frame::Card(card) => card.record?.dismissed_by(),
-            other => panic!("{other:?} is no card"),
+            other => panic!("{other:?} is not a card"),
         }
     }
 
@@ -183,7 +183,7 @@ impl Bench {
         self.send(port, &call(message));
         match self.receive(port, ms)? {
             Frame::Reply(bytes) => Some(decode_message(&bytes, &Limits::default()).unwrap()),
-            other => panic!("{other:?} is no reply"),
+            other => panic!("{other:?} is not a reply"),
         }
     }
 
