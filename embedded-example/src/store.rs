@@ -105,7 +105,8 @@ impl<F: NorFlash> Store<F> {
         self.ring.area.max_service_snapshot() as usize
     }
 
-    fn max_snapshot(&self) -> usize {
+    /// Maximum length of a snapshot in this store.
+    pub(crate) fn max_snapshot(&self) -> usize {
         match matches!(self.content, Content::Service) {
             true => self.max_service_snapshot(),
             false => self.ring.area.max_snapshot() as usize,
