@@ -1,4 +1,4 @@
-//! thesis §10.2.1: what a replica gives out while a batch is being stored, where its node waits for reports.
+//! Thesis §10.2.1: the outputs that `asynchronous_storage` releases while a batch is being stored.
 
 use raftbare::codec::{Limits, decode_envelope};
 use raftbare::replica::{Output, Outputs, Refusal, Replica, ReplicaOptions};
@@ -29,7 +29,7 @@ fn sent(outputs: Outputs<'_, Bytes>) -> Vec<(NodeId, Bytes)> {
     sent.collect()
 }
 
-/// Brings envelopes to another replica.
+/// Delivers the envelopes that are addressed to this replica.
 fn deliver(envelopes: &[(NodeId, Bytes)], to: &mut Replica<Bytes>) {
     for (receiver, bytes) in envelopes {
         if *receiver == to.node().id() {
@@ -38,12 +38,13 @@ fn deliver(envelopes: &[(NodeId, Bytes)], to: &mut Replica<Bytes>) {
     }
 }
 
-/// Whether there is such a message among what is sent.
-fn sends(outputs: Outputs<'_, Bytes>, is_it: impl Fn(&Message) -> bool) -> bool {
-    let decode = |bytes: &Bytes| decode_envelope(bytes, &Limits::default()).map(|it| it.0);
+/// Whether any sent message satisfies `predicate`.
+fn sends(outputs: Outputs<'_, Bytes>, predicate: impl Fn(&Message) -> bool) -> bool {
+    let decode =
+        |bytes: &Bytes| decode_envelope(bytes, &Limits::default()).map(|(message, _)| message);
     let envelopes = sent(outputs);
     let mut messages = envelopes.iter().map(|(_, bytes)| decode(bytes));
-    messages.any(|message| is_it(&message.expect("it is an envelope")))
+    messages.any(|message| predicate(&message.expect("it is an envelope")))
 }
 
 /// Stores all pending data on all replicas and delivers the messages, until nothing happens.
@@ -59,9 +60,9 @@ fn settle(replicas: &mut [Replica<Bytes>]) {
     }
 }
 
-/// The replicas 1 to N, led by the first; nothing is under way.
-fn founded<const N: usize>() -> [Replica<Bytes>; N] {
-    let ids: [_; N] = std::array::from_fn(|place| id(1 + place as u64));
+/// Idle replicas 1 to N, led by the first.
+fn bootstrapped<const N: usize>() -> [Replica<Bytes>; N] {
+    let ids: [_; N] = std::array::from_fn(|index| id(1 + index as u64));
     let mut replicas = ids.map(|id| Replica::start(id, options()));
     replicas[0].create_cluster(&ids);
     settle(&mut replicas);
@@ -70,15 +71,15 @@ fn founded<const N: usize>() -> [Replica<Bytes>; N] {
 }
 
 fn acknowledges(outputs: Outputs<'_, Bytes>) -> bool {
-    sends(outputs, |it| {
-        matches!(it, Message::AppendEntriesReply { .. })
+    sends(outputs, |message| {
+        matches!(message, Message::AppendEntriesReply { .. })
     })
 }
 
-/// Commands to apply and answers among these outputs.
-fn done<'a>(outputs: Outputs<'a, Bytes>) -> Vec<Output<'a, Bytes>> {
-    let is_told = |it: &_| !matches!(it, Output::SetTimer(_) | Output::Send(..));
-    outputs.filter(is_told).collect()
+/// The outputs other than messages and timers.
+fn events<'a>(outputs: Outputs<'a, Bytes>) -> Vec<Output<'a, Bytes>> {
+    let is_event = |output: &_| !matches!(output, Output::SetTimer(_) | Output::Send(..));
+    outputs.filter(is_event).collect()
 }
 
 fn is_heartbeat(message: &Message) -> bool {
@@ -87,7 +88,7 @@ fn is_heartbeat(message: &Message) -> bool {
 
 #[test]
 fn thesis_10_2_1_heartbeats_leave_while_a_batch_is_being_stored() {
-    let [mut leader, _] = founded();
+    let [mut leader, _] = bootstrapped();
     leader.propose(b"a".to_vec()).expect("it leads");
     let _ = sent(leader.outputs());
     let batch = leader.next_batch().expect("there is an entry to store");
@@ -109,8 +110,8 @@ fn thesis_10_2_1_without_the_option_everything_waits_for_the_batch() {
 }
 
 #[test]
-fn thesis_10_2_1_what_promises_something_leaves_with_its_batch_only() {
-    let [mut leader, mut follower] = founded();
+fn thesis_10_2_1_an_acknowledgement_waits_for_its_batch() {
+    let [mut leader, mut follower] = bootstrapped();
     leader.propose(b"a".to_vec()).expect("it leads");
     deliver(&sent(leader.outputs()), &mut follower);
     assert!(!acknowledges(follower.outputs()));
@@ -120,8 +121,8 @@ fn thesis_10_2_1_what_promises_something_leaves_with_its_batch_only() {
 }
 
 #[test]
-fn thesis_10_2_1_what_others_have_committed_is_applied_and_read_when_it_is_stored_here() {
-    let [mut leader, mut second, mut third] = founded();
+fn thesis_10_2_1_apply_and_reads_wait_for_the_leaders_own_write() {
+    let [mut leader, mut second, mut third] = bootstrapped();
     let ticket = leader.propose(b"a".to_vec()).expect("it leads");
     let slow = leader.next_batch().expect("there is an entry to store");
     let mut followers = |leader: &mut Replica<Bytes>| {
@@ -136,18 +137,18 @@ fn thesis_10_2_1_what_others_have_committed_is_applied_and_read_when_it_is_store
     assert_eq!(leader.node().commit_index(), ticket.position().index);
     let read = leader.read().expect("it leads");
     followers(&mut leader);
-    assert!(done(leader.outputs()).is_empty());
-    let outputs = done(leader.persisted(slow));
+    assert!(events(leader.outputs()).is_empty());
+    let outputs = events(leader.persisted(slow));
     assert!(
-        matches!(&outputs[..], [Output::Apply { payload, .. }, Output::ReadReady(it)]
-            if **payload == b"a" && *it == read),
+        matches!(&outputs[..], [Output::Apply { payload, .. }, Output::ReadReady(ready)]
+            if **payload == b"a" && *ready == read),
         "{outputs:?}"
     );
 }
 
 #[test]
-fn thesis_10_2_1_a_store_that_has_failed_is_the_end_here_too() {
-    let [mut leader, _] = founded();
+fn thesis_10_2_1_a_storage_failure_stops_all_outputs() {
+    let [mut leader, _] = bootstrapped();
     leader.propose(b"a".to_vec()).expect("it leads");
     let batch = leader.next_batch().expect("there is an entry to store");
     leader.storage_failed(batch);
@@ -156,8 +157,8 @@ fn thesis_10_2_1_a_store_that_has_failed_is_the_end_here_too() {
 }
 
 #[test]
-fn thesis_3_10_while_it_hands_over_a_replica_takes_no_proposals_and_says_to_whom() {
-    let [mut leader, mut follower] = founded();
+fn thesis_3_10_proposals_during_a_transfer_are_refused_with_the_target() {
+    let [mut leader, mut follower] = bootstrapped();
     assert_eq!(
         follower.transfer_leadership(id(1)),
         Err(Refusal::NotLeader(Some(id(1))))
@@ -177,8 +178,8 @@ fn thesis_3_10_while_it_hands_over_a_replica_takes_no_proposals_and_says_to_whom
     assert!(leader.read().is_ok());
     assert!(leader.abort_transfer());
     assert!(leader.propose(b"a".to_vec()).is_ok());
-    // And when it goes through, the other one leads.
-    let mut replicas: [_; 2] = founded();
+    // A transfer that is not aborted makes the target the leader.
+    let mut replicas: [_; 2] = bootstrapped();
     let to_second = replicas[0].transfer_leadership(id(2));
     to_second.expect("2 is a voter");
     settle(&mut replicas);

@@ -1,10 +1,10 @@
-//! A cluster that begins with data.
+//! Bootstrapping a cluster from existing data.
 
 use raftbare::replica::{NewSnapshot, Replica, ReplicaOptions, Stored, StoredError};
 use raftbare::{LogIndex, LogPosition, NodeId};
 use raftbare_tests::values::{id, ids, term};
 
-use crate::checks::join;
+use crate::checks::encode_state;
 use crate::cluster::{Cluster, options};
 
 const FIRST: LogIndex = LogIndex::new(1);
@@ -19,8 +19,11 @@ fn in_memory(cluster: &mut Cluster, node: u64, voters: &[NodeId]) {
     let options = cluster.options.clone();
     let member = cluster.member(node);
     let mut first = NewSnapshot::for_new_cluster(voters);
-    first.write(&join(&imported()));
-    member.store.own.insert(first.position(), join(&imported()));
+    first.write(&encode_state(&imported()));
+    member
+        .store
+        .local_snapshots
+        .insert(first.position(), encode_state(&imported()));
     let stored = member.store.stored(LogIndex::ZERO);
     member.replica = Replica::bootstrap(id(node), options, stored, first).unwrap();
 }
@@ -36,15 +39,22 @@ fn on_disk(cluster: &mut Cluster, node: u64, voters: &[NodeId]) {
 
 fn catch_up(cluster: &mut Cluster) {
     for _ in 0..4 {
-        cluster.beat(1);
+        cluster.fire_timer(1);
         if cluster.replica(1).wants_copy() {
             assert!(cluster.snapshot(1));
         }
     }
 }
 
-/// The first `holders` of the voters have the data. They restart before the first election, or not.
-fn live(start: Start, options: &ReplicaOptions, voters: u64, holders: u64, restarts: bool) {
+/// Bootstraps the first `holders` voters with the data, and checks that all other nodes receive it.
+/// With `restarts`, the holders restart before the first election.
+fn assert_data_is_replicated(
+    start: Start,
+    options: &ReplicaOptions,
+    voters: u64,
+    holders: u64,
+    restarts: bool,
+) {
     let mut cluster = Cluster::new(voters + 1, options);
     for node in 1..=holders {
         start(&mut cluster, node, &Vec::from_iter((1..=voters).map(id)));
@@ -76,15 +86,15 @@ fn live(start: Start, options: &ReplicaOptions, voters: u64, holders: u64, resta
 #[test]
 fn all_voters_and_later_members_get_the_data() {
     let mut options = options();
-    // With the whole log in memory, only its beginning makes a new member ask for the snapshot.
+    // The whole log is retained, so a new member needs the snapshot only for the imported data.
     options.keep_bytes = 1 << 20;
     for start in [in_memory, on_disk] {
         for voters in 1..=5 {
             for holders in 1..=voters {
                 for is_asynchronous in [false, true] {
                     options.node.asynchronous_storage = is_asynchronous;
-                    live(start, &options, voters, holders, false);
-                    live(start, &options, voters, holders, true);
+                    assert_data_is_replicated(start, &options, voters, holders, false);
+                    assert_data_is_replicated(start, &options, voters, holders, true);
                 }
             }
         }
@@ -93,7 +103,7 @@ fn all_voters_and_later_members_get_the_data() {
 
 /// In a shard split, the new group can ask a host for its vote before that host has applied the split.
 #[test]
-fn a_vote_from_before_the_data_stays() {
+fn bootstrap_preserves_an_earlier_vote() {
     let voters = ids(&[1, 2, 3]);
     let mut cluster = Cluster::new(3, &options());
     on_disk(&mut cluster, 1, &voters);
@@ -107,12 +117,12 @@ fn a_vote_from_before_the_data_stays() {
         (term(2), Some(id(1)))
     );
     cluster.propose(1, b"a");
-    (0..4).for_each(|_| cluster.beat(1));
+    (0..4).for_each(|_| cluster.fire_timer(1));
     assert_eq!(cluster.member(2).state.len(), 3);
 }
 
 #[test]
-fn a_used_store_a_stranger_and_a_wrong_index_are_refused() {
+fn bootstrap_refuses_a_used_store_a_non_voter_and_a_wrong_index() {
     let refusal = |stored: Stored<Vec<u8>>, voters: &[u64]| {
         Replica::bootstrap_on_disk(id(1), options(), stored, &ids(voters)).unwrap_err()
     };
@@ -121,7 +131,7 @@ fn a_used_store_a_stranger_and_a_wrong_index_are_refused() {
         stored.applied = LogIndex::new(applied);
         stored
     };
-    let mut cluster = Cluster::<Vec<u8>>::founded(1, &options());
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(1, &options());
     assert_eq!(
         refusal(cluster.member(1).store.stored(FIRST), &[1]),
         StoredError::NotEmpty

@@ -20,47 +20,47 @@ fn a_far_follower_keeps_up_and_catches_up() {
     let write = |timed: &mut Timed| {
         for _ in 0..10_000 {
             timed.propose(1_000);
-            timed.pass(2);
+            timed.advance(2);
         }
     };
     write(&mut timed);
-    let lacks = timed.applied(1) - timed.applied(3);
-    println!("lacks {lacks} of 10,000");
-    assert!(lacks < 500, "{lacks}");
+    let lag = timed.applied(1) - timed.applied(3);
+    println!("lags by {lag} of 10,000");
+    assert!(lag < 500, "{lag}");
 
     timed.switch_off(3);
     write(&mut timed);
     write(&mut timed);
     timed.switch_on(3, &options);
     let behind = timed.applied(1);
-    let ms = timed.pass_until(15_000, |it| it.applied(3) >= behind);
-    println!("level after {ms} ms, {} chunks", timed.chunks);
+    let ms = timed.advance_until(15_000, |timed| timed.applied(3) >= behind);
+    println!("caught up after {ms} ms, {} chunks", timed.chunks);
     assert!(ms <= 10_000, "{ms}");
 }
 
 /// Commands that a node cannot take, because of its own limits, do not fill its link.
 #[test]
-fn entries_that_are_not_taken_are_repeated_ever_more_rarely() {
+fn rejected_entries_are_retransmitted_with_backoff() {
     let mut longer = ReplicaOptions::default();
     longer.max_call_bytes = 200_000;
     let mut timed = Timed::with_sites(&longer, &[Site::NEAR; 3]);
     timed.switch_off(3);
     timed.switch_on(3, &ReplicaOptions::default());
-    timed.pass(1_000);
+    timed.advance(1_000);
     timed.calls.clear();
     timed.propose(150_000);
-    timed.pass(10_000);
-    let calls = timed.calls[&3].0;
+    timed.advance(10_000);
+    let (calls, _) = timed.calls[&3];
     println!("{calls} calls");
     assert!((2..=9).contains(&calls), "{calls} calls");
     assert_eq!(timed.applied(1) - timed.applied(3), 1);
 
     timed.switch_off(3);
-    timed.pass(300);
+    timed.advance(300);
     timed.switch_on(3, &longer);
     let end = timed.applied(1);
-    let ms = timed.pass_until(2_000, |it| it.applied(3) == end);
-    println!("level after {ms} ms");
+    let ms = timed.advance_until(2_000, |timed| timed.applied(3) == end);
+    println!("caught up after {ms} ms");
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn limits_are_raised_node_by_node_under_load() {
         for _ in 0..ms / 5 {
             since = if timed.try_propose(len) { 0 } else { since + 5 };
             longest = longest.max(since);
-            timed.pass(5);
+            timed.advance(5);
         }
     };
     for node in [3, 2, 1] {
@@ -85,23 +85,26 @@ fn limits_are_raised_node_by_node_under_load() {
         write(&mut timed, 100, 2_000);
     }
     write(&mut timed, 100_000, 500);
-    timed.pass(1_000);
+    timed.advance(1_000);
     println!("longest pause: {longest} ms");
     assert!(longest <= 900, "{longest} ms: more than an election");
     let applied = [1, 2, 3].map(|node| timed.applied(node));
-    assert!(applied.iter().all(|&it| it == applied[0]), "{applied:?}");
+    assert!(
+        applied.iter().all(|&index| index == applied[0]),
+        "{applied:?}"
+    );
 }
 
 #[test]
 fn a_learner_that_is_removed_and_added_during_its_repair_gets_each_entry_once() {
-    let mut cluster: Cluster = Cluster::founded(2, &ReplicaOptions::default());
+    let mut cluster: Cluster = Cluster::bootstrapped(2, &ReplicaOptions::default());
     cluster.add(3);
     cluster.propose_config(1, with_non_voters(&[1, 2], &[3]));
     cluster.settle();
-    cluster.silent.insert(3);
+    cluster.isolated.insert(3);
     let lost = cluster.propose(1, b"lost").position().index.get();
     cluster.settle();
-    cluster.silent.clear();
+    cluster.isolated.clear();
 
     // The reply to a heartbeat shows the loss.
     cluster.replica(1).handle_timeout();
@@ -116,11 +119,14 @@ fn a_learner_that_is_removed_and_added_during_its_repair_gets_each_entry_once() 
     cluster.propose_config(1, with_non_voters(&[1, 2], &[3]));
     cluster.run(1);
 
-    let sent = cluster.wire.iter().flat_map(|it| match &it.message {
-        Some(Message::AppendEntriesCall { entries, .. }) if it.to == 3 => {
-            Vec::from_iter(entries.iter_with_positions().map(|(at, _)| at.index.get()))
-        }
-        _ => Vec::new(),
-    });
+    let sent = cluster
+        .in_flight
+        .iter()
+        .flat_map(|packet| match &packet.message {
+            Some(Message::AppendEntriesCall { entries, .. }) if packet.to == 3 => {
+                Vec::from_iter(entries.iter_with_positions().map(|(at, _)| at.index.get()))
+            }
+            _ => Vec::new(),
+        });
     assert_eq!(Vec::from_iter(sent), [lost, lost + 1, lost + 2]);
 }

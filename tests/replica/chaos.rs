@@ -1,4 +1,4 @@
-//! All rules at once, by chance: inputs at any time, batches that stay out, crashes, losses, snapshots.
+//! Checks the invariants under random inputs, slow storage, crashes, packet loss and snapshots.
 
 use raftbare::replica::ReplicaOptions;
 use raftbare_sim::random::Random;
@@ -6,19 +6,19 @@ use raftbare_tests::seeds::seeds_or;
 use raftbare_tests::values::joint;
 
 use crate::cluster::{Cluster, options};
-use crate::crashes::crash_everywhere;
+use crate::crashes::crash_after_each_change;
 
-/// One step of the world.
+/// Performs one random action. `count` numbers the proposals, so that each payload is unique.
 fn step(cluster: &mut Cluster, random: &mut Random, count: &mut u64) {
     let node = random.between(1, cluster.members.len() as u64);
     let is_leader = cluster.replica(node).node().role().is_leader();
     match random.below(100) {
         0..35 => {
-            let place = random.below(cluster.wire.len() as u64) as usize;
-            if place < cluster.wire.len() {
-                let packet = cluster.wire.swap_remove(place);
+            let index = random.below(cluster.in_flight.len() as u64) as usize;
+            if index < cluster.in_flight.len() {
+                let packet = cluster.in_flight.swap_remove(index);
                 if random.chance(50) {
-                    cluster.wire.push(packet.clone());
+                    cluster.in_flight.push(packet.clone());
                 }
                 if !random.chance(100) {
                     cluster.receive(packet.to, &packet.bytes);
@@ -26,21 +26,21 @@ fn step(cluster: &mut Cluster, random: &mut Random, count: &mut u64) {
             }
         }
         35..55 => {
-            if cluster.take(node) && random.chance(100) {
-                crash_everywhere(cluster, node);
+            if cluster.take_batch(node) && random.chance(100) {
+                crash_after_each_change(cluster, node);
             }
         }
         55..75 => {
-            if cluster.member(node).out.is_some() {
-                let most = if random.chance(100) { 1 } else { usize::MAX };
-                cluster.give_some(node, most);
+            if cluster.member(node).pending_batch.is_some() {
+                let max_outputs = if random.chance(100) { 1 } else { usize::MAX };
+                cluster.persist_and_consume(node, max_outputs);
             }
         }
         75..88 => {
             *count += 1;
             let bytes = format!("{count}").into_bytes();
             if let Ok(ticket) = cluster.replica(node).propose(bytes.clone()) {
-                cluster.note(node, ticket, &bytes);
+                cluster.record_proposal(node, ticket, &bytes);
             }
         }
         88..93 => {
@@ -52,7 +52,9 @@ fn step(cluster: &mut Cluster, random: &mut Random, count: &mut u64) {
             let _ = cluster.replica(node).read();
         }
         95..97 => {
-            if cluster.replica(node).wants_snapshot() && cluster.member(node).out.is_none() {
+            if cluster.replica(node).wants_snapshot()
+                && cluster.member(node).pending_batch.is_none()
+            {
                 cluster.snapshot(node);
             }
         }
@@ -74,7 +76,7 @@ fn step(cluster: &mut Cluster, random: &mut Random, count: &mut u64) {
 }
 
 #[test]
-fn random_worlds_keep_all_rules_and_agree_when_they_are_healed() {
+fn random_faults_preserve_the_invariants_and_the_replicas_converge() {
     for seed in seeds_or(0..400) {
         let mut random = Random::new(seed);
         let mut options = options();
@@ -86,20 +88,20 @@ fn random_worlds_keep_all_rules_and_agree_when_they_are_healed() {
         if random.chance(500) {
             options.node = ReplicaOptions::default().node; // stable leadership
         }
-        let mut cluster = Cluster::founded(3, &options);
+        let mut cluster = Cluster::bootstrapped(3, &options);
         let mut count = 0;
         for _ in 0..1_500 {
             step(&mut cluster, &mut random, &mut count);
         }
         for node in 1..=3 {
-            if cluster.member(node).out.is_some() {
-                cluster.give(node);
+            if cluster.member(node).pending_batch.is_some() {
+                cluster.persist(node);
             }
         }
         cluster.settle();
         for round in 0..40 {
             let leader = (1..=3).find(|&node| cluster.replica(node).node().role().is_leader());
-            cluster.beat(leader.unwrap_or(round % 3 + 1));
+            cluster.fire_timer(leader.unwrap_or(round % 3 + 1));
         }
         cluster.assert_equal_states();
     }

@@ -6,45 +6,45 @@ use raftbare::replica::{Batch, Payload, Replica, ReplicaOptions, Ticket};
 use raftbare::{ClusterConfig, LogIndex, LogPosition, Message, NodeOptions};
 use raftbare_tests::values::{id, ids};
 
-use crate::checks::join;
+use crate::checks::encode_state;
 use crate::store::Store;
 
-/// An envelope under way.
+/// An envelope in flight.
 #[derive(Clone, Debug)]
 pub(crate) struct Packet {
     pub(crate) from: u64,
     pub(crate) to: u64,
     pub(crate) bytes: Vec<u8>,
-    /// The message, or a word for a part of a snapshot.
+    /// The message, or a description of a snapshot chunk or its reply.
     pub(crate) text: String,
     pub(crate) message: Option<Message>,
 }
 
-/// A replica and its surroundings.
+/// A replica with its store and its state machine.
 pub(crate) struct Member<P> {
     pub(crate) replica: Replica<P>,
     pub(crate) store: Store,
-    /// The batch that is out.
-    pub(crate) out: Option<Batch<P>>,
-    /// The payloads that are applied: the state.
+    /// The batch that was taken from the replica and is not persisted yet.
+    pub(crate) pending_batch: Option<Batch<P>>,
+    /// The state machine: a list of the applied payloads.
     pub(crate) state: Vec<Vec<u8>>,
     pub(crate) applied: LogIndex,
-    /// All outputs but messages and timers, in words, since the test has last taken them.
-    pub(crate) said: Vec<String>,
-    /// The proposals that have no end yet.
+    /// The outputs other than messages and timers, as text, since the last `take_events`.
+    pub(crate) events: Vec<String>,
+    /// The proposals that have no outcome yet.
     pub(crate) waiting: BTreeSet<LogPosition>,
 }
 
 pub(crate) struct Cluster<P = Vec<u8>> {
     pub(crate) members: BTreeMap<u64, Member<P>>,
-    pub(crate) wire: Vec<Packet>,
-    /// Nodes that nothing leaves and nothing reaches.
-    pub(crate) silent: BTreeSet<u64>,
+    pub(crate) in_flight: Vec<Packet>,
+    /// Nodes whose packets are dropped in both directions, and which `settle` does not run.
+    pub(crate) isolated: BTreeSet<u64>,
     pub(crate) options: ReplicaOptions,
     /// The proposals by position, also from before restarts.
     pub(crate) proposed: BTreeMap<LogPosition, Vec<u8>>,
     /// The position that was applied at each index, by any node.
-    pub(crate) decided: BTreeMap<LogIndex, LogPosition>,
+    pub(crate) committed: BTreeMap<LogIndex, LogPosition>,
 }
 
 impl<P: Payload + std::fmt::Debug> Cluster<P> {
@@ -52,25 +52,25 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
     pub(crate) fn new(n: u64, options: &ReplicaOptions) -> Self {
         let mut cluster = Self {
             members: BTreeMap::new(),
-            wire: Vec::new(),
-            silent: BTreeSet::new(),
+            in_flight: Vec::new(),
+            isolated: BTreeSet::new(),
             options: options.clone(),
             proposed: BTreeMap::new(),
-            decided: BTreeMap::new(),
+            committed: BTreeMap::new(),
         };
         (1..=n).for_each(|id| cluster.add(id));
         cluster
     }
 
-    /// The cluster of nodes 1 to `n`, led by node 1, with nothing under way.
-    pub(crate) fn founded(n: u64, options: &ReplicaOptions) -> Self {
+    /// An idle cluster of nodes 1 to `n`, led by node 1.
+    pub(crate) fn bootstrapped(n: u64, options: &ReplicaOptions) -> Self {
         let mut cluster = Self::new(n, options);
         let voters: Vec<_> = (1..=n).collect();
         assert!(cluster.replica(1).create_cluster(&ids(&voters)));
         cluster.settle();
-        cluster.beat(1);
+        cluster.fire_timer(1);
         for member in cluster.members.values_mut() {
-            member.said.clear();
+            member.events.clear();
         }
         cluster
     }
@@ -79,10 +79,10 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
         let member = Member {
             replica: Replica::start(id(node), self.options.clone()),
             store: Store::default(),
-            out: None,
+            pending_batch: None,
             state: Vec::new(),
             applied: LogIndex::ZERO,
-            said: Vec::new(),
+            events: Vec::new(),
             waiting: BTreeSet::new(),
         };
         self.members.insert(node, member);
@@ -96,42 +96,45 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
         &mut self.member(node).replica
     }
 
-    /// Proposes at this node, which takes it.
+    /// Proposes a command at this node. Panics if the node refuses.
     #[track_caller]
     pub(crate) fn propose(&mut self, node: u64, bytes: &[u8]) -> Ticket {
         let Ok(payload) = P::try_from(bytes) else {
             panic!("no payload: {bytes:?}");
         };
-        let ticket = self.replica(node).propose(payload).map_err(|it| it.reason);
-        let ticket = ticket.expect("the leader takes proposals");
-        self.note(node, ticket, bytes);
+        let ticket = self
+            .replica(node)
+            .propose(payload)
+            .map_err(|refused| refused.reason);
+        let ticket = ticket.expect("the leader accepts proposals");
+        self.record_proposal(node, ticket, bytes);
         ticket
     }
 
-    /// Takes note of a proposal that was taken.
-    pub(crate) fn note(&mut self, node: u64, ticket: Ticket, bytes: &[u8]) {
+    /// Records an accepted proposal, so that the harness can check its payload and its outcome.
+    pub(crate) fn record_proposal(&mut self, node: u64, ticket: Ticket, bytes: &[u8]) {
         let before = self.proposed.insert(ticket.position(), bytes.to_vec());
         assert_eq!(before, None, "a position is used once");
         self.member(node).waiting.insert(ticket.position());
-        self.check(node);
+        self.check_payloads(node);
     }
 
-    /// Proposes a configuration at this node, which takes it.
+    /// Proposes a configuration at this node. Panics if the node refuses.
     #[track_caller]
     pub(crate) fn propose_config(&mut self, node: u64, config: ClusterConfig) -> Ticket {
         let ticket = self.replica(node).propose_config(config);
-        let ticket = ticket.expect("the leader takes configurations");
+        let ticket = ticket.expect("the leader accepts configurations");
         self.member(node).waiting.insert(ticket.position());
         ticket
     }
 
-    /// Takes a batch and gives it back; what comes out, or `None` if there is no batch.
+    /// Takes and persists one batch. Returns the outputs, or `None` if there is no batch.
     #[track_caller]
     pub(crate) fn step(&mut self, node: u64) -> Option<Vec<String>> {
-        self.take(node).then(|| self.give(node))
+        self.take_batch(node).then(|| self.persist(node))
     }
 
-    /// All batches there are.
+    /// Persists batches until the node has none left. Returns the outputs.
     #[track_caller]
     pub(crate) fn run(&mut self, node: u64) -> Vec<String> {
         let mut all = Vec::new();
@@ -144,80 +147,81 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
         panic!("batches without end from node {node}: {all:?}");
     }
 
-    /// Hands an envelope over.
+    /// Delivers one envelope to this node.
     pub(crate) fn receive(&mut self, node: u64, bytes: &[u8]) {
         self.replica(node).receive(bytes).expect("an envelope");
-        self.check(node);
+        self.check_payloads(node);
     }
 
-    /// Hands over all that is under way.
+    /// Delivers all packets in flight, except those from or to an isolated node.
     pub(crate) fn deliver(&mut self) {
-        for packet in std::mem::take(&mut self.wire) {
-            let is_lost = self.silent.contains(&packet.from) || self.silent.contains(&packet.to);
+        for packet in std::mem::take(&mut self.in_flight) {
+            let is_lost =
+                self.isolated.contains(&packet.from) || self.isolated.contains(&packet.to);
             if !is_lost && self.members.contains_key(&packet.to) {
                 self.receive(packet.to, &packet.bytes);
             }
         }
     }
 
-    /// Runs all nodes and the network until nothing happens.
+    /// Runs all nodes and the network until the cluster is idle.
     #[track_caller]
     pub(crate) fn settle(&mut self) {
         for _ in 0..10_000 {
             let nodes: Vec<_> = self.members.keys().copied().collect();
             for node in nodes {
-                if !self.silent.contains(&node) {
+                if !self.isolated.contains(&node) {
                     self.run(node);
                 }
             }
-            if self.wire.is_empty() {
+            if self.in_flight.is_empty() {
                 return;
             }
             self.deliver();
         }
-        panic!("messages without end: {:?}", self.wire);
+        panic!("messages without end: {:?}", self.in_flight);
     }
 
-    /// A timeout at this node, and all that follows from it.
+    /// Fires this node's timer and settles: a leader sends a heartbeat, a follower campaigns.
     #[track_caller]
-    pub(crate) fn beat(&mut self, node: u64) {
+    pub(crate) fn fire_timer(&mut self, node: u64) {
         self.replica(node).handle_timeout();
         self.settle();
     }
 
-    /// As many timeouts as a leader waits before it sends a chunk again.
+    /// Fires the leader's timer until it retransmits an unacknowledged chunk.
     pub(crate) fn wait_for_resend(&mut self, node: u64) {
-        (0..9).for_each(|_| self.beat(node));
+        (0..9).for_each(|_| self.fire_timer(node));
     }
 
-    /// Lets this node be elected.
+    /// Makes this node campaign, asserts that it wins, and sends its first heartbeat.
     #[track_caller]
     pub(crate) fn elect(&mut self, node: u64) {
-        self.beat(node);
+        self.fire_timer(node);
         assert!(
             self.replica(node).node().role().is_leader(),
             "node {node} is not elected"
         );
-        self.beat(node);
+        self.fire_timer(node);
     }
 
-    /// Takes a snapshot of the state as it is; whether it is the newest one.
+    /// Takes a snapshot of the current state. Returns the result of `finish_snapshot`.
     pub(crate) fn snapshot(&mut self, node: u64) -> bool {
         let member = self.member(node);
         let mut new = member
             .replica
             .begin_snapshot()
             .expect("there is something new");
-        let bytes = join(&member.state);
+        let bytes = encode_state(&member.state);
         new.write(&bytes);
-        member.store.own.insert(new.position(), bytes);
+        member.store.local_snapshots.insert(new.position(), bytes);
         let is_newest = member.replica.finish_snapshot(new);
-        self.check(node);
+        self.check_payloads(node);
         self.run(node);
         is_newest
     }
 
-    /// The power fails: what is not stored is gone, and so is the state.
+    /// Restarts the node from its store, with an empty state machine.
     pub(crate) fn crash(&mut self, node: u64) {
         let member = self.member(node);
         member.state.clear();
@@ -225,21 +229,21 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
         self.restart(node);
     }
 
-    /// Comes back with the state, which is stored.
+    /// Restarts the node from its store, and keeps its state machine, as if that were durable.
     pub(crate) fn restart(&mut self, node: u64) {
         let options = self.options.clone();
         let member = self.member(node);
         let stored = member.store.stored(member.applied);
         let restarted = Replica::restart(id(node), options, stored);
-        member.replica = restarted.expect("what was stored fits together");
-        member.out = None;
+        member.replica = restarted.expect("the store is consistent");
+        member.pending_batch = None;
         member.waiting.clear();
-        self.check(node);
+        self.check_payloads(node);
     }
 
-    /// Outputs since the last call.
-    pub(crate) fn said(&mut self, node: u64) -> Vec<String> {
-        std::mem::take(&mut self.member(node).said)
+    /// Returns the node's outputs since the last call, without messages and timers.
+    pub(crate) fn take_events(&mut self, node: u64) -> Vec<String> {
+        std::mem::take(&mut self.member(node).events)
     }
 }
 
@@ -247,7 +251,7 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
 /// need it.
 pub(crate) fn options() -> ReplicaOptions {
     let mut options = ReplicaOptions::default();
-    // Elections are played here one by one. `stable` has it on, as it is by default.
+    // Stable leadership is off, so that a test can elect any node. `stable.rs` tests the default.
     options.node = NodeOptions::default();
     options.chunk_bytes = 8;
     options.max_snapshot_bytes_in_flight = 8;

@@ -1,4 +1,4 @@
-//! The bytes of the replica's own values: one form each, and nothing believed.
+//! The encodings of snapshots, chunks and envelopes are canonical, and decoding validates its input.
 
 use raftbare::codec::Limits;
 use raftbare::replica::{Replica, Snapshot};
@@ -6,37 +6,37 @@ use raftbare_sim::random::Random;
 use raftbare_tests::values::id;
 
 use crate::cluster::{Cluster, options};
-use crate::snapshots::{behind, play_until};
+use crate::snapshots::{behind, transfer_until};
 
 /// A chunk of a snapshot, and the answer to it.
 fn chunk_and_reply() -> (Vec<u8>, Vec<u8>) {
     let mut cluster = behind();
-    play_until(&mut cluster, 8);
+    transfer_until(&mut cluster, 8);
     cluster.run(3);
     let reply = cluster
-        .wire
+        .in_flight
         .iter()
-        .find(|it| it.text == "chunk reply")
+        .find(|packet| packet.text == "chunk reply")
         .cloned()
         .expect("an answer");
     cluster.deliver();
     cluster.run(1);
     let chunk = cluster
-        .wire
+        .in_flight
         .iter()
-        .find(|it| it.text == "chunk 8+8")
+        .find(|packet| packet.text == "chunk 8+8")
         .cloned()
-        .expect("the next");
+        .expect("the next chunk");
     (chunk.bytes, reply.bytes)
 }
 
 /// A call with two commands.
 fn call() -> Vec<u8> {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     cluster.propose(1, b"hi");
     cluster.propose(1, b"");
     cluster.step(1);
-    cluster.wire.remove(0).bytes
+    cluster.in_flight.remove(0).bytes
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -45,7 +45,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn golden_vectors() {
+fn encodings_match_the_golden_vectors() {
     let (chunk, reply) = chunk_and_reply();
     assert_eq!(
         hex(&chunk),
@@ -73,20 +73,20 @@ fn golden_vectors() {
     assert!(store.rows[&0].ends_with(&snapshot));
 }
 
-/// All bytes that are one change away from these.
+/// Every truncation of `bytes`, and every change of a single byte.
 fn damaged(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     let cut = (0..bytes.len()).map(|len| bytes[..len].to_vec());
-    let changed = (0..bytes.len()).flat_map(|place| (1..=255_u8).map(move |by| (place, by)));
-    let changed = changed.map(|(place, by)| {
+    let changed = (0..bytes.len()).flat_map(|offset| (1..=255_u8).map(move |by| (offset, by)));
+    let changed = changed.map(|(offset, by)| {
         let mut bytes = bytes.to_vec();
-        bytes[place] ^= by;
+        bytes[offset] ^= by;
         bytes
     });
     cut.chain(changed)
 }
 
 #[test]
-fn a_damaged_snapshot_is_refused_or_another_one() {
+fn a_damaged_snapshot_header_is_refused_or_decodes_to_a_different_value() {
     let mut cluster = behind();
     let snapshot = cluster.replica(1).snapshot().cloned().expect("it is there");
     let mut bytes = Vec::new();
@@ -107,7 +107,7 @@ fn a_damaged_snapshot_is_refused_or_another_one() {
 }
 
 #[test]
-fn damaged_envelopes_do_no_harm() {
+fn damaged_envelopes_cause_no_panic_and_refused_ones_change_nothing() {
     let (chunk, reply) = chunk_and_reply();
     let cluster = behind();
     for bytes in [chunk, reply, call()] {
@@ -127,7 +127,7 @@ fn damaged_envelopes_do_no_harm() {
 }
 
 #[test]
-fn a_message_or_an_answer_has_nothing_behind_it() {
+fn trailing_and_missing_bytes_are_refused() {
     let (_, reply) = chunk_and_reply();
     let mut replica = Replica::<Vec<u8>>::start(id(3), options());
     for bytes in [reply, call()] {
@@ -155,7 +155,7 @@ fn random_bytes_leave_the_replica_as_it_was() {
         }
         match replica.receive(&bytes) {
             Err(_) => refused += 1,
-            // By chance it is an envelope: what comes of it is not looked at here.
+            // The bytes happen to be a valid envelope, which may change the replica.
             Ok(()) => replica = cluster.replica(3).clone(),
         }
         if round % 100 == 0 {

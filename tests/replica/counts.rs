@@ -5,11 +5,11 @@ use raftbare_tests::values::{id, ids};
 
 use crate::cluster::options;
 
-/// Three replicas whose envelopes lie in buffers that are used again.
+/// Three replicas that reuse the buffers of their envelopes.
 struct Steady {
     replicas: Vec<Replica<[u8; 8]>>,
-    /// Destination, and how many bytes of the buffer.
-    wire: Vec<(usize, usize, [u8; 256])>,
+    /// The receiver, the envelope's length, and its buffer.
+    in_flight: Vec<(usize, usize, [u8; 256])>,
     spare: Vec<(usize, usize, [u8; 256])>,
     applied: [u64; 3],
 }
@@ -19,7 +19,7 @@ impl Steady {
         let replicas = (1..=3).map(|node| Replica::start(id(node), options.clone()));
         let mut steady = Self {
             replicas: replicas.collect(),
-            wire: Vec::with_capacity(1_000),
+            in_flight: Vec::with_capacity(1_000),
             spare: Vec::with_capacity(1_000),
             applied: [0; 3],
         };
@@ -31,7 +31,11 @@ impl Steady {
     fn run(&mut self, from: usize) {
         while let Some(batch) = self.replicas[from].next_batch() {
             // A store would write the records: here they are only looked at.
-            assert!(batch.records().all(|it| it.position().index.get() > 0));
+            assert!(
+                batch
+                    .records()
+                    .all(|record| record.position().index.get() > 0)
+            );
             for output in self.replicas[from].persisted(batch) {
                 match output {
                     Output::Send(to, envelope) => {
@@ -40,7 +44,7 @@ impl Steady {
                             .encode(&mut buffer.as_mut_slice())
                             .expect("it fits");
                         let to = usize::try_from(to.get() - 1).expect("small");
-                        self.wire.push((to, len, buffer));
+                        self.in_flight.push((to, len, buffer));
                     }
                     Output::Apply { payload, .. } => {
                         self.applied[from] += u64::from_le_bytes(*payload);
@@ -54,10 +58,10 @@ impl Steady {
     fn settle(&mut self) {
         loop {
             (0..3).for_each(|node| self.run(node));
-            if self.wire.is_empty() {
+            if self.in_flight.is_empty() {
                 return;
             }
-            std::mem::swap(&mut self.wire, &mut self.spare);
+            std::mem::swap(&mut self.in_flight, &mut self.spare);
             for (to, len, bytes) in self.spare.drain(..) {
                 self.replicas[to]
                     .receive(&bytes[..len])
@@ -66,7 +70,7 @@ impl Steady {
         }
     }
 
-    /// A commit; with some of them a heartbeat and a read.
+    /// Commits a command. Every tenth round adds a heartbeat and a read.
     fn commit(&mut self, round: u64) {
         self.replicas[0]
             .propose(1_u64.to_le_bytes())
@@ -83,7 +87,7 @@ impl Steady {
 #[test]
 fn a_commit_allocates_nothing() {
     let mut steady = Steady::new(&options());
-    // The lists grow to a power of two, and then not for a while.
+    // Warm up past 1,024 entries, so that no vector grows during the measurement.
     (0..1_100).for_each(|round| steady.commit(round));
     let mut most = 0;
     for round in 0..800 {

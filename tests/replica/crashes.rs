@@ -4,15 +4,15 @@ use raftbare::replica::{Replica, Stored, StoredError};
 use raftbare_tests::values::{at, config, id, index, term};
 
 use crate::cluster::{Cluster, options};
-use crate::restarts::{good, restarted, snapshot};
+use crate::restarts::{restarted, snapshot, valid_records};
 use crate::store::Store;
 
 #[test]
-fn records_below_and_across_the_snapshot() {
-    // As a crash between the mark and the removal of records leaves them.
+fn a_restart_skips_records_covered_by_the_snapshot_and_refuses_a_gap() {
+    // A crash after storing the snapshot's header can leave records that the snapshot covers.
     for first in 0..=3 {
-        let replica = restarted(&good()[first..], |it| {
-            it.snapshot = Some(snapshot(at(1, 3)));
+        let replica = restarted(&valid_records()[first..], |stored| {
+            stored.snapshot = Some(snapshot(at(1, 3)));
         })
         .expect("it fits");
         assert_eq!(replica.node().log().snapshot_position(), at(1, 3));
@@ -21,8 +21,10 @@ fn records_below_and_across_the_snapshot() {
         assert_eq!(replica.payload(at(1, 3)), None);
         assert_eq!(replica.applied(), index(3));
     }
-    let gap =
-        restarted(&good()[4..], |it| it.snapshot = Some(snapshot(at(1, 3)))).expect_err("a gap");
+    let gap = restarted(&valid_records()[4..], |stored| {
+        stored.snapshot = Some(snapshot(at(1, 3)))
+    })
+    .expect_err("a gap");
     assert_eq!(
         gap,
         StoredError::Gap {
@@ -35,8 +37,10 @@ fn records_below_and_across_the_snapshot() {
 #[test]
 fn a_log_that_does_not_contain_the_snapshot_is_dropped() {
     for position in [at(2, 3), at(2, 5), at(2, 9)] {
-        let replica =
-            restarted(&good()[1..], |it| it.snapshot = Some(snapshot(position))).expect("it fits");
+        let replica = restarted(&valid_records()[1..], |stored| {
+            stored.snapshot = Some(snapshot(position))
+        })
+        .expect("it fits");
         let log = replica.node().log();
         assert_eq!(
             (log.snapshot_position(), log.last_position()),
@@ -48,8 +52,8 @@ fn a_log_that_does_not_contain_the_snapshot_is_dropped() {
 }
 
 #[test]
-fn rows_and_parts_say_the_same() {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+fn loading_by_rows_and_by_parts_gives_the_same_result() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     for text in ["a", "b"] {
         cluster.propose(1, text.as_bytes());
         cluster.settle();
@@ -59,7 +63,9 @@ fn rows_and_parts_say_the_same() {
     cluster.settle();
     let store = &cluster.member(1).store;
     let mut by_parts = Stored::<Vec<u8>>::default();
-    (by_parts.current_term, by_parts.voted_for) = (term(store.hard_state.0), store.hard_state.1);
+    let (current_term, voted_for) = store.hard_state;
+    by_parts.current_term = term(current_term);
+    by_parts.voted_for = voted_for;
     by_parts.snapshot = store.snapshot.clone();
     for (_, record) in store.rows.iter().filter(|(key, _)| **key > 0) {
         by_parts.push(record).expect("it fits");
@@ -68,53 +74,53 @@ fn rows_and_parts_say_the_same() {
     assert_eq!(format!("{by_parts:?}"), format!("{by_rows:?}"));
 }
 
-/// A snapshot from the leader over a log that it does not continue: the place where most is changed at once.
+/// Installs a snapshot over a conflicting log, because that batch has the most kinds of changes.
 #[test]
-fn a_crash_between_two_changes_leaves_what_fits_together() {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
-    cluster.silent.insert(1);
+fn a_crash_between_two_changes_leaves_a_consistent_store() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
+    cluster.isolated.insert(1);
     for _ in 0..9 {
         cluster.propose(1, b"lost");
     }
     cluster.run(1);
-    cluster.wire.clear();
+    cluster.in_flight.clear();
     cluster.elect(2);
     cluster.propose(2, b"kept");
     cluster.settle();
     assert!(cluster.snapshot(2));
-    cluster.silent.clear();
+    cluster.isolated.clear();
     let mut most = 0;
     for _ in 0..30 {
         cluster.replica(2).handle_timeout();
         cluster.run(2);
         cluster.deliver();
-        while cluster.take(1) {
-            most = most.max(crash_everywhere(&cluster, 1));
-            cluster.give(1);
+        while cluster.take_batch(1) {
+            most = most.max(crash_after_each_change(&cluster, 1));
+            cluster.persist(1);
         }
         cluster.deliver();
     }
-    assert_eq!(most, 3, "the mark, the records below it, those above");
+    assert_eq!(most, 3, "the header, the records below it, those above");
     cluster.settle();
-    cluster.beat(2);
-    assert!(cluster.said(1).contains(&"load 2/4".to_owned()));
+    cluster.fire_timer(2);
+    assert!(cluster.take_events(1).contains(&"load 2/4".to_owned()));
 }
 
-/// Restarts from the rows after each of the changes of the batch that is out; says how many these are.
-pub(crate) fn crash_everywhere(cluster: &Cluster, node: u64) -> usize {
+/// Checks that the node can restart after each change of its pending batch. Returns their number.
+pub(crate) fn crash_after_each_change(cluster: &Cluster, node: u64) -> usize {
     let member = &cluster.members[&node];
-    let batch = member.out.as_ref().expect("it is out");
+    let batch = member.pending_batch.as_ref().expect("a batch is pending");
     let mut store = member.store.clone();
     let restart = |store: &Store| {
         let stored = store.stored::<Vec<u8>>(index(0));
-        Replica::restart(id(node), options(), stored).expect("it fits together")
+        Replica::restart(id(node), options(), stored).expect("the store is consistent")
     };
     for change in batch.changes() {
-        store.make(&change);
+        store.apply_change(&change);
         restart(&store);
     }
     let replica = restart(&store);
-    let end = batch.records().last().map(|it| it.position());
+    let end = batch.records().last().map(|record| record.position());
     assert!(end.is_none_or(|end| replica.node().log().last_position() == end));
     batch.changes().count()
 }

@@ -18,55 +18,58 @@ fn keeping(keep_bytes: usize) -> ReplicaOptions {
 
 /// Node 3 misses this many commands, after which nodes 1 and 2 take a snapshot.
 fn missed(options: &ReplicaOptions, commands: u8) -> Cluster {
-    let mut cluster = Cluster::founded(3, options);
-    cluster.silent.insert(3);
+    let mut cluster = Cluster::bootstrapped(3, options);
+    cluster.isolated.insert(3);
     for number in 0..commands {
         cluster.propose(1, &[number]);
         cluster.settle();
     }
-    cluster.beat(1);
+    cluster.fire_timer(1);
     assert!(cluster.snapshot(1) && cluster.snapshot(2));
-    cluster.silent.clear();
+    cluster.isolated.clear();
     cluster
 }
 
 fn loads(cluster: &mut Cluster, node: u64) -> usize {
-    let said = cluster.said(node);
-    said.iter().filter(|it| it.starts_with("load")).count()
+    let events = cluster.take_events(node);
+    events
+        .iter()
+        .filter(|event| event.starts_with("load"))
+        .count()
 }
 
 #[test]
 fn a_slow_follower_under_load_gets_no_snapshot() {
     for delay_ms in [2, 5, 10] {
-        let play = |keep_bytes| {
+        let run = |keep_bytes| {
             let mut options = ReplicaOptions::default();
             options.snapshot_after = 1_000;
             options.keep_bytes = keep_bytes;
             let mut timed = Timed::new(&options, delay_ms);
             for _ in 0..4_500 {
                 timed.propose(1_000);
-                timed.pass(2);
+                timed.advance(2);
             }
-            timed.pass(200);
+            timed.advance(200);
             assert_eq!([1, 2, 3].map(|node| timed.applied(node)), [4_502; 3]);
             (timed.chunks, timed.member(3).loads)
         };
-        assert_eq!(play(ReplicaOptions::default().keep_bytes), (0, 0));
+        assert_eq!(run(ReplicaOptions::default().keep_bytes), (0, 0));
         if delay_ms == 10 {
-            assert_ne!(play(0), (0, 0), "the scenario needs kept entries");
+            assert_ne!(run(0), (0, 0), "the scenario needs kept entries");
         }
     }
 }
 
 #[test]
-fn a_follower_that_missed_some_commands_gets_these() {
+fn a_lagging_follower_catches_up_from_retained_entries() {
     for (keep_bytes, snapshots) in [(16 << 20, 0), (0, 1)] {
         for asynchronous in [false, true] {
             for commands in [1, 19] {
                 let mut options = keeping(keep_bytes);
                 options.node.asynchronous_storage = asynchronous;
                 let mut cluster = missed(&options, commands);
-                (0..3).for_each(|_| cluster.beat(1));
+                (0..3).for_each(|_| cluster.fire_timer(1));
                 assert_eq!(loads(&mut cluster, 3), snapshots, "{commands} commands");
                 cluster.assert_equal_states();
             }
@@ -75,32 +78,32 @@ fn a_follower_that_missed_some_commands_gets_these() {
 }
 
 #[test]
-fn a_new_leader_sends_what_it_has_kept() {
+fn a_new_leader_sends_its_retained_entries() {
     let mut cluster = missed(&keeping(10_000), 19);
     cluster.elect(2);
-    cluster.beat(2);
+    cluster.fire_timer(2);
     assert_eq!(loads(&mut cluster, 3), 0);
     cluster.assert_equal_states();
 }
 
 #[test]
 fn a_log_that_differs_before_the_snapshot_is_repaired_by_entries() {
-    let mut cluster = Cluster::founded(3, &keeping(10_000));
-    cluster.silent.insert(1);
+    let mut cluster = Cluster::bootstrapped(3, &keeping(10_000));
+    cluster.isolated.insert(1);
     for number in 0..9 {
         cluster.propose(1, &[number]);
     }
     cluster.run(1);
-    cluster.wire.clear();
+    cluster.in_flight.clear();
     cluster.elect(2);
     for number in 10..30 {
         cluster.propose(2, &[number]);
     }
     cluster.settle();
-    cluster.beat(2);
+    cluster.fire_timer(2);
     assert!(cluster.snapshot(2));
-    cluster.silent.clear();
-    (0..3).for_each(|_| cluster.beat(2));
+    cluster.isolated.clear();
+    (0..3).for_each(|_| cluster.fire_timer(2));
     assert_eq!(loads(&mut cluster, 1), 0);
     cluster.assert_equal_states();
 }
@@ -115,11 +118,11 @@ fn as_many_entries_are_kept_as_fit() {
         let mut timed = Timed::new(&options, 1);
         for _ in 0..3_100 {
             timed.propose(len);
-            timed.pass(1);
+            timed.advance(1);
         }
-        timed.pass(100);
-        let kept = timed.kept(1);
-        assert!(kept.iter().all(|&it| it == len));
+        timed.advance(100);
+        let kept = timed.retained_lengths(1);
+        assert!(kept.iter().all(|&retained| retained == len));
         assert_eq!(kept.len(), KEEP_BYTES / (SLOT + len), "{len} bytes");
         for node in [2, 3] {
             let start = timed.replica(node).node().log_start();
@@ -147,10 +150,10 @@ fn after_a_restart_nothing_is_kept() {
 }
 
 #[test]
-fn a_snapshot_from_elsewhere_leaves_nothing_to_keep() {
+fn installing_a_snapshot_retains_no_entries() {
     let mut cluster = missed(&keeping(3 * (SLOT + 1)), 19);
     assert_eq!(cluster.replica(1).node().log_start().index.get(), 18);
-    (0..3).for_each(|_| cluster.beat(1));
+    (0..3).for_each(|_| cluster.fire_timer(1));
     assert_eq!(loads(&mut cluster, 3), 1);
     let node = cluster.replica(3).node();
     assert_eq!(node.log_start(), node.log().snapshot_position());
@@ -161,8 +164,8 @@ fn a_snapshot_from_elsewhere_leaves_nothing_to_keep() {
 #[test]
 fn kept_entries_change_nothing_in_the_store() {
     for nodes in [1, 3] {
-        let play = |keep_bytes| {
-            let mut cluster = Cluster::<Vec<u8>>::founded(nodes, &keeping(keep_bytes));
+        let run = |keep_bytes| {
+            let mut cluster = Cluster::<Vec<u8>>::bootstrapped(nodes, &keeping(keep_bytes));
             for number in 0..100 {
                 cluster.propose(1, &[number]);
                 cluster.settle();
@@ -170,11 +173,14 @@ fn kept_entries_change_nothing_in_the_store() {
                     assert!(cluster.snapshot(1));
                 }
             }
-            cluster.beat(1);
-            let stores = cluster.members.values().map(|it| format!("{:?}", it.store));
+            cluster.fire_timer(1);
+            let stores = cluster
+                .members
+                .values()
+                .map(|member| format!("{:?}", member.store));
             stores.collect::<Vec<_>>()
         };
-        assert_eq!(play(0), play(16 << 20));
+        assert_eq!(run(0), run(16 << 20));
     }
 }
 

@@ -21,10 +21,10 @@ const USUAL_BYTES: usize = 300_000;
 
 struct Race {
     timed: Timed,
-    /// For this long, the new node stands still in `LoadSnapshot`. Its last reply is lost.
+    /// How long the new node is paused in `LoadSnapshot`. Its last reply is lost.
     load_ms: u64,
     loaded_at_us: u64,
-    /// For this long, the leader copies a state on disk.
+    /// How long the leader takes to copy a state on disk.
     copy_ms: u64,
     copy: Option<NewSnapshot>,
     copied_at_us: u64,
@@ -71,7 +71,7 @@ impl Race {
 
     fn step(&mut self) {
         let loads = self.loads();
-        self.timed.pass(1);
+        self.timed.advance(1);
         let now = self.timed.now_us;
         if self.loads() > loads {
             self.timed.paused.insert(NEW);
@@ -91,7 +91,10 @@ impl Race {
     }
 
     fn loads(&self) -> usize {
-        self.timed.members.get(&NEW).map_or(0, |it| it.loads)
+        self.timed
+            .members
+            .get(&NEW)
+            .map_or(0, |member| member.loads)
     }
 
     fn log_bytes(&mut self) -> usize {
@@ -104,7 +107,7 @@ impl Race {
 
     /// One snapshot was enough, and the budget is free again.
     #[track_caller]
-    fn assert_won(&mut self) {
+    fn assert_caught_up(&mut self) {
         assert!(self.has_joined(), "{:?}", self.problems);
         assert_eq!(self.loads(), 1);
         assert!(self.log_bytes() <= USUAL_BYTES, "{}", self.log_bytes());
@@ -117,7 +120,7 @@ fn a_node_joins_under_writes_at_any_size() {
         let mut race = Race::new(state_bytes, BUDGET);
         race.add(LINK);
         race.write(8_000);
-        race.assert_won();
+        race.assert_caught_up();
         assert_eq!(race.problems, HashSet::new());
     }
 }
@@ -130,7 +133,7 @@ fn a_node_joins_however_long_it_loads() {
         race.load_ms = load_ms;
         race.add(LINK);
         race.write(load_ms + 5_000);
-        race.assert_won();
+        race.assert_caught_up();
     }
 }
 
@@ -141,7 +144,7 @@ fn a_node_joins_however_long_the_leader_copies_its_disk() {
     race.copy_ms = 12_000;
     race.add(LINK);
     race.write(20_000);
-    race.assert_won();
+    race.assert_caught_up();
     assert_eq!(race.problems, HashSet::new());
 }
 
@@ -154,12 +157,12 @@ fn a_link_that_is_barely_faster_than_the_writes_is_enough() {
         ..LINK
     });
     race.write(40_000);
-    race.assert_won();
+    race.assert_caught_up();
     assert_eq!(race.problems, HashSet::new());
 }
 
 #[test]
-fn a_node_that_keeps_losing_is_a_problem_until_it_has_caught_up() {
+fn an_outpaced_node_is_reported_until_it_has_caught_up() {
     for (state_bytes, load_ms) in [(3_000_000, 0), (100_000, 3_000)] {
         let mut race = Race::new(state_bytes, 0);
         race.load_ms = load_ms;
@@ -173,7 +176,7 @@ fn a_node_that_keeps_losing_is_a_problem_until_it_has_caught_up() {
             race.timed
                 .replica(1)
                 .operator_problems()
-                .all(|it| it != problem)
+                .all(|reported| reported != problem)
         );
 
         (0..10_000).for_each(|_| race.step());
@@ -233,5 +236,5 @@ fn shrinking_spares_the_entries_of_a_node_that_catches_up() {
         race.write(100);
         race.timed.replica(1).shrink_to_fit();
     }
-    race.assert_won();
+    race.assert_caught_up();
 }

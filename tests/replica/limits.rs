@@ -1,4 +1,4 @@
-//! Limits are given once; stores open whatever the limits are; what can never pass is refused at once.
+//! Size limits: they never keep a store from opening, and an oversized proposal is refused at once.
 
 use allocation_counter::measure;
 use raftbare::codec;
@@ -12,24 +12,24 @@ use crate::cluster::{Cluster, options};
 /// `Stored::default()`.
 #[track_caller]
 fn assert_commits(options: &ReplicaOptions, len: usize) {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, options);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, options);
     let command = vec![7; len];
     cluster.propose(1, &command);
     cluster.settle();
-    cluster.beat(1);
+    cluster.fire_timer(1);
     for node in 1..=3 {
         assert_eq!(cluster.member(node).state, [command.as_slice()]);
         cluster.crash(node);
     }
     cluster.elect(2);
-    cluster.beat(2);
+    cluster.fire_timer(2);
     for node in 1..=3 {
         assert_eq!(cluster.member(node).state, [command.as_slice()]);
     }
 }
 
 #[test]
-fn to_raise_the_length_of_calls_is_enough() {
+fn raising_max_call_bytes_alone_allows_longer_commands() {
     let mut options = options();
     options.max_call_bytes = 1 << 20;
     assert_commits(&options, 100_000);
@@ -44,21 +44,21 @@ fn a_command_may_be_as_long_as_the_limit_of_envelopes() {
     assert_commits(&options, 65_536);
 }
 
-/// Every length is refused at once, or committed on all nodes: with the largest numbers that a header can hold, too.
+/// A command of any length is either refused at once or committed on all nodes.
 #[test]
 fn no_command_is_taken_that_cannot_be_replicated() {
     for (max_call_bytes, bytes) in [(0, 0), (5, 0), (5, 100), (130, 132), (130, 1_000)] {
         let mut options = options();
         options.max_call_bytes = max_call_bytes;
         options.limits.bytes = bytes;
-        let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
+        let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options);
         for len in 0..=max_call_bytes {
             cluster.propose(1, &vec![1; len]);
             cluster.settle();
         }
-        cluster.beat(1);
+        cluster.fire_timer(1);
         let refused = cluster.replica(1).propose(vec![1; max_call_bytes + 1]);
-        let reason = refused.map_err(|it| it.reason);
+        let reason = refused.map_err(|refused| refused.reason);
         assert_eq!(reason, Err(Refusal::TooLong(max_call_bytes)));
         for node in 1..=3 {
             assert_eq!(cluster.member(node).state.len(), max_call_bytes + 1);
@@ -92,50 +92,52 @@ fn large_config(number: u64) -> ClusterConfig {
     config
 }
 
-/// Checks the longest envelope under way to node 3 until it has caught up; returns its length.
+/// Runs until node 3 has caught up. Returns the length of the longest envelope sent to it.
 fn longest_while_catching_up(cluster: &mut Cluster) -> usize {
     let mut longest = 0;
     cluster.replica(1).handle_timeout();
     for _ in 0..200 {
         cluster.run(1);
-        let envelopes = cluster.wire.iter().filter(|it| it.to == 3);
-        longest = envelopes.map(|it| it.bytes.len()).fold(longest, usize::max);
+        let envelopes = cluster.in_flight.iter().filter(|packet| packet.to == 3);
+        longest = envelopes
+            .map(|packet| packet.bytes.len())
+            .fold(longest, usize::max);
         cluster.deliver();
         cluster.run(2);
         cluster.run(3);
         cluster.deliver();
     }
-    cluster.beat(1);
+    cluster.fire_timer(1);
     let end = cluster.replica(1).node().log().last_position();
     assert_eq!(cluster.replica(3).node().log().last_position(), end);
     longest
 }
 
-/// Members of version 0.1.0 reject longer ones.
+/// Members of version 0.1.0 reject longer envelopes.
 #[test]
 fn envelopes_of_default_options_keep_to_65536_bytes() {
     let mut options = options();
     options.chunk_bytes = 1 << 14;
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
-    cluster.silent.insert(3);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options);
+    cluster.isolated.insert(3);
     for number in 1..=30 {
         cluster.propose_config(1, large_config(number));
         cluster.settle();
     }
     cluster.propose_config(1, with_non_voters(&[1, 2, 3], &[]));
     cluster.settle();
-    cluster.silent.clear();
+    cluster.isolated.clear();
     let longest = longest_while_catching_up(&mut cluster);
     assert!((60_000..=65_536).contains(&longest), "{longest}");
 }
 
 #[test]
-fn a_call_is_cut_to_the_entries_terms_and_configurations_that_others_take() {
+fn a_call_respects_the_limits_on_entries_terms_and_configurations() {
     let mut options = options();
     options.limits.entries = 5;
     options.limits.terms_and_configs = 2;
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
-    cluster.silent.insert(3);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options);
+    cluster.isolated.insert(3);
     for number in 4..20 {
         cluster.propose_config(1, with_non_voters(&[1, 2, 3], &[number]));
         cluster.settle();
@@ -144,7 +146,7 @@ fn a_call_is_cut_to_the_entries_terms_and_configurations_that_others_take() {
         cluster.propose(1, b"a");
         cluster.settle();
     }
-    cluster.silent.clear();
+    cluster.isolated.clear();
     longest_while_catching_up(&mut cluster);
     cluster.assert_equal_states();
 }
@@ -153,19 +155,19 @@ fn a_call_is_cut_to_the_entries_terms_and_configurations_that_others_take() {
 fn a_chunk_is_cut_to_the_longest_envelope() {
     let mut options = options();
     options.chunk_bytes = 1 << 20;
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
-    cluster.silent.insert(3);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options);
+    cluster.isolated.insert(3);
     for _ in 0..400 {
         cluster.propose(1, &[7; 250]);
         cluster.settle();
     }
-    cluster.beat(1);
+    cluster.fire_timer(1);
     assert!(cluster.snapshot(1));
-    cluster.silent.clear();
+    cluster.isolated.clear();
     let longest = longest_while_catching_up(&mut cluster);
     assert_eq!(longest, 65_536);
     assert_eq!(
-        cluster.said(3).first().map(String::as_str),
+        cluster.take_events(3).first().map(String::as_str),
         Some("load 1/402")
     );
     cluster.assert_equal_states();
@@ -198,7 +200,7 @@ fn a_store_is_read_whatever_its_limits_say() {
         stored.load(key, row).expect("it was written like this");
     }
     let replica = raftbare::replica::Replica::restart(id(1), options(), stored);
-    let replica = replica.expect("it fits together");
+    let replica = replica.expect("the store is consistent");
     assert_eq!(*replica.node().config(), config);
     assert_eq!(replica.payload(at(1, 3)).map(Vec::len), Some(1 << 20));
 }
@@ -208,7 +210,7 @@ fn a_store_is_read_whatever_its_limits_say() {
 fn a_snapshot_of_many_members_is_read() {
     let mut options = options();
     options.limits.members = 300;
-    let mut cluster = Cluster::<Vec<u8>>::founded(1, &options);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(1, &options);
     let mut config = with_non_voters(&[1], &[]);
     config.non_voters.extend((1_000..1_300).map(NodeId::new));
     cluster.propose_config(1, config.clone());
@@ -244,7 +246,7 @@ fn a_damaged_record_is_an_error_and_takes_no_memory_for_what_it_announces() {
             assert!(is_count, "{name}: {result:?}");
         }
     }
-    // As many members as there are bytes take a small multiple of them.
+    // With one member for each byte, memory stays a small multiple of the record's size.
     let members = [&head, [1, 1].as_slice(), &many, &vec![1; 1 << 16]].concat();
     let mut result = Ok(());
     let measured = measure(|| result = Stored::<Vec<u8>>::default().push(&members));

@@ -1,15 +1,15 @@
-//! The rules of `raftbare::replica`, a module for each group, a test for each sentence.
+//! Tests of `raftbare::replica`, with one module for each topic.
 //!
-//! The harness checks on the way, after every input and for every output, that what is said is stored, that what
-//! is applied is decided, and that the payloads are those of the log.
+//! After every input and for every output, the harness checks that messages depend only on persisted
+//! state, that all nodes apply the same entries, and that the payloads match the log.
 
 mod applying;
 mod async_storage; // thesis §10.2.1
 mod bootstrap;
 mod bounds;
 mod catching_up;
-mod chaos; // all at once
-mod checks; // the harness: what always holds
+mod chaos; // random inputs and faults
+mod checks; // the harness: invariants
 mod cluster; // the harness: replicas and a network
 mod codec;
 mod counts;
@@ -24,7 +24,7 @@ mod members;
 mod members_under_load;
 mod narrow;
 mod order;
-mod outputs; // the harness: what comes out, executed and checked
+mod outputs; // the harness: executes and checks outputs
 mod payloads;
 mod problems;
 mod proof;
@@ -34,7 +34,7 @@ mod restarts;
 mod sending;
 mod snapshots;
 mod stable;
-mod store; // the harness: what is stored
+mod store; // the harness: storage
 mod strange_chunks;
 mod taking_snapshots;
 mod tickets;
@@ -42,4 +42,4 @@ mod timed; // the harness: replicas with timers and delays
 mod transfers;
 mod witnessed; // the harness: two replicas and a witness
 mod witnesses;
-mod words; // what people read
+mod words; // error messages

@@ -15,22 +15,22 @@ fn compact(cluster: &mut Cluster, node: u64) {
 
 /// Nodes 1 and 2 have a marker at the end of their logs. Node 3 has missed an election and these commands, and is still cut off.
 fn compacted(commands: &[&[u8]]) -> Cluster {
-    let mut cluster = Cluster::founded(3, &options());
-    cluster.silent.insert(3);
+    let mut cluster = Cluster::bootstrapped(3, &options());
+    cluster.isolated.insert(3);
     for command in commands {
         cluster.propose(1, command);
     }
     cluster.settle();
     cluster.replica(1).transfer_leadership(id(2)).unwrap();
     cluster.settle();
-    cluster.beat(2);
+    cluster.fire_timer(2);
     compact(&mut cluster, 1);
     compact(&mut cluster, 2);
     cluster
 }
 
 #[test]
-fn the_log_goes_without_a_copy_and_a_restart_applies_nothing_twice() {
+fn compaction_needs_no_copy_and_a_restart_applies_nothing_twice() {
     let mut cluster = compacted(&[b"a", b"b"]);
     assert!(cluster.member(1).store.records.is_empty());
     assert!(!cluster.replica(2).wants_copy());
@@ -41,18 +41,18 @@ fn the_log_goes_without_a_copy_and_a_restart_applies_nothing_twice() {
             .snapshot()
             .is_some_and(Snapshot::is_marker)
     );
-    cluster.said(1);
+    cluster.take_events(1);
     cluster.propose(2, b"c");
     cluster.settle();
-    cluster.beat(2);
-    assert_eq!(cluster.said(1), ["apply 2/6 c"]);
+    cluster.fire_timer(2);
+    assert_eq!(cluster.take_events(1), ["apply 2/6 c"]);
 }
 
 #[test]
 fn the_copy_is_made_although_nothing_can_commit() {
     for commands in [&[&b"a"[..], b"b"][..], &[]] {
         let mut cluster = compacted(commands);
-        cluster.silent = [2].into();
+        cluster.isolated = [2].into();
         cluster.restart(1);
         cluster.restart(3);
         cluster.elect(1);
@@ -66,18 +66,18 @@ fn the_copy_is_made_although_nothing_can_commit() {
         );
         cluster.propose(1, b"c");
         cluster.settle();
-        cluster.beat(1);
-        assert!(cluster.said(3).contains(&format!("load {marker}")));
+        cluster.fire_timer(1);
+        assert!(cluster.take_events(3).contains(&format!("load {marker}")));
         assert_eq!(cluster.member(3).state, [commands, &[b"c"]].concat());
     }
 }
 
 #[test]
-fn a_runtime_that_makes_no_copy_sends_nothing_and_is_told() {
+fn a_missing_copy_is_reported_and_no_snapshot_is_sent() {
     let mut cluster = compacted(&[b"a"]);
-    cluster.silent.clear();
+    cluster.isolated.clear();
     for _ in 0..250 {
-        cluster.beat(2);
+        cluster.fire_timer(2);
         assert!(cluster.replica(2).wants_copy());
         assert_eq!(cluster.replica(3).incoming_snapshot(), None);
     }
@@ -99,8 +99,8 @@ fn an_idle_node_can_return_to_a_state_in_memory() {
 #[test]
 fn a_copy_that_has_failed_is_wanted_again() {
     let mut cluster = compacted(&[b"a"]);
-    cluster.silent.clear();
-    cluster.beat(2);
+    cluster.isolated.clear();
+    cluster.fire_timer(2);
     let leader = cluster.replica(2);
     let copy = leader.begin_snapshot().unwrap();
     assert!(!leader.wants_copy());
@@ -112,8 +112,8 @@ fn a_copy_that_has_failed_is_wanted_again() {
 #[test]
 fn a_follower_rejects_a_marker_that_is_sent_to_it() {
     let mut cluster = compacted(&[b"a"]);
-    cluster.silent.clear();
-    cluster.beat(2);
+    cluster.isolated.clear();
+    cluster.fire_timer(2);
     let mut marker = Vec::new();
     cluster
         .replica(2)

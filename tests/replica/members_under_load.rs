@@ -4,7 +4,7 @@ use raftbare::ClusterConfig;
 use raftbare::replica::{Refusal, Replica, ReplicaOptions, Ticket};
 use raftbare_tests::values::{config, id};
 
-use crate::timed::{End, History, Site, Timed};
+use crate::timed::{History, Outcome, Site, Timed};
 
 fn now_ms(timed: &Timed) -> u64 {
     timed.now_us / 1_000
@@ -14,7 +14,7 @@ fn history(timed: &Timed) -> &History {
     timed.history.as_ref().expect("it is recorded")
 }
 
-/// Asks leader after leader until one takes the change; returns the one that does, and its ticket.
+/// Retries until a leader accepts the change. Returns that leader and its ticket.
 fn change(
     timed: &mut Timed,
     change: impl Fn(&mut Replica<Vec<u8>>) -> Result<Ticket, Refusal>,
@@ -26,12 +26,12 @@ fn change(
                 Err(refusal) => assert!(refusal.is_temporary(), "{refusal}"),
             }
         }
-        timed.pass(1);
+        timed.advance(1);
     }
     panic!("nobody takes the change");
 }
 
-/// The commands that were accepted, and the longest time until one was.
+/// The accepted commands, and the longest pause between two of them.
 struct Load {
     accepted: Vec<Vec<u8>>,
     longest_pause_ms: u64,
@@ -48,7 +48,7 @@ impl Load {
     }
 
     /// Writes a command each millisecond, as far as a leader takes it.
-    fn pass(&mut self, timed: &mut Timed, ms: u64) {
+    fn advance(&mut self, timed: &mut Timed, ms: u64) {
         for _ in 0..ms {
             let command = now_ms(timed).to_le_bytes().to_vec();
             if let Some(leader) = timed.newest_leader()
@@ -58,17 +58,17 @@ impl Load {
                 self.longest_pause_ms = self.longest_pause_ms.max(now_ms(timed) - self.last_ms);
                 self.last_ms = now_ms(timed);
             }
-            timed.pass(1);
+            timed.advance(1);
         }
     }
 
     /// Writes until this ticket ends.
-    fn wait_for(&mut self, timed: &mut Timed, ticket: (u64, Ticket)) -> End {
+    fn wait_for(&mut self, timed: &mut Timed, ticket: (u64, Ticket)) -> Outcome {
         for _ in 0..10_000 {
-            if let Some(end) = history(timed).ends.get(&ticket) {
-                return end.clone();
+            if let Some(outcome) = history(timed).outcomes.get(&ticket) {
+                return outcome.clone();
             }
-            self.pass(timed, 1);
+            self.advance(timed, 1);
         }
         panic!("{ticket:?} does not end");
     }
@@ -87,21 +87,21 @@ impl Load {
 }
 
 #[test]
-fn a_new_member_that_never_starts_holds_up_nothing() {
+fn a_new_member_that_never_starts_does_not_block_writes() {
     let mut timed = Timed::with_history(17);
     timed.paused.insert(3);
-    timed.pass(1_000);
-    let ticket = change(&mut timed, |it| it.add_member(id(4)));
+    timed.advance(1_000);
+    let ticket = change(&mut timed, |leader| leader.add_member(id(4)));
     let begun_ms = now_ms(&timed);
     let mut load = Load::new(&timed);
     assert_eq!(
         load.wait_for(&mut timed, ticket),
-        End::Config(config(&[1, 2, 3]))
+        Outcome::Config(config(&[1, 2, 3]))
     );
     let beats = (now_ms(&timed) - begun_ms) / 50;
     assert!((99..=101).contains(&beats), "{beats} heartbeats");
     assert_eq!(load.longest_pause_ms, 1);
-    timed.pass(100);
+    timed.advance(100);
     load.assert_applied(&timed, &[1, 2]);
 }
 
@@ -109,24 +109,24 @@ fn a_new_member_that_never_starts_holds_up_nothing() {
 fn a_removed_node_can_be_switched_off_as_the_ticket_ends() {
     let mut timed = Timed::with_history(18);
     timed.paused.insert(3);
-    timed.pass(1_000);
+    timed.advance(1_000);
     let refused = timed.replica(1).remove_member(id(2));
     assert_eq!(refused, Err(Refusal::NoMajority));
     timed.paused.clear();
-    timed.pass(1_000);
+    timed.advance(1_000);
     let mut load = Load::new(&timed);
-    let ticket = change(&mut timed, |it| it.remove_member(id(3)));
+    let ticket = change(&mut timed, |leader| leader.remove_member(id(3)));
     assert_eq!(
         load.wait_for(&mut timed, ticket),
-        End::Config(config(&[1, 2]))
+        Outcome::Config(config(&[1, 2]))
     );
     timed.paused.insert(3);
     for node in [1, 2] {
         assert_eq!(*timed.replica(node).node().config(), config(&[1, 2]));
     }
-    load.pass(&mut timed, 2_000);
+    load.advance(&mut timed, 2_000);
     assert_eq!(load.longest_pause_ms, 1);
-    timed.pass(100);
+    timed.advance(100);
     load.assert_applied(&timed, &[1, 2]);
 }
 
@@ -134,25 +134,28 @@ fn a_removed_node_can_be_switched_off_as_the_ticket_ends() {
 fn pause_when_leader_leaves(seed: u64, remove: impl Fn(&mut Timed)) -> u64 {
     let mut timed = Timed::with_history(seed);
     let mut load = Load::new(&timed);
-    load.pass(&mut timed, 20 + seed);
+    load.advance(&mut timed, 20 + seed);
     remove(&mut timed);
-    load.pass(&mut timed, 2_000);
+    load.advance(&mut timed, 2_000);
     // A client asks again, at the leader that there is now.
-    let ticket = change(&mut timed, |it| it.remove_member(id(1)));
-    load.pass(&mut timed, 100);
-    assert_eq!(history(&timed).ends[&ticket], End::Config(config(&[2, 3])));
-    timed.pass(100);
+    let ticket = change(&mut timed, |leader| leader.remove_member(id(1)));
+    load.advance(&mut timed, 100);
+    assert_eq!(
+        history(&timed).outcomes[&ticket],
+        Outcome::Config(config(&[2, 3]))
+    );
+    timed.advance(100);
     load.assert_applied(&timed, &[2, 3]);
     let unsure = history(&timed)
-        .ends
+        .outcomes
         .values()
-        .filter(|it| **it == End::Unknown);
+        .filter(|outcome| **outcome == Outcome::Unknown);
     assert_eq!(unsure.count(), 0);
     load.longest_pause_ms
 }
 
 #[test]
-fn the_next_leader_takes_over_at_once() {
+fn removing_the_leader_pauses_writes_only_briefly() {
     fn by_remove_member(timed: &mut Timed) {
         let refused = timed.replica(1).remove_member(id(1));
         assert!(matches!(refused, Err(Refusal::Transferring(_))));
@@ -182,7 +185,7 @@ fn forbid_to_lead(timed: &mut Timed, nodes: &[u64]) {
         timed.switch_off(node);
         timed.switch_on(node, &options);
     }
-    timed.pass(200);
+    timed.advance(200);
 }
 
 /// Asks for the removal of node 1 once a second, as a client would, until a leader has committed it. Returns the final
@@ -191,9 +194,9 @@ fn remove_first_leader(timed: &mut Timed) -> Option<ClusterConfig> {
     (0..20).find_map(|_| {
         let leader = timed.newest_leader().expect("there is a leader");
         let ticket = timed.replica(leader).remove_member(id(1));
-        timed.pass(1_000);
-        match history(timed).ends.get(&(leader, ticket.ok()?))? {
-            End::Config(config) => Some(config.clone()),
+        timed.advance(1_000);
+        match history(timed).outcomes.get(&(leader, ticket.ok()?))? {
+            Outcome::Config(config) => Some(config.clone()),
             _ => None,
         }
     })
@@ -244,10 +247,10 @@ fn the_leader_does_not_hand_over_to_a_voter_that_has_missed_heartbeats() {
         for silent_ms in [170, 1_020] {
             let mut timed = with_voters(5);
             timed.paused.insert(silent);
-            timed.pass(silent_ms);
+            timed.advance(silent_ms);
             let refused = timed.replica(1).remove_member(id(1));
             assert_ne!(refused, Err(Refusal::Transferring(id(silent))));
-            timed.pass(100);
+            timed.advance(100);
             assert_ne!(timed.leader(), 1);
             assert_eq!(remove_first_leader(&mut timed), Some(config(&[2, 3, 4, 5])));
         }

@@ -1,40 +1,40 @@
-//! Taking batches and giving them back; what comes out is executed, and checked against all that is known.
+//! Takes and persists batches, executes the outputs, and checks them against the cluster's history.
 
 use raftbare::LogEntry;
 use raftbare::replica::{Output, Payload};
 
-use crate::checks::split;
+use crate::checks::decode_state;
 use crate::cluster::{Cluster, Packet};
 
 impl<P: Payload + std::fmt::Debug> Cluster<P> {
-    /// Takes the next batch out; whether there is one.
-    pub(crate) fn take(&mut self, node: u64) -> bool {
+    /// Takes the node's next batch and leaves it pending. Returns whether there was a batch.
+    pub(crate) fn take_batch(&mut self, node: u64) -> bool {
         let member = self.member(node);
         let batch = member.replica.next_batch();
-        let is_some = batch.is_some();
-        if is_some {
-            assert!(member.out.is_none(), "two batches are out");
-            member.out = batch;
+        let has_batch = batch.is_some();
+        if has_batch {
+            assert!(member.pending_batch.is_none(), "two batches are pending");
+            member.pending_batch = batch;
         }
-        self.check(node);
-        is_some
+        self.check_payloads(node);
+        has_batch
     }
 
-    /// Stores the batch that is out, gives it back, and executes what comes out; returns that in words.
+    /// Stores the pending batch, calls `persisted`, and executes the outputs. Returns them as text.
     #[track_caller]
-    pub(crate) fn give(&mut self, node: u64) -> Vec<String> {
-        self.give_some(node, usize::MAX)
+    pub(crate) fn persist(&mut self, node: u64) -> Vec<String> {
+        self.persist_and_consume(node, usize::MAX)
     }
 
-    /// Like `give`, but takes only `most` outputs.
+    /// Like `persist`, but consumes at most `max_outputs` outputs.
     #[track_caller]
-    pub(crate) fn give_some(&mut self, node: u64, most: usize) -> Vec<String> {
+    pub(crate) fn persist_and_consume(&mut self, node: u64, max_outputs: usize) -> Vec<String> {
         let member = self.members.get_mut(&node).expect("a member");
-        let batch = member.out.take().expect("a batch is out");
+        let batch = member.pending_batch.take().expect("a batch is pending");
         member.store.save(&batch);
         let mut outputs = Vec::new();
-        for output in member.replica.persisted(batch).take(most) {
-            let words = match output {
+        for output in member.replica.persisted(batch).take(max_outputs) {
+            let line = match output {
                 Output::SetTimer(role) => format!("timer {role:?}"),
                 Output::Send(to, envelope) => {
                     let mut bytes = Vec::new();
@@ -42,20 +42,20 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                     assert_eq!(len, bytes.len());
                     let message = envelope.message().cloned();
                     if let Some(message) = &message {
-                        member.store.assert_backs(to, message);
+                        member.store.assert_persisted(to, message);
                     }
                     let text = message
                         .as_ref()
                         .map_or("chunk reply".to_owned(), ToString::to_string);
-                    let words = format!("to {to}: {text}");
-                    self.wire.push(Packet {
+                    let line = format!("to {to}: {text}");
+                    self.in_flight.push(Packet {
                         from: node,
                         to: to.get(),
                         bytes,
                         text,
                         message,
                     });
-                    words
+                    line
                 }
                 Output::SendChunk(to, chunk) => {
                     assert_eq!(member.store.snapshot.as_ref(), Some(chunk.snapshot()));
@@ -65,19 +65,19 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                     let len = chunk.encode(part, &mut bytes).expect("a Vec grows");
                     assert_eq!(len, bytes.len());
                     let text = format!("chunk {}+{}", chunk.offset(), chunk.len());
-                    let words = format!("to {to}: {text}");
-                    self.wire.push(Packet {
+                    let line = format!("to {to}: {text}");
+                    self.in_flight.push(Packet {
                         from: node,
                         to: to.get(),
                         bytes,
                         text,
                         message: None,
                     });
-                    words
+                    line
                 }
                 Output::LoadSnapshot(snapshot) => {
                     assert_eq!(member.store.snapshot.as_ref(), Some(&snapshot));
-                    member.state = split(&member.store.bytes);
+                    member.state = decode_state(&member.store.bytes);
                     member.applied = snapshot.position().index;
                     format!("load {}", snapshot.position())
                 }
@@ -87,9 +87,9 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                     ticket,
                 } => {
                     let bytes = payload.as_ref().to_vec();
-                    let kept = &member.store.records[&position.index.get()];
+                    let record = &member.store.records[&position.index.get()];
                     assert_eq!(
-                        (kept.position, kept.payload.as_ref()),
+                        (record.position, record.payload.as_ref()),
                         (position, Some(&bytes))
                     );
                     assert_eq!(self.proposed.get(&position), Some(&bytes), "{position}");
@@ -99,10 +99,10 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                         "{position} comes twice or late"
                     );
                     let mut skipped = member.store.records.range(between);
-                    assert!(skipped.all(|(_, it)| it.entry != LogEntry::Command));
-                    let other = self.decided.insert(position.index, position);
+                    assert!(skipped.all(|(_, record)| record.entry != LogEntry::Command));
+                    let other = self.committed.insert(position.index, position);
                     assert!(
-                        other.is_none_or(|it| it == position),
+                        other.is_none_or(|other| other == position),
                         "two commands at {position}"
                     );
                     member.applied = position.index;
@@ -115,12 +115,12 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                             "answered twice: {position}"
                         );
                     }
-                    let mark = if ticket.is_some() {
+                    let suffix = if ticket.is_some() {
                         " for its client"
                     } else {
                         ""
                     };
-                    format!("apply {position} {text}{mark}")
+                    format!("apply {position} {text}{suffix}")
                 }
                 Output::ConfigCommitted {
                     position,
@@ -129,12 +129,12 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                 } => {
                     assert!(member.store.holds(position) && member.applied < position.index);
                     member.applied = position.index;
-                    let mark = if ticket.is_some() {
+                    let suffix = if ticket.is_some() {
                         " for its client"
                     } else {
                         ""
                     };
-                    format!("config {position} {config}{mark}")
+                    format!("config {position} {config}{suffix}")
                 }
                 Output::Rejected(ticket) => {
                     let position = ticket.position();
@@ -142,7 +142,7 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                         member.waiting.remove(&position),
                         "rejected twice: {position}"
                     );
-                    assert_ne!(self.decided.get(&position.index), Some(&position));
+                    assert_ne!(self.committed.get(&position.index), Some(&position));
                     format!("rejected {position}")
                 }
                 Output::Unknown(ticket) => {
@@ -156,11 +156,13 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                 Output::ReadReady(ticket) => format!("ready {ticket:?}"),
                 Output::ReadLost(ticket) => format!("lost {ticket:?}"),
             };
-            outputs.push(words);
+            outputs.push(line);
         }
-        let is_other = |words: &&String| !words.starts_with("to ") && !words.starts_with("timer ");
-        member.said.extend(outputs.iter().filter(is_other).cloned());
-        self.check(node);
+        let is_event = |line: &&String| !line.starts_with("to ") && !line.starts_with("timer ");
+        member
+            .events
+            .extend(outputs.iter().filter(is_event).cloned());
+        self.check_payloads(node);
         outputs
     }
 }

@@ -1,5 +1,5 @@
-//! For each command in the log after the snapshot there is exactly its payload. The harness looks after every
-//! input; here are the ways to get it wrong.
+//! Each command in the log has exactly its own payload. The harness checks that after every input,
+//! and these tests cover the edge cases.
 
 use raftbare::LogEntry;
 use raftbare::replica::{Output, Replica};
@@ -11,12 +11,12 @@ use crate::cluster::{Cluster, envelope, options};
 fn payloads(replica: &Replica<Vec<u8>>) -> Vec<String> {
     let log = replica.node().log().entries();
     let positions = log.iter_with_positions().map(|(position, _)| position);
-    let both = positions.filter_map(|it| Some((it, replica.payload(it)?)));
+    let both = positions.filter_map(|position| Some((position, replica.payload(position)?)));
     both.map(|(at, bytes)| format!("{at} {}", String::from_utf8_lossy(bytes)))
         .collect()
 }
 
-/// A follower that was sent this call.
+/// Delivers a call with these payloads.
 fn receive(replica: &mut Replica<Vec<u8>>, call: &raftbare::Message, bytes: &[&[u8]]) {
     replica
         .receive(&envelope(call, bytes))
@@ -48,7 +48,7 @@ fn a_new_entry_has_the_payload_that_came_with_it() {
 }
 
 #[test]
-fn an_overwritten_command_takes_its_payload_along() {
+fn overwriting_a_command_drops_its_payload() {
     let mut replica = follower();
     let other = entries(at(1, 2), [LogEntry::Term(term(3)), LogEntry::Command]);
     receive(&mut replica, &append_call(3, 3, 1, 0, other), &[b"x"]);
@@ -58,7 +58,7 @@ fn an_overwritten_command_takes_its_payload_along() {
 }
 
 #[test]
-fn two_leaders_commands_at_the_same_index_are_two() {
+fn commands_of_different_terms_at_one_index_have_their_own_payloads() {
     let mut replica = follower();
     let other = entries(at(1, 3), [LogEntry::Term(term(2))]);
     receive(&mut replica, &append_call(3, 2, 1, 0, other), &[]);
@@ -99,14 +99,14 @@ fn the_first_payload_of_a_position_stays() {
     assert_eq!(payloads(&replica), ["1/2 a", "1/3 b", "1/4 c", "1/5 d"]);
 }
 
-/// No leader sends it: at 1/2, where a term has started, it has a command.
+/// No correct leader sends this call: it has a command at 1/2, where the log has the start of a term.
 #[test]
 fn a_forged_call_that_gives_a_position_to_another_entry_brings_its_payload() {
     let mut replica = Replica::start(id(2), options());
-    let founding = LogEntry::ClusterConfig(config(&[1, 2, 3]));
+    let initial = LogEntry::ClusterConfig(config(&[1, 2, 3]));
     let start = entries(
         at(0, 0),
-        [founding, LogEntry::Term(term(1)), LogEntry::Command],
+        [initial, LogEntry::Term(term(1)), LogEntry::Command],
     );
     receive(&mut replica, &append_call(1, 1, 1, 0, start), &[b"a"]);
     assert_eq!(payloads(&replica), ["1/3 a"]);
@@ -124,7 +124,7 @@ fn a_forged_call_that_gives_a_position_to_another_entry_brings_its_payload() {
     while let Some(batch) = replica.next_batch() {
         let outputs = replica.persisted(batch);
         applied += outputs
-            .filter(|it| matches!(it, Output::Apply { .. }))
+            .filter(|output| matches!(output, Output::Apply { .. }))
             .count();
     }
     assert_eq!(applied, 1);
@@ -148,7 +148,7 @@ fn a_call_that_does_not_fit_leaves_no_payloads() {
 }
 
 #[test]
-fn a_payload_for_each_command_or_no_envelope() {
+fn an_envelope_with_the_wrong_number_of_payloads_is_refused() {
     let mut replica = follower();
     let call = append_call(1, 1, 2, 0, commands(at(1, 4), 2));
     assert!(replica.receive(&envelope(&call, &[b"d"])).is_err());
@@ -161,8 +161,8 @@ fn a_payload_for_each_command_or_no_envelope() {
 }
 
 #[test]
-fn compaction_takes_the_payloads_up_to_it() {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+fn compaction_drops_the_payloads_up_to_the_snapshot() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     for text in ["a", "b"] {
         cluster.propose(1, text.as_bytes());
         cluster.settle();
@@ -172,26 +172,26 @@ fn compaction_takes_the_payloads_up_to_it() {
     assert_eq!(payloads(cluster.replica(1)), ["1/5 c"]);
     assert_eq!(cluster.replica(1).payload(at(1, 4)), None);
     cluster.settle();
-    cluster.beat(1);
+    cluster.fire_timer(1);
     cluster.assert_equal_states();
 }
 
 #[test]
-fn a_snapshot_over_a_conflicting_log_leaves_none() {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
-    cluster.silent.insert(1);
+fn a_snapshot_over_a_conflicting_log_drops_all_payloads() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
+    cluster.isolated.insert(1);
     for _ in 0..9 {
         cluster.propose(1, b"lost");
     }
     cluster.run(1);
-    cluster.wire.clear();
+    cluster.in_flight.clear();
     cluster.elect(2);
     cluster.propose(2, b"kept");
     cluster.settle();
     assert!(cluster.snapshot(2));
-    cluster.silent.clear();
-    cluster.beat(2);
-    cluster.beat(2);
+    cluster.isolated.clear();
+    cluster.fire_timer(2);
+    cluster.fire_timer(2);
     assert_eq!(payloads(cluster.replica(1)), Vec::<String>::new());
     assert!(cluster.member(1).store.records.is_empty());
     cluster.propose(2, b"next");
@@ -201,7 +201,7 @@ fn a_snapshot_over_a_conflicting_log_leaves_none() {
 
 #[test]
 fn a_restart_finds_all_payloads_again() {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     for text in ["a", "", "c"] {
         cluster.propose(1, text.as_bytes());
     }

@@ -1,23 +1,23 @@
-//! A majority of the voters is lost for good, and one of the others becomes the only member.
+//! Recovery from quorum loss: one surviving node becomes the only member.
 
 use raftbare::replica::{Replica, ReplicaOptions, Stored, StoredError};
 use raftbare_tests::values::{at, config, id, ids, index, with_non_voters};
 
 use crate::cluster::{Cluster, options};
 
-/// Three nodes with default options, and some commands in all logs. The last one is in none but that of node 1.
-fn founded(options: &ReplicaOptions) -> Cluster {
-    let mut cluster = Cluster::founded(3, options);
+/// Three nodes with 20 committed commands, and one more command that only node 1 has.
+fn with_commands(options: &ReplicaOptions) -> Cluster {
+    let mut cluster = Cluster::bootstrapped(3, options);
     for number in 0..20 {
         cluster.propose(1, &[number]);
         cluster.settle();
     }
-    cluster.beat(1);
-    cluster.silent.insert(1);
+    cluster.fire_timer(1);
+    cluster.isolated.insert(1);
     cluster.propose(1, b"x");
     cluster.run(1);
-    cluster.silent.clear();
-    cluster.wire.clear();
+    cluster.isolated.clear();
+    cluster.in_flight.clear();
     cluster
 }
 
@@ -31,10 +31,10 @@ fn recover(cluster: &Cluster, node: u64, others: &[u64]) -> Result<Replica<Vec<u
     Replica::recover(id(node), cluster.options.clone(), stored, &ids(others))
 }
 
-/// The power of all nodes fails, and only this one comes back, with others named as lost.
+/// Stops all nodes, and recovers this node with `others` declared as lost.
 fn recover_only(cluster: &mut Cluster, node: u64, others: &[u64]) {
     cluster.members.retain(|&id, _| id == node);
-    cluster.wire.clear();
+    cluster.in_flight.clear();
     cluster.crash(node);
     *cluster.replica(node) = recover(cluster, node, others).expect("all others are named");
     cluster.settle();
@@ -45,14 +45,14 @@ fn add(cluster: &mut Cluster, leader: u64, new: u64) {
     let ticket = cluster.replica(leader).add_member(id(new));
     assert!(ticket.is_ok(), "{ticket:?}");
     cluster.settle();
-    cluster.beat(leader);
+    cluster.fire_timer(leader);
     let config = cluster.replica(new).node().config();
     assert!(config.voters.contains(&id(new)) && !config.is_joint_consensus());
 }
 
 #[test]
 fn all_other_members_must_be_named_and_nobody_else() {
-    let mut cluster = founded(&options());
+    let mut cluster = with_commands(&options());
     cluster.propose_config(1, with_non_voters(&[1, 2, 3], &[4]));
     cluster.settle();
     let error = |others: &[u64]| recover(&cluster, 2, others).map(|_| ()).err();
@@ -66,8 +66,8 @@ fn all_other_members_must_be_named_and_nobody_else() {
 /// The members of both halves of a joint configuration count.
 #[test]
 fn a_member_that_was_to_join_must_be_named_too() {
-    let mut cluster = founded(&options());
-    cluster.silent.extend([2, 3]);
+    let mut cluster = with_commands(&options());
+    cluster.isolated.extend([2, 3]);
     let config = cluster.replica(1).node().config();
     let joint = config.to_joint_consensus(&[id(4)], &[id(2)]);
     cluster.propose_config(1, joint);
@@ -89,12 +89,12 @@ fn all_entries_of_the_log_become_committed() {
     for asynchronous in [false, true] {
         let mut options = options();
         options.node.asynchronous_storage = asynchronous;
-        let mut cluster = founded(&options);
+        let mut cluster = with_commands(&options);
         recover_only(&mut cluster, 1, &[2, 3]);
         assert_eq!(*cluster.replica(1).node().config(), config(&[1]));
         assert_eq!(cluster.member(1).state.len(), 21);
         cluster.crash(1);
-        cluster.beat(1);
+        cluster.fire_timer(1);
         assert_eq!(cluster.member(1).state.len(), 21);
         cluster.propose(1, b"y");
         cluster.settle();
@@ -103,8 +103,8 @@ fn all_entries_of_the_log_become_committed() {
 }
 
 #[test]
-fn nothing_changes_before_the_next_batch() {
-    let mut cluster = founded(&options());
+fn recovery_changes_nothing_until_its_batch_is_stored() {
+    let mut cluster = with_commands(&options());
     let mut replica = recover(&cluster, 1, &[2, 3]).expect("all others are named");
     let batch = replica.next_batch().expect("there is something to store");
     assert!(batch.hard_state().is_some() && batch.records().count() == 3);
@@ -115,12 +115,12 @@ fn nothing_changes_before_the_next_batch() {
 }
 
 #[test]
-fn the_highest_last_position_has_all_that_is_left() {
-    let mut cluster = founded(&options());
+fn last_position_identifies_the_most_up_to_date_survivor() {
+    let mut cluster = with_commands(&options());
     assert_eq!(stored(&cluster, 1).last_position(), at(1, 23));
     assert_eq!(stored(&cluster, 2).last_position(), at(1, 22));
     // A later term is higher than a longer log.
-    cluster.silent.insert(1);
+    cluster.isolated.insert(1);
     cluster.elect(2);
     assert_eq!(stored(&cluster, 2).last_position(), at(2, 23));
     cluster.propose(2, b"y");
@@ -132,12 +132,12 @@ fn the_highest_last_position_has_all_that_is_left() {
 /// Entries that do not continue the snapshot are dropped in a restart.
 #[test]
 fn the_last_position_is_that_of_the_log_after_a_restart() {
-    use crate::restarts::{good, snapshot};
+    use crate::restarts::{snapshot, valid_records};
     for position in [at(1, 3), at(2, 3), at(2, 5), at(2, 9)] {
         let mut stored = Stored::<Vec<u8>>::default();
         stored.current_term = raftbare::Term::new(2);
         stored.snapshot = Some(snapshot(position));
-        for record in &good()[1..] {
+        for record in &valid_records()[1..] {
             stored.push(record).expect("it fits");
         }
         let last = stored.last_position();
@@ -148,8 +148,8 @@ fn the_last_position_is_that_of_the_log_after_a_restart() {
 
 /// Against the advice: the shorter log is taken, and the node with the longer one comes back with its old store.
 #[test]
-fn a_survivor_that_comes_back_takes_over_the_log() {
-    let mut cluster = founded(&options());
+fn a_survivor_that_rejoins_adopts_the_recovered_log() {
+    let mut cluster = with_commands(&options());
     let survivor = cluster.members.remove(&1).expect("a member");
     recover_only(&mut cluster, 2, &[1, 3]);
     cluster.members.insert(1, survivor);
@@ -161,8 +161,8 @@ fn a_survivor_that_comes_back_takes_over_the_log() {
 }
 
 #[test]
-fn two_of_three_are_lost() {
-    let mut cluster = founded(&ReplicaOptions::default());
+fn a_cluster_is_rebuilt_after_losing_two_of_three_nodes() {
+    let mut cluster = with_commands(&ReplicaOptions::default());
     let rows = cluster.member(1).store.rows.clone();
     let refused = [recover(&cluster, 1, &[2]), recover(&cluster, 1, &[2, 3, 4])];
     assert!(refused.iter().all(Result::is_err));
@@ -175,10 +175,10 @@ fn two_of_three_are_lost() {
     assert_eq!(*cluster.replica(1).node().config(), config(&[1, 4, 5]));
     cluster.assert_equal_states();
     assert_eq!(cluster.member(5).state.len(), 21);
-    // Any two of them go on.
-    cluster.silent.insert(1);
-    cluster.beat(5);
-    cluster.beat(4);
+    // The rebuilt cluster tolerates the loss of a node.
+    cluster.isolated.insert(1);
+    cluster.fire_timer(5);
+    cluster.fire_timer(4);
     cluster.propose(4, b"y");
     cluster.settle();
     assert_eq!(cluster.member(4).state.len(), 22);

@@ -20,7 +20,7 @@ fn command(prev: LogPosition, payload: &[u8]) -> Vec<u8> {
 }
 
 /// A store of term 2: the start of term 1, commands "a" and "b", the start of term 2, command "c".
-pub(crate) fn good() -> Vec<Vec<u8>> {
+pub(crate) fn valid_records() -> Vec<Vec<u8>> {
     vec![
         record(at(0, 0), LogEntry::Term(term(1)), b""),
         command(at(1, 1), b"a"),
@@ -32,7 +32,8 @@ pub(crate) fn good() -> Vec<Vec<u8>> {
 
 /// A snapshot without bytes.
 pub(crate) fn snapshot(position: LogPosition) -> Snapshot {
-    let (term, index) = (position.term.get(), position.index.get());
+    let term = position.term.get();
+    let index = position.index.get();
     let bytes = [
         0x3d,
         u8::try_from(index).expect("small"),
@@ -65,8 +66,9 @@ fn error(records: &[Vec<u8>]) -> StoredError {
 }
 
 #[test]
-fn what_fits_together_comes_back() {
-    let replica = restarted(&good(), |stored| stored.voted_for = Some(id(3))).expect("it fits");
+fn a_consistent_store_restores_term_vote_and_log() {
+    let replica =
+        restarted(&valid_records(), |stored| stored.voted_for = Some(id(3))).expect("it fits");
     assert_eq!(replica.node().log().last_position(), at(2, 5));
     assert_eq!(
         (replica.node().current_term(), replica.node().voted_for()),
@@ -85,22 +87,22 @@ fn an_empty_store_is_a_new_node() {
 }
 
 #[test]
-fn a_damaged_record() {
-    let mut records = good();
+fn a_damaged_record_is_refused() {
+    let mut records = valid_records();
     records[2][0] = 0xff;
     assert!(
-        matches!(error(&records), StoredError::Record(it) if it.problem == DecodeProblem::Version(7))
+        matches!(error(&records), StoredError::Record(cause) if cause.problem == DecodeProblem::Version(7))
     );
     records[2].clear();
     assert!(
-        matches!(error(&records), StoredError::Record(it) if it.problem == DecodeProblem::Truncated)
+        matches!(error(&records), StoredError::Record(cause) if cause.problem == DecodeProblem::Truncated)
     );
 }
 
 #[test]
-fn a_missing_record() {
+fn a_missing_record_is_reported_as_a_gap() {
     for missing in 0..4 {
-        let mut records = good();
+        let mut records = valid_records();
         records.remove(missing);
         let ends = [at(0, 0), at(1, 1), at(1, 2), at(1, 3), at(2, 4)];
         let expected = StoredError::Gap {
@@ -112,8 +114,8 @@ fn a_missing_record() {
 }
 
 #[test]
-fn a_record_twice_or_of_another_term() {
-    let mut records = good();
+fn a_duplicate_record_or_a_wrong_term_is_reported_as_a_gap() {
+    let mut records = valid_records();
     records.insert(2, records[1].clone());
     assert_eq!(
         error(&records),
@@ -122,7 +124,7 @@ fn a_record_twice_or_of_another_term() {
             found: at(1, 1)
         }
     );
-    let mut records = good();
+    let mut records = valid_records();
     records[2] = command(at(2, 2), b"b");
     assert_eq!(
         error(&records),
@@ -134,11 +136,11 @@ fn a_record_twice_or_of_another_term() {
 }
 
 #[test]
-fn a_record_of_several_entries_or_of_none() {
+fn a_record_must_hold_exactly_one_entry() {
     for count in [0, 2] {
         let mut bytes = Vec::new();
         codec::encode_entries(&commands(at(1, 1), count), &mut bytes).expect("a Vec grows");
-        let mut records = good();
+        let mut records = valid_records();
         records[1] = bytes;
         let end = at(1, 1 + count as u64);
         assert_eq!(error(&records), StoredError::NotOneEntry(end));
@@ -146,19 +148,19 @@ fn a_record_of_several_entries_or_of_none() {
 }
 
 #[test]
-fn a_payload_where_none_belongs() {
-    let mut records = good();
+fn a_payload_on_a_term_or_configuration_entry_is_refused() {
+    let mut records = valid_records();
     records[3].push(b'x');
     assert_eq!(error(&records), StoredError::Payload(at(2, 4)));
     let configured = record(at(2, 5), LogEntry::ClusterConfig(config(&[1])), b"x");
-    let records = [good(), vec![configured]].concat();
+    let records = [valid_records(), vec![configured]].concat();
     assert_eq!(error(&records), StoredError::Payload(at(2, 6)));
 }
 
 #[test]
-fn a_payload_that_is_none() {
+fn a_payload_too_long_for_its_type_is_refused() {
     let mut stored = Stored::<heapless::Vec<u8, 4>>::default();
-    stored.push(&good()[0]).expect("it fits");
+    stored.push(&valid_records()[0]).expect("it fits");
     let longest = command(at(1, 1), b"1234");
     stored.push(&longest).expect("it fits");
     let refused = stored.push(&command(at(1, 2), b"12345"));
@@ -166,8 +168,8 @@ fn a_payload_that_is_none() {
 }
 
 #[test]
-fn an_old_term() {
-    let result = restarted(&good(), |stored| stored.current_term = term(1));
+fn a_term_behind_the_log_is_refused() {
+    let result = restarted(&valid_records(), |stored| stored.current_term = term(1));
     let expected = StoredError::TermBehind {
         stored: term(1),
         last: at(2, 5),
@@ -182,9 +184,9 @@ fn an_old_term() {
 }
 
 #[test]
-fn more_applied_than_there_is() {
-    assert!(restarted(&good(), |stored| stored.applied = index(5)).is_ok());
-    let result = restarted(&good(), |stored| stored.applied = index(6));
+fn an_applied_index_beyond_the_log_is_refused() {
+    assert!(restarted(&valid_records(), |stored| stored.applied = index(5)).is_ok());
+    let result = restarted(&valid_records(), |stored| stored.applied = index(6));
     let expected = StoredError::AppliedAhead {
         applied: index(6),
         last: at(2, 5),

@@ -19,17 +19,17 @@ fn behind(options: &ReplicaOptions, site: Site, len: usize) -> Timed {
     timed.set_state_len(len);
     for _ in 0..10 {
         timed.propose(10);
-        timed.pass(5);
+        timed.advance(5);
     }
     timed.snapshot(1);
-    timed.pass(100);
+    timed.advance(100);
     timed.switch_on(3, options);
     timed
 }
 
 /// Sends a snapshot. Returns after how many milliseconds it was loaded, and how often its bytes were sent.
-fn transfer(mut timed: Timed, len: usize, most_ms: u64) -> (u64, f64) {
-    let ms = timed.pass_until(most_ms, |it| it.members[&3].loads == 1);
+fn transfer(mut timed: Timed, len: usize, max_ms: u64) -> (u64, f64) {
+    let ms = timed.advance_until(max_ms, |timed| timed.members[&3].loads == 1);
     assert_eq!(timed.leader(), 1, "the heartbeats arrive in time");
     assert_eq!(timed.replica(1).node().current_term().get(), 1);
     (ms, timed.chunk_bytes as f64 / len as f64)
@@ -51,9 +51,9 @@ fn a_snapshot_arrives_over_a_slow_link() {
 }
 
 #[test]
-fn the_amount_in_flight_follows_the_link() {
+fn the_snapshot_window_adapts_to_the_link() {
     let len = 30_000_000;
-    for (site, most_ms) in [
+    for (site, max_ms) in [
         (
             Site {
                 delay_us: 50_000,
@@ -73,7 +73,7 @@ fn the_amount_in_flight_follows_the_link() {
     ] {
         let (ms, times) = transfer(behind(&options(), site, len), len, 60_000);
         println!("{site:?}: {ms} ms, {times:.2} times its size");
-        assert!(ms <= most_ms && times <= 1.1, "{ms} ms, {times}");
+        assert!(ms <= max_ms && times <= 1.1, "{ms} ms, {times}");
     }
 }
 
@@ -83,17 +83,17 @@ fn lost_chunks_are_sent_again() {
     let site = Site {
         delay_us: 50_000,
         bytes_per_ms: 10_000,
-        lost: 10,
+        loss_per_mille: 10,
         ..Site::NEAR
     };
     let mut timed = behind(&options(), site, len);
     let mut before = 0;
     for _ in 0..100_000 {
-        timed.pass(1);
+        timed.advance(1);
         let replica = timed.replica(1);
         let progress = replica.snapshot_progress(id(3));
         assert!(
-            progress.is_none_or(|it| it >= before),
+            progress.is_none_or(|offset| offset >= before),
             "{progress:?} after {before}"
         );
         before = progress.unwrap_or(0);
@@ -107,7 +107,7 @@ fn lost_chunks_are_sent_again() {
 }
 
 #[test]
-fn a_transfer_ends_with_the_membership() {
+fn a_transfer_ends_when_its_receiver_is_removed() {
     for is_alive in [true, false] {
         let site = Site {
             bytes_per_ms: 100,
@@ -116,7 +116,7 @@ fn a_transfer_ends_with_the_membership() {
         let mut options = options();
         options.snapshot_after = 15;
         let mut timed = behind(&options, site, 1_000_000);
-        timed.pass_until(10_000, |it| it.chunks >= 6);
+        timed.advance_until(10_000, |timed| timed.chunks >= 6);
         if !is_alive {
             timed.switch_off(3);
         }
@@ -124,14 +124,14 @@ fn a_transfer_ends_with_the_membership() {
         let without = config.to_joint_consensus(&[], &[id(3)]);
         timed.replica(1).propose_config(without).expect("it may go");
         let chunks = timed.chunks;
-        timed.pass_until(1_000, |it| !it.config(1).contains(id(3)));
-        timed.pass(1_000);
+        timed.advance_until(1_000, |timed| !timed.config(1).contains(id(3)));
+        timed.advance(1_000);
         assert!(timed.chunks - chunks <= 6, "{} more", timed.chunks - chunks);
         assert_eq!(timed.replica(1).snapshot_progress(id(3)), None);
         let position = |timed: &mut Timed| timed.replica(1).node().log().snapshot_position();
         let before = position(&mut timed);
         (0..15).for_each(|_| timed.propose(10));
-        timed.pass(10);
+        timed.advance(10);
         assert!(
             position(&mut timed) > before,
             "the next one is taken at once"
@@ -143,7 +143,8 @@ fn a_transfer_ends_with_the_membership() {
 #[test]
 fn a_node_in_a_reset_loop_stops_no_writes() {
     let mut larger = ReplicaOptions::small();
-    (larger.max_log, larger.snapshot_after) = (200, 50);
+    larger.max_log = 200;
+    larger.snapshot_after = 50;
     for (options, pause_ms) in [(ReplicaOptions::small(), 100), (larger, 10)] {
         let site = Site {
             bytes_per_ms: 4,
@@ -151,7 +152,8 @@ fn a_node_in_a_reset_loop_stops_no_writes() {
         };
         let mut timed = Timed::with_sites(&options, &[Site::NEAR, Site::NEAR, site]);
         timed.set_state_len(8_000);
-        let (mut refused, mut sent) = (0, 0);
+        let mut refused = 0;
+        let mut sent = 0;
         for ms in 0..60_000 {
             match ms % 3_000 {
                 0 => timed.switch_off(3),
@@ -162,7 +164,7 @@ fn a_node_in_a_reset_loop_stops_no_writes() {
                 refused += u64::from(!timed.try_propose(20));
                 sent += 1;
             }
-            timed.pass(1);
+            timed.advance(1);
         }
         assert_eq!((refused, sent), (0, 60_000 / pause_ms));
         assert!(
@@ -177,13 +179,14 @@ fn a_node_in_a_reset_loop_stops_no_writes() {
 fn a_new_node_gets_one_snapshot_under_load() {
     const LEN: usize = 30_000_000;
     let mut options = ReplicaOptions::default();
-    (options.snapshot_after, options.keep_bytes) = (500, 600_000);
+    options.snapshot_after = 500;
+    options.keep_bytes = 600_000;
     let mut timed = Timed::with_sites(&options, &[Site::NEAR; 3]);
     timed.set_state_len(LEN);
     let write = |timed: &mut Timed, count| {
         for _ in 0..count {
             timed.propose(1_000);
-            timed.pass(28);
+            timed.advance(28);
         }
     };
     write(&mut timed, 2_100);
@@ -201,7 +204,7 @@ fn a_new_node_gets_one_snapshot_under_load() {
     assert!(times < 1.1, "{times} times its size was sent");
     assert!(
         timed.applied(1) - timed.applied(4) <= 2,
-        "it is level after 8 s"
+        "node 4 has caught up after 8 s"
     );
 }
 

@@ -1,4 +1,5 @@
-//! The stored data of a replica, twice: as the rows of [`Batch::changes`], and part by part. The two must agree.
+//! A replica's storage, kept twice: as the rows of [`Batch::changes`], and as separate hard state,
+//! snapshot and records. The two forms must agree.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use raftbare::{LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 
 /// A record, decoded.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Kept {
+pub(crate) struct StoredRecord {
     pub(crate) position: LogPosition,
     pub(crate) entry: LogEntry,
     pub(crate) payload: Option<Vec<u8>>,
@@ -17,16 +18,16 @@ pub(crate) struct Kept {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Store {
     pub(crate) rows: BTreeMap<u64, Vec<u8>>,
-    /// The term as a number.
+    /// The current term and the vote.
     pub(crate) hard_state: (u64, Option<NodeId>),
     pub(crate) snapshot: Option<Snapshot>,
-    pub(crate) records: BTreeMap<u64, Kept>,
+    pub(crate) records: BTreeMap<u64, StoredRecord>,
     /// The bytes of the newest snapshot.
     pub(crate) bytes: Vec<u8>,
-    /// The chunks that have come in.
+    /// The chunks received so far.
     pub(crate) incoming: Vec<u8>,
-    /// The bytes of own snapshots that no batch has named yet.
-    pub(crate) own: BTreeMap<LogPosition, Vec<u8>>,
+    /// The bytes of local snapshots that no batch has referred to yet.
+    pub(crate) local_snapshots: BTreeMap<LogPosition, Vec<u8>>,
 }
 
 impl Store {
@@ -35,14 +36,14 @@ impl Store {
         self.save_chunk(batch);
         self.save_parts(batch);
         for change in batch.changes() {
-            self.make(&change);
+            self.apply_change(&change);
         }
         let keys = self.rows.keys().copied().filter(|&key| key > 0);
         assert!(keys.eq(self.records.keys().copied()), "{self:?}");
     }
 
-    /// Makes one change of the table of rows.
-    pub(crate) fn make<P: Payload>(&mut self, change: &Change<'_, P>) {
+    /// Applies one change to the rows.
+    pub(crate) fn apply_change<P: Payload>(&mut self, change: &Change<'_, P>) {
         match change {
             Change::Remove(keys) => self.rows.retain(|key, _| !keys.contains(key)),
             Change::Put(key, value) => {
@@ -72,9 +73,9 @@ impl Store {
             self.hard_state = (term.get(), vote);
         }
         if let Some(snapshot) = batch.snapshot() {
-            let own = self.own.remove(&snapshot.position());
-            let own = own.or(snapshot.is_marker().then(Vec::new));
-            self.bytes = own.unwrap_or_else(|| std::mem::take(&mut self.incoming));
+            let local = self.local_snapshots.remove(&snapshot.position());
+            let local = local.or(snapshot.is_marker().then(Vec::new));
+            self.bytes = local.unwrap_or_else(|| std::mem::take(&mut self.incoming));
             assert_eq!(
                 self.bytes.len() as u64,
                 snapshot.len(),
@@ -88,7 +89,7 @@ impl Store {
             self.records.retain(|&key, _| key < from.get());
         }
         for record in batch.records() {
-            let kept = Kept {
+            let stored = StoredRecord {
                 position: record.position(),
                 entry: record.entry().clone(),
                 payload: record.payload().map(<[u8]>::to_vec),
@@ -98,7 +99,7 @@ impl Store {
                 self.last_index().get() + 1,
                 "no gap in {self:?}"
             );
-            self.records.insert(record.index().get(), kept);
+            self.records.insert(record.index().get(), stored);
         }
     }
 
@@ -107,28 +108,29 @@ impl Store {
         let snapshot = self
             .snapshot
             .as_ref()
-            .map_or(LogIndex::ZERO, |it| it.position().index);
+            .map_or(LogIndex::ZERO, |snapshot| snapshot.position().index);
         let last = self.records.keys().last().copied().unwrap_or_default();
         snapshot.max(LogIndex::new(last))
     }
 
-    /// Whether the entry at this position is stored, or stood for by the snapshot.
+    /// Whether the entry at this position is stored, or covered by the snapshot.
     pub(crate) fn holds(&self, position: LogPosition) -> bool {
         let covered = self
             .snapshot
             .as_ref()
-            .map_or(LogIndex::ZERO, |it| it.position().index);
+            .map_or(LogIndex::ZERO, |snapshot| snapshot.position().index);
         let record = self.records.get(&position.index.get());
-        position.index <= covered || record.is_some_and(|it| it.position == position)
+        position.index <= covered || record.is_some_and(|record| record.position == position)
     }
 
-    /// Checks that what this message says is stored.
+    /// Checks that the term, vote and entries that this message relies on are stored.
     #[track_caller]
-    pub(crate) fn assert_backs(&self, to: NodeId, message: &Message) {
+    pub(crate) fn assert_persisted(&self, to: NodeId, message: &Message) {
         if message.kind().is_pre_vote() {
-            return; // It promises nothing, and is of a term that may never come.
+            return; // A pre-vote promises nothing, and its term may never begin.
         }
-        let (term, vote) = (Term::new(self.hard_state.0), self.hard_state.1);
+        let (term, vote) = self.hard_state;
+        let term = Term::new(term);
         assert!(
             message.term() <= term,
             "{message} of a term that is not stored: {term}"
@@ -161,7 +163,7 @@ impl Store {
         let mut stored = Stored::default();
         stored.applied = applied;
         for (&key, value) in &self.rows {
-            stored.load(key, value).expect("the rows are whole");
+            stored.load(key, value).expect("the rows are intact");
         }
         stored
     }

@@ -3,22 +3,25 @@
 use raftbare_tests::values::{id, index};
 
 use crate::cluster::{Cluster, options};
-use crate::snapshots::{behind, play_until};
+use crate::snapshots::{behind, transfer_until};
 
 /// Node 3 has the first 8 bytes of the snapshot at index 22, and this is the next chunk.
 fn next_chunk() -> (Cluster, Vec<u8>) {
     let mut cluster = behind();
-    play_until(&mut cluster, 8);
+    transfer_until(&mut cluster, 8);
     cluster.run(3);
     cluster.deliver();
     cluster.run(1);
-    let next = cluster.wire.iter().find(|it| it.text == "chunk 8+8");
-    let bytes = next.expect("the next").bytes.clone();
-    cluster.wire.clear();
+    let next = cluster
+        .in_flight
+        .iter()
+        .find(|packet| packet.text == "chunk 8+8");
+    let bytes = next.expect("the next chunk").bytes.clone();
+    cluster.in_flight.clear();
     (cluster, bytes)
 }
 
-/// The places of a chunk's parts in its bytes, as all numbers are small.
+/// The offsets of a chunk's fields. They are fixed here, because all numbers are small.
 const FROM: usize = 1;
 const TERM: usize = 2;
 const INDEX: usize = 3;
@@ -39,20 +42,24 @@ fn the_next_chunk_is_taken() {
 }
 
 #[test]
-fn a_chunk_beyond_the_end_or_of_nothing_is_not_stored() {
+fn an_oversized_or_empty_chunk_is_not_stored() {
     let (mut cluster, chunk) = next_chunk();
     let too_long = [chunk.as_slice(), &[0; 40]].concat();
     for strange in [too_long.as_slice(), &chunk[..=OFFSET]] {
         cluster.receive(3, strange);
-        assert!(cluster.take(3), "it is answered");
-        let batch = cluster.member(3).out.as_ref().expect("it is out");
+        assert!(cluster.take_batch(3), "it is answered");
+        let batch = cluster
+            .member(3)
+            .pending_batch
+            .as_ref()
+            .expect("a batch is pending");
         assert!(batch.chunk().is_none());
-        cluster.give(3);
+        cluster.persist(3);
         assert_eq!(incoming(&mut cluster), Some((22, 8)));
     }
-    // The answers are no news. The leader sends the chunk again when it has waited long enough for one.
+    // The replies show no progress, so the leader retransmits only after its timeout.
     cluster.wait_for_resend(1);
-    assert_eq!(cluster.said(3), ["load 1/22"]);
+    assert_eq!(cluster.take_events(3), ["load 1/22"]);
 }
 
 #[test]
@@ -77,7 +84,7 @@ fn the_same_index_with_another_checksum_starts_anew() {
 }
 
 #[test]
-fn of_two_chunks_before_a_batch_the_first_counts() {
+fn a_second_chunk_beyond_the_receive_window_is_dropped() {
     let (mut cluster, second) = next_chunk();
     let mut first = second.clone();
     first[OFFSET] = 0;
@@ -103,14 +110,18 @@ fn damaged_bytes_that_no_batch_contains_are_not_acknowledged() {
     cluster.receive(3, &[second.as_slice(), &[0; 24]].concat());
     assert_eq!(incoming(&mut cluster), Some((22, 0)));
     cluster.run(3);
-    let sent: Vec<_> = cluster.wire.iter().filter(|it| it.from == 3).collect();
+    let sent: Vec<_> = cluster
+        .in_flight
+        .iter()
+        .filter(|packet| packet.from == 3)
+        .collect();
     assert_eq!(sent.len(), 1);
     // The notice of a wrong checksum, which names no snapshot and no bytes.
     assert!(sent[0].bytes.ends_with(&[0, 0, 2, 0]));
 }
 
 #[test]
-fn a_leader_and_the_sender_itself_take_none() {
+fn a_leader_ignores_chunks_and_a_follower_ignores_its_own() {
     let (mut cluster, mut chunk) = next_chunk();
     chunk[INDEX] = 30;
     chunk[OFFSET] = 0;
@@ -126,7 +137,7 @@ fn a_leader_and_the_sender_itself_take_none() {
 }
 
 #[test]
-fn a_chunk_of_what_is_committed_here_is_answered_and_not_stored() {
+fn a_chunk_of_an_already_committed_snapshot_is_answered_but_not_stored() {
     let (mut cluster, chunk) = next_chunk();
     cluster.wait_for_resend(1);
     assert_eq!(cluster.replica(3).applied(), index(22));
@@ -139,60 +150,60 @@ fn a_chunk_of_what_is_committed_here_is_answered_and_not_stored() {
 fn a_chunk_of_what_was_applied_before_a_restart_is_answered_and_not_stored() {
     let (_, mut chunk) = next_chunk();
     chunk[OFFSET] = 0;
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     for number in 0..20_u8 {
         cluster.propose(1, &[number]);
     }
     cluster.settle();
-    cluster.beat(1);
+    cluster.fire_timer(1);
     assert_eq!(cluster.replica(3).applied(), index(22));
     cluster.restart(3);
     cluster.run(3);
-    cluster.said(3);
+    cluster.take_events(3);
     cluster.receive(3, &chunk);
     assert!(cluster.replica(3).incoming_snapshot().is_none());
     assert_eq!(cluster.run(3), ["timer Follower", "to 1: chunk reply"]);
-    cluster.beat(1);
+    cluster.fire_timer(1);
     // The state did not go back to the snapshot, and nothing is applied twice.
-    assert_eq!(cluster.said(3), [""; 0]);
+    assert_eq!(cluster.take_events(3), [""; 0]);
 }
 
 #[test]
-fn an_answer_about_another_snapshot_or_of_another_term_is_nothing() {
+fn a_reply_for_another_snapshot_or_term_is_ignored() {
     let (mut cluster, chunk) = next_chunk();
     cluster.receive(3, &chunk);
     cluster.run(3);
-    let reply = cluster.wire.remove(0);
+    let reply = cluster.in_flight.remove(0);
     assert_eq!(reply.text, "chunk reply");
-    for place in [TERM, INDEX, INDEX + 2] {
+    for field in [TERM, INDEX, INDEX + 2] {
         let mut other = reply.bytes.clone();
-        other[place] ^= 1;
+        other[field] ^= 1;
         cluster.receive(1, &other);
         assert_eq!(cluster.replica(1).snapshot_progress(id(3)), Some(8));
-        assert!(!cluster.take(1));
+        assert!(!cluster.take_batch(1));
     }
     cluster.receive(1, &reply.bytes);
     assert_eq!(cluster.replica(1).snapshot_progress(id(3)), Some(16));
 }
 
 #[test]
-fn an_answer_that_comes_twice_sends_nothing_twice() {
+fn duplicate_replies_cause_no_duplicate_chunks() {
     let mut cluster = behind();
     cluster.replica(1).handle_timeout();
     cluster.run(1);
     let mut chunks = Vec::new();
     for _ in 0..100 {
-        for mail in std::mem::take(&mut cluster.wire) {
-            if mail.text.starts_with("chunk ") && mail.text != "chunk reply" {
-                chunks.push(mail.text);
+        for packet in std::mem::take(&mut cluster.in_flight) {
+            if packet.text.starts_with("chunk ") && packet.text != "chunk reply" {
+                chunks.push(packet.text);
             }
             for _ in 0..2 {
-                cluster.receive(mail.to, &mail.bytes);
-                cluster.run(mail.to);
+                cluster.receive(packet.to, &packet.bytes);
+                cluster.run(packet.to);
             }
         }
     }
-    assert_eq!(cluster.said(3), ["load 1/22"]);
+    assert_eq!(cluster.take_events(3), ["load 1/22"]);
     let sent = chunks.len();
     chunks.sort();
     chunks.dedup();
@@ -209,19 +220,19 @@ fn an_answer_without_progress_sends_nothing_again() {
     for progress in [16, 24] {
         cluster.receive(3, &chunk);
         cluster.run(3);
-        answers.push(cluster.wire.remove(0).bytes);
+        answers.push(cluster.in_flight.remove(0).bytes);
         cluster.receive(1, &answers[answers.len() - 1]);
         cluster.run(1);
-        chunk = cluster.wire.remove(0).bytes;
+        chunk = cluster.in_flight.remove(0).bytes;
         assert_eq!(cluster.replica(1).snapshot_progress(id(3)), Some(progress));
     }
-    // A late one.
+    // A late reply.
     cluster.receive(1, &answers[0]);
-    assert!(!cluster.take(1));
+    assert!(!cluster.take_batch(1));
     assert_eq!(cluster.replica(1).snapshot_progress(id(3)), Some(24));
-    // One that comes twice, when the chunk that it asks for has left for the second time.
+    // A duplicate of the latest reply, after a timeout.
     cluster.replica(1).handle_timeout();
     cluster.run(1);
     cluster.receive(1, &answers[1]);
-    assert!(!cluster.take(1));
+    assert!(!cluster.take_batch(1));
 }

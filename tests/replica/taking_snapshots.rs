@@ -1,26 +1,26 @@
-//! There are never two snapshots on their way; what is sent ends some time.
+//! When a snapshot is due, when it may begin, and when a stalled transfer is abandoned.
 
 use std::sync::Arc;
 
-use crate::checks::join;
+use crate::checks::encode_state;
 use crate::cluster::{Cluster, options};
-use crate::snapshots::{behind, behind_with, play_until};
+use crate::snapshots::{behind, behind_with, transfer_until};
 use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_tests::values::id;
 
-fn with_some(texts: &[&str]) -> Cluster {
-    let mut cluster = Cluster::founded(3, &options());
+fn with_commands(texts: &[&str]) -> Cluster {
+    let mut cluster = Cluster::bootstrapped(3, &options());
     for text in texts {
         cluster.propose(1, text.as_bytes());
         cluster.settle();
     }
-    cluster.beat(1);
+    cluster.fire_timer(1);
     cluster
 }
 
 #[test]
-fn the_checksum_can_come_from_elsewhere() {
-    let mut cluster = with_some(&["a"]);
+fn set_checksum_is_equivalent_to_writing_the_bytes() {
+    let mut cluster = with_commands(&["a"]);
     let [mut computed, mut given] =
         [1, 2].map(|id| cluster.replica(id).begin_snapshot().expect("it is applied"));
     computed.write(b"123456789");
@@ -29,13 +29,13 @@ fn the_checksum_can_come_from_elsewhere() {
 }
 
 #[test]
-fn none_begins_while_one_is_sent_or_comes_in() {
+fn no_snapshot_begins_during_a_transfer() {
     let mut cluster = behind();
-    cluster.silent.insert(3);
+    cluster.isolated.insert(3);
     cluster.propose(1, b"new");
     cluster.settle();
-    cluster.silent.clear();
-    play_until(&mut cluster, 8);
+    cluster.isolated.clear();
+    transfer_until(&mut cluster, 8);
     assert!(cluster.replica(1).begin_snapshot().is_none(), "it sends");
     assert!(cluster.replica(3).begin_snapshot().is_none(), "a chunk");
     assert!(!cluster.replica(3).wants_snapshot());
@@ -44,43 +44,46 @@ fn none_begins_while_one_is_sent_or_comes_in() {
 }
 
 #[test]
-fn none_begins_while_a_chunk_is_stored_whose_transfer_is_over() {
+fn no_snapshot_begins_while_a_chunk_of_an_ended_transfer_is_being_stored() {
     let mut cluster = behind();
-    play_until(&mut cluster, 8);
-    assert!(cluster.take(3));
+    transfer_until(&mut cluster, 8);
+    assert!(cluster.take_batch(3));
     cluster.replica(3).handle_timeout();
     assert!(cluster.replica(3).begin_snapshot().is_none());
-    cluster.give(3);
+    cluster.persist(3);
     assert!(cluster.replica(3).begin_snapshot().is_some());
     assert!(cluster.replica(3).incoming_snapshot().is_none());
 }
 
 #[test]
-fn none_begins_before_the_one_before_is_the_stored_one() {
-    let mut cluster = with_some(&["a"]);
+fn no_snapshot_begins_until_the_previous_snapshot_is_stored() {
+    let mut cluster = with_commands(&["a"]);
     cluster.propose(1, b"b");
     cluster.run(1);
     cluster.deliver();
     cluster.run(2);
     cluster.replica(1).handle_timeout();
-    assert!(cluster.take(1));
+    assert!(cluster.take_batch(1));
     let member = cluster.member(1);
     let mut new = member.replica.begin_snapshot().expect("it is applied");
-    let bytes = join(&member.state);
+    let bytes = encode_state(&member.state);
     new.write(&bytes);
-    member.store.own.insert(new.position(), bytes);
+    member.store.local_snapshots.insert(new.position(), bytes);
     assert!(member.replica.finish_snapshot(new));
     cluster.deliver();
-    cluster.give(1);
-    assert_eq!(cluster.said(1).last().map(|it| &it[..9]), Some("apply 1/4"));
+    cluster.persist(1);
+    assert_eq!(
+        cluster.take_events(1).last().map(|event| &event[..9]),
+        Some("apply 1/4")
+    );
     assert!(cluster.replica(1).begin_snapshot().is_none());
     cluster.run(1);
     assert!(cluster.replica(1).begin_snapshot().is_some());
 }
 
 #[test]
-fn none_begins_where_nothing_new_is_applied() {
-    let mut cluster = with_some(&["a"]);
+fn no_snapshot_begins_without_newly_applied_entries() {
+    let mut cluster = with_commands(&["a"]);
     assert!(cluster.snapshot(1));
     assert!(cluster.replica(1).begin_snapshot().is_none());
     assert!(
@@ -92,37 +95,37 @@ fn none_begins_where_nothing_new_is_applied() {
 }
 
 #[test]
-fn the_present_one_is_sent_while_the_next_is_taken() {
+fn the_current_snapshot_is_sent_while_the_next_is_being_taken() {
     let mut cluster = behind();
-    cluster.silent.insert(3);
+    cluster.isolated.insert(3);
     cluster.propose(1, b"new");
     cluster.settle();
-    cluster.silent.clear();
+    cluster.isolated.clear();
     let new = cluster.replica(1).begin_snapshot();
-    cluster.beat(1);
-    cluster.beat(1);
-    assert_eq!(cluster.said(3), ["load 1/22", "apply 1/23 new"]);
+    cluster.fire_timer(1);
+    cluster.fire_timer(1);
+    assert_eq!(cluster.take_events(3), ["load 1/22", "apply 1/23 new"]);
     drop(new.expect("something is new"));
 }
 
 #[test]
-fn a_chunk_that_comes_while_one_is_taken_counts_as_lost() {
+fn a_chunk_is_dropped_while_a_local_snapshot_is_being_taken() {
     let mut cluster = behind();
     let new = cluster
         .replica(3)
         .begin_snapshot()
         .expect("its configuration is applied");
-    cluster.beat(1);
-    assert!(cluster.said(3).is_empty());
+    cluster.fire_timer(1);
+    assert!(cluster.take_events(3).is_empty());
     assert!(cluster.replica(3).incoming_snapshot().is_none());
     cluster.replica(3).abandon_snapshot(new);
     cluster.wait_for_resend(1);
-    assert_eq!(cluster.said(3), ["load 1/22"]);
+    assert_eq!(cluster.take_events(3), ["load 1/22"]);
 }
 
 #[test]
-fn a_snapshot_is_finished_once_and_only_the_newest() {
-    let mut cluster = with_some(&["a"]);
+fn a_newer_snapshot_can_follow_an_abandoned_snapshot() {
+    let mut cluster = with_commands(&["a"]);
     let stale = cluster
         .replica(1)
         .begin_snapshot()
@@ -133,24 +136,24 @@ fn a_snapshot_is_finished_once_and_only_the_newest() {
     let member = cluster.member(1);
     let mut new = member.replica.begin_snapshot().expect("something is new");
     assert_eq!(new.position().to_string(), "1/4");
-    let bytes = join(&member.state);
+    let bytes = encode_state(&member.state);
     new.write(&bytes);
-    member.store.own.insert(new.position(), bytes);
+    member.store.local_snapshots.insert(new.position(), bytes);
     assert!(member.replica.finish_snapshot(new));
     cluster.run(1);
     assert_eq!(
         cluster
             .replica(1)
             .snapshot()
-            .map(|it| it.position().to_string()),
+            .map(|snapshot| snapshot.position().to_string()),
         Some("1/4".to_owned())
     );
 }
 
 #[test]
-fn another_replicas_new_snapshot_finishes_nothing() {
-    let mut cluster = with_some(&["a", "b"]);
-    let mut other = with_some(&["a"]);
+fn finish_snapshot_refuses_the_snapshot_of_another_replica() {
+    let mut cluster = with_commands(&["a", "b"]);
+    let mut other = with_commands(&["a"]);
     let others = other.replica(1).begin_snapshot().expect("something is new");
     assert!(!cluster.replica(1).finish_snapshot(others));
     assert!(cluster.replica(1).snapshot().is_none());
@@ -165,10 +168,10 @@ fn another_replicas_new_snapshot_finishes_nothing() {
 }
 
 #[test]
-fn it_is_time_for_one_after_so_many_applied_entries() {
+fn a_snapshot_is_due_after_the_configured_number_of_entries() {
     let mut options = options();
     options.snapshot_after = 4;
-    let mut cluster = Cluster::<Vec<u8>>::founded(1, &options);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(1, &options);
     let mut wants = Vec::new();
     for _ in 0..3 {
         wants.push(cluster.replica(1).wants_snapshot());
@@ -189,7 +192,7 @@ fn is_due_after(cluster: &mut Cluster, len: usize) -> bool {
 }
 
 #[test]
-fn by_default_long_commands_make_one_due_before_they_fill_the_memory() {
+fn by_default_a_snapshot_is_due_after_64_mib_of_commands() {
     let mut options = ReplicaOptions::default();
     options.max_call_bytes = 1 << 20;
     let mut replica = Replica::<Arc<[u8]>>::start(id(1), options);
@@ -206,28 +209,28 @@ fn by_default_long_commands_make_one_due_before_they_fill_the_memory() {
 }
 
 #[test]
-fn only_bytes_that_are_applied_and_in_no_snapshot_count() {
+fn only_bytes_applied_since_the_last_snapshot_make_the_next_due() {
     let mut options = options();
     options.snapshot_after_bytes = 100;
     options.keep_bytes = 10_000;
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options);
     assert!(!is_due_after(&mut cluster, 99));
     assert!(is_due_after(&mut cluster, 1));
 
     // The kept entries do not count, but those that are applied while the snapshot is written do.
     let member = cluster.member(1);
     let mut new = member.replica.begin_snapshot().expect("it is due");
-    let bytes = join(&member.state);
+    let bytes = encode_state(&member.state);
     new.write(&bytes);
-    member.store.own.insert(new.position(), bytes);
+    member.store.local_snapshots.insert(new.position(), bytes);
     assert!(!is_due_after(&mut cluster, 60));
     assert!(cluster.replica(1).finish_snapshot(new));
     assert!(!is_due_after(&mut cluster, 39));
 
-    cluster.silent.extend([2, 3]);
+    cluster.isolated.extend([2, 3]);
     assert!(!is_due_after(&mut cluster, 1), "it is not committed");
-    cluster.silent.clear();
-    cluster.beat(1);
+    cluster.isolated.clear();
+    cluster.fire_timer(1);
     assert!(cluster.replica(1).wants_snapshot());
 
     cluster.restart(1);
@@ -238,16 +241,16 @@ fn only_bytes_that_are_applied_and_in_no_snapshot_count() {
 fn a_snapshot_from_the_leader_resets_the_count_of_bytes() {
     let mut options = options();
     options.snapshot_after_bytes = 100;
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options);
     assert!(!is_due_after(&mut cluster, 90));
-    cluster.beat(1);
-    cluster.silent.insert(3);
+    cluster.fire_timer(1);
+    cluster.isolated.insert(3);
     assert!(is_due_after(&mut cluster, 90));
     assert!(cluster.snapshot(1));
-    cluster.silent.clear();
-    cluster.beat(1);
+    cluster.isolated.clear();
+    cluster.fire_timer(1);
     assert!(!is_due_after(&mut cluster, 90));
-    cluster.beat(1);
+    cluster.fire_timer(1);
     assert_eq!(cluster.member(3).state.len(), 3);
     assert!(!cluster.replica(3).wants_snapshot());
 }
@@ -257,8 +260,8 @@ fn a_transfer_delays_a_snapshot_until_twice_the_bytes_are_applied() {
     let mut options = options();
     options.snapshot_after_bytes = 100;
     let mut cluster = behind_with(&options);
-    play_until(&mut cluster, 8);
-    cluster.silent.insert(3);
+    transfer_until(&mut cluster, 8);
+    cluster.isolated.insert(3);
     assert!(!is_due_after(&mut cluster, 199));
     assert!(is_due_after(&mut cluster, 1));
 }
@@ -274,60 +277,60 @@ fn a_dead_transfer_ends_and_a_later_answer_starts_it_again() {
     cluster.deliver();
     cluster.run(3);
     cluster.deliver();
-    cluster.run(1); // the first chunk is under way
+    cluster.run(1); // the first chunk is in flight
     assert_eq!(cluster.replica(1).snapshot_progress(to), Some(0));
-    cluster.silent.insert(3);
+    cluster.isolated.insert(3);
     let mut lasts = Vec::new();
     for _ in 0..5 {
-        cluster.beat(1);
+        cluster.fire_timer(1);
         lasts.push(cluster.replica(1).snapshot_progress(to).is_some());
     }
     assert_eq!(lasts, [true, true, true, false, false]);
-    cluster.silent.clear();
-    cluster.beat(1);
-    cluster.beat(1);
-    assert_eq!(cluster.said(3), ["load 1/22"]);
+    cluster.isolated.clear();
+    cluster.fire_timer(1);
+    cluster.fire_timer(1);
+    assert_eq!(cluster.take_events(3), ["load 1/22"]);
 }
 
 #[test]
-fn a_slow_transfer_is_not_a_dead_one() {
+fn a_slow_transfer_is_not_abandoned() {
     let mut options = options();
     options.transfer_timeouts = 9;
     let mut cluster = behind_with(&options);
-    play_until(&mut cluster, 8);
+    transfer_until(&mut cluster, 8);
     for bytes in [8, 16, 24] {
         cluster.run(3);
         cluster.deliver();
         cluster.run(1);
         assert_eq!(cluster.replica(1).snapshot_progress(id(3)), Some(bytes));
-        cluster.wire.clear(); // the next chunk
-        (0..7).for_each(|_| cluster.beat(1));
+        cluster.in_flight.clear(); // the next chunk
+        (0..7).for_each(|_| cluster.fire_timer(1));
         cluster.replica(1).handle_timeout();
         cluster.run(1);
         cluster.deliver();
     }
     cluster.settle();
-    assert_eq!(cluster.said(3), ["load 1/22"]);
+    assert_eq!(cluster.take_events(3), ["load 1/22"]);
 }
 
 #[test]
-fn none_begins_while_the_mark_of_the_one_before_is_being_stored() {
-    let mut cluster = with_some(&["a"]);
+fn no_snapshot_begins_while_the_previous_header_is_being_stored() {
+    let mut cluster = with_commands(&["a"]);
     cluster.propose(1, b"b");
     cluster.settle();
     let member = cluster.member(1);
     let mut new = member.replica.begin_snapshot().expect("it is applied");
-    let bytes = join(&member.state);
+    let bytes = encode_state(&member.state);
     new.write(&bytes);
-    member.store.own.insert(new.position(), bytes);
+    member.store.local_snapshots.insert(new.position(), bytes);
     cluster.propose(1, b"c");
     cluster.settle();
     assert!(cluster.replica(1).finish_snapshot(new));
-    assert!(cluster.take(1));
+    assert!(cluster.take_batch(1));
     assert!(
         cluster.replica(1).begin_snapshot().is_none(),
         "the bytes are still in use"
     );
-    cluster.give(1);
+    cluster.persist(1);
     assert!(cluster.replica(1).begin_snapshot().is_some());
 }

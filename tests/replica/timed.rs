@@ -1,5 +1,5 @@
-//! The harness for figures over time: replicas with timers, links that have a delay and a width, and disks that take
-//! time to sync. All of it in simulated time.
+//! A harness in simulated time: replicas with timers, links with latency and bandwidth, and disks that
+//! take time to sync.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,14 +14,14 @@ const CHUNK: u8 = 0x26;
 /// How a node is connected to all others, and how fast its disk is.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Site {
-    /// How long an envelope takes in each direction, besides its length.
+    /// The one-way latency, without the transmission time.
     pub(crate) delay_us: u64,
     /// How many bytes the link carries in a millisecond, in each direction.
     pub(crate) bytes_per_ms: u64,
     /// How many of a thousand envelopes get lost.
-    pub(crate) lost: u64,
+    pub(crate) loss_per_mille: u64,
     pub(crate) sync_us: u64,
-    /// It drops chunks of snapshots that arrive while its disk is busy, as replicas of version 0.1.0 do.
+    /// Whether the node drops snapshot chunks that arrive while its disk is busy, as replicas of version 0.1.0 do.
     pub(crate) drops_chunks: bool,
 }
 
@@ -30,7 +30,7 @@ impl Site {
     pub(crate) const NEAR: Self = Self {
         delay_us: 1_000,
         bytes_per_ms: 1_000_000,
-        lost: 0,
+        loss_per_mille: 0,
         sync_us: 0,
         drops_chunks: false,
     };
@@ -38,21 +38,21 @@ impl Site {
 
 pub(crate) struct Member {
     pub(crate) site: Site,
-    /// `None` while it is switched off.
+    /// `None` while the node is switched off.
     pub(crate) replica: Option<Replica<Vec<u8>>>,
     rows: BTreeMap<u64, Vec<u8>>,
-    /// The batch that is being written, and until when.
+    /// The time at which the current write completes, and its batch.
     writing: Option<(u64, Batch<Vec<u8>>)>,
     timer_us: u64,
-    /// Until when the link from here, and the link to here, are busy.
+    /// Until when the outbound and the inbound link are busy.
     busy_us: [u64; 2],
     /// Number of snapshots that were loaded.
     pub(crate) loads: usize,
 }
 
-/// How a ticket has ended.
+/// The outcome of a proposal.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum End {
+pub(crate) enum Outcome {
     Applied,
     Config(ClusterConfig),
     Unknown,
@@ -63,43 +63,43 @@ pub(crate) enum End {
 #[derive(Default)]
 pub(crate) struct History {
     pub(crate) commands: BTreeMap<u64, Vec<Vec<u8>>>,
-    pub(crate) ends: BTreeMap<(u64, Ticket), End>,
+    pub(crate) outcomes: BTreeMap<(u64, Ticket), Outcome>,
 }
 
 impl History {
     fn record(&mut self, node: u64, output: Output<'_, Vec<u8>>) {
-        let (ticket, end) = match output {
+        let (ticket, outcome) = match output {
             Output::Apply {
                 payload, ticket, ..
             } => {
                 self.commands.entry(node).or_default().push(payload.clone());
-                (ticket, End::Applied)
+                (ticket, Outcome::Applied)
             }
-            Output::ConfigCommitted { config, ticket, .. } => (ticket, End::Config(config)),
-            Output::Unknown(ticket) => (Some(ticket), End::Unknown),
-            Output::Rejected(ticket) => (Some(ticket), End::Rejected),
+            Output::ConfigCommitted { config, ticket, .. } => (ticket, Outcome::Config(config)),
+            Output::Unknown(ticket) => (Some(ticket), Outcome::Unknown),
+            Output::Rejected(ticket) => (Some(ticket), Outcome::Rejected),
             other => panic!("{other:?}"),
         };
         if let Some(ticket) = ticket {
-            let other = self.ends.insert((node, ticket), end);
+            let other = self.outcomes.insert((node, ticket), outcome);
             assert_eq!(other, None, "{ticket} ends twice");
         }
     }
 }
 
-/// Nodes from 1 on. All snapshots have the same bytes.
+/// A cluster with node IDs from 1. All snapshots have the same bytes.
 pub(crate) struct Timed {
     pub(crate) members: BTreeMap<u64, Member>,
-    /// Nodes that stand still, and neither send nor receive.
+    /// Nodes that do not run, and neither send nor receive.
     pub(crate) paused: BTreeSet<u64>,
-    /// Only if it was asked for, because it keeps every command.
+    /// Optional, because a history keeps every command.
     pub(crate) history: Option<History>,
     /// Whether nodes compact their logs without a snapshot.
     pub(crate) is_on_disk: bool,
     options: ReplicaOptions,
     random: Random,
     /// Envelopes by arrival time and sequence number, so that none overtakes another: sender, receiver, bytes.
-    wire: BTreeMap<(u64, u64), (u64, u64, Vec<u8>)>,
+    in_flight: BTreeMap<(u64, u64), (u64, u64, Vec<u8>)>,
     sent: u64,
     pub(crate) now_us: u64,
     pub(crate) state: Vec<u8>,
@@ -129,7 +129,7 @@ impl Timed {
             is_on_disk: false,
             options: options.clone(),
             random: Random::new(1),
-            wire: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             sent: 0,
             now_us: 0,
             state: vec![7; 100],
@@ -137,12 +137,12 @@ impl Timed {
             chunk_bytes: 0,
             calls: BTreeMap::new(),
         };
-        for (number, &site) in (1..).zip(sites) {
-            this.add(number, site);
+        for (node, &site) in (1..).zip(sites) {
+            this.add(node, site);
         }
         let voters: Vec<u64> = this.members.keys().copied().collect();
         assert!(this.replica(1).create_cluster(&ids(&voters)));
-        this.pass(700);
+        this.advance(700);
         assert_eq!(this.leader(), 1);
         this
     }
@@ -183,9 +183,9 @@ impl Timed {
     pub(crate) fn leader(&self) -> u64 {
         let is_leader = |member: &Member| {
             let replica = member.replica.as_ref();
-            replica.is_some_and(|it| it.node().role().is_leader())
+            replica.is_some_and(|replica| replica.node().role().is_leader())
         };
-        let mut leaders = self.members.iter().filter(|(_, it)| is_leader(it));
+        let mut leaders = self.members.iter().filter(|(_, member)| is_leader(member));
         let (&leader, _) = leaders.next().expect("there is a leader");
         assert!(leaders.next().is_none(), "there is one leader");
         leader
@@ -193,47 +193,53 @@ impl Timed {
 
     /// The leader of the newest term among the nodes that run.
     pub(crate) fn newest_leader(&self) -> Option<u64> {
-        let members = self.members.iter().filter(|it| !self.paused.contains(it.0));
-        let nodes = members.filter_map(|it| Some(it.1.replica.as_ref()?.node()));
-        let leaders = nodes.filter(|it| it.role().is_leader());
-        Some(leaders.max_by_key(|it| it.current_term())?.id().get())
+        let members = self
+            .members
+            .iter()
+            .filter(|(node, _)| !self.paused.contains(node));
+        let nodes = members.filter_map(|(_, member)| Some(member.replica.as_ref()?.node()));
+        let leaders = nodes.filter(|node| node.role().is_leader());
+        Some(leaders.max_by_key(|node| node.current_term())?.id().get())
     }
 
     /// The configuration in force at this node.
     pub(crate) fn config(&self, node: u64) -> ClusterConfig {
         let replica = self.members[&node].replica.as_ref();
-        replica.map_or(ClusterConfig::new(), |it| it.node().config().clone())
+        replica.map_or(ClusterConfig::new(), |replica| {
+            replica.node().config().clone()
+        })
     }
 
     pub(crate) fn applied(&self, node: u64) -> u64 {
         let replica = self.members[&node].replica.as_ref();
-        replica.map_or(0, |it| it.applied().get())
+        replica.map_or(0, |replica| replica.applied().get())
     }
 
-    /// Lets snapshots have this many bytes from now on.
+    /// Sets the size of later snapshots.
     pub(crate) fn set_state_len(&mut self, len: usize) {
         self.state = (0..len).map(|at| (at * 31 + at / 251) as u8).collect();
     }
 
     #[track_caller]
     pub(crate) fn propose(&mut self, len: usize) {
-        assert!(self.try_propose(len), "the leader takes it");
+        assert!(self.try_propose(len), "the leader accepts it");
     }
 
-    /// Proposes a command. Returns whether a leader has taken it.
+    /// Proposes a command. Returns whether a leader has accepted it.
     pub(crate) fn try_propose(&mut self, len: usize) -> bool {
         let mut replicas = self
             .members
             .values_mut()
-            .filter_map(|it| it.replica.as_mut());
-        let leader = replicas.find(|it| it.node().role().is_leader());
-        leader.is_some_and(|it| it.propose(vec![1; len]).is_ok())
+            .filter_map(|member| member.replica.as_mut());
+        let leader = replicas.find(|replica| replica.node().role().is_leader());
+        leader.is_some_and(|replica| replica.propose(vec![1; len]).is_ok())
     }
 
     /// Switches a node off. Batches that are not synced are lost.
     pub(crate) fn switch_off(&mut self, node: u64) {
         let member = self.member(node);
-        (member.replica, member.writing) = (None, None);
+        member.replica = None;
+        member.writing = None;
         member.timer_us = u64::MAX;
     }
 
@@ -242,10 +248,10 @@ impl Timed {
         let member = self.member(node);
         let mut stored = Stored::default();
         for (&key, row) in &member.rows {
-            stored.load(key, row).expect("the rows are whole");
+            stored.load(key, row).expect("the rows are intact");
         }
         let replica = Replica::restart(id(node), options.clone(), stored);
-        member.replica = Some(replica.expect("what was stored fits together"));
+        member.replica = Some(replica.expect("the store is consistent"));
     }
 
     /// Takes a snapshot at this node now.
@@ -258,22 +264,26 @@ impl Timed {
         self.state = state;
     }
 
-    /// Lets time pass.
-    pub(crate) fn pass(&mut self, ms: u64) {
+    /// Advances the simulated time.
+    pub(crate) fn advance(&mut self, ms: u64) {
         for _ in 0..ms {
             self.now_us += 1_000;
-            while let Some(entry) = self.wire.first_entry()
-                && entry.key().0 <= self.now_us
+            while let Some(entry) = self.in_flight.first_entry()
+                && let &(arrival_us, _) = entry.key()
+                && arrival_us <= self.now_us
             {
                 let (from, to, bytes) = entry.remove();
-                let is_cut = self.paused.contains(&from) || self.paused.contains(&to);
+                let is_paused = self.paused.contains(&from) || self.paused.contains(&to);
                 let member = self.members.get_mut(&to).expect("a node");
                 let is_busy = member.site.drops_chunks && member.writing.is_some();
-                let is_dropped = is_cut || is_busy && bytes.first() == Some(&CHUNK);
+                let is_dropped = is_paused || is_busy && bytes.first() == Some(&CHUNK);
                 if let Some(replica) = member.replica.as_mut().filter(|_| !is_dropped) {
                     // A node with lower limits refuses what is too long for it.
-                    let is_taken = replica.receive(&bytes).is_ok();
-                    assert!(is_taken || self.history.is_none(), "an envelope is refused");
+                    let is_accepted = replica.receive(&bytes).is_ok();
+                    assert!(
+                        is_accepted || self.history.is_none(),
+                        "an envelope is refused"
+                    );
                 }
             }
             let nodes: Vec<u64> = self.members.keys().copied().collect();
@@ -281,16 +291,16 @@ impl Timed {
         }
     }
 
-    /// Lets time pass until something is so. Returns after how many milliseconds it was.
+    /// Advances the time until `condition` holds. Returns the elapsed milliseconds.
     #[track_caller]
-    pub(crate) fn pass_until(&mut self, most_ms: u64, is_so: impl Fn(&Self) -> bool) -> u64 {
-        for ms in 0..most_ms {
-            if is_so(self) {
+    pub(crate) fn advance_until(&mut self, max_ms: u64, condition: impl Fn(&Self) -> bool) -> u64 {
+        for ms in 0..max_ms {
+            if condition(self) {
                 return ms;
             }
-            self.pass(1);
+            self.advance(1);
         }
-        panic!("not so within {most_ms} ms");
+        panic!("the condition does not hold within {max_ms} ms");
     }
 
     fn run(&mut self, node: u64) {
@@ -320,7 +330,7 @@ impl Timed {
                 let sync_us = if writes { member.site.sync_us } else { 0 };
                 member.writing = Some((now + sync_us, batch));
             }
-            let Some((_, batch)) = member.writing.take_if(|it| it.0 <= now) else {
+            let Some((_, batch)) = member.writing.take_if(|(done_us, _)| *done_us <= now) else {
                 break;
             };
             store(&mut member.rows, &batch);
@@ -340,8 +350,9 @@ impl Timed {
                         if let Some(Message::AppendEntriesCall { entries, .. }) = envelope.message()
                             && !entries.is_empty()
                         {
-                            let calls = self.calls.entry(to.get()).or_default();
-                            *calls = (calls.0 + 1, calls.1 + entries.len());
+                            let (calls, sent_entries) = self.calls.entry(to.get()).or_default();
+                            *calls += 1;
+                            *sent_entries += entries.len();
                         }
                         envelope.encode(&mut bytes).expect("a Vec grows");
                         to.get()
@@ -382,7 +393,7 @@ impl Timed {
         for (node, direction) in [(from, 0), (to, 1)] {
             let member = self.members.get_mut(&node).expect("a node");
             let site = member.site;
-            if self.random.chance(site.lost) {
+            if self.random.chance(site.loss_per_mille) {
                 return;
             }
             let start = time.max(member.busy_us[direction]);
@@ -394,11 +405,11 @@ impl Timed {
             .delay_us
             .max(self.members[&to].site.delay_us);
         self.sent += 1;
-        self.wire.insert((time, self.sent), (from, to, bytes));
+        self.in_flight.insert((time, self.sent), (from, to, bytes));
     }
 
     /// The lengths of the payloads after the start of the log, up to the snapshot. All are of the first term.
-    pub(crate) fn kept(&mut self, node: u64) -> Vec<usize> {
+    pub(crate) fn retained_lengths(&mut self, node: u64) -> Vec<usize> {
         let replica = self.replica(node);
         let log = replica.node().log();
         let snapshot = log.snapshot_position();
@@ -412,7 +423,7 @@ impl Timed {
     }
 }
 
-/// Makes the changes of a batch.
+/// Writes the changes of a batch to the rows.
 fn store(rows: &mut BTreeMap<u64, Vec<u8>>, batch: &Batch<Vec<u8>>) {
     for change in batch.changes() {
         match change {

@@ -1,4 +1,4 @@
-//! [`Pair`]: replicas 1 and 2 and witness 3. Its envelopes lie in buffers that are used again, so it allocates nothing.
+//! [`Pair`]: replicas 1 and 2, and witness 3. The harness reuses its buffers, so it allocates nothing.
 
 use raftbare::codec::{Limits, decode_message, encode_message};
 use raftbare::replica::{Batch, Output, Outputs, Replica, ReplicaOptions};
@@ -16,7 +16,7 @@ const MAX_ROUNDS: u32 = 1_000;
 pub(crate) struct Pair {
     replicas: [Replica<Command>; 2],
     pub(crate) witness: Witness,
-    /// Nodes that nothing reaches.
+    /// Nodes that receive no packets.
     pub(crate) down: Vec<u64>,
     pub(crate) seen: Seen,
     spare: Vec<Packet>,
@@ -25,7 +25,7 @@ pub(crate) struct Pair {
 /// The outputs of both replicas.
 #[derive(Default)]
 pub(crate) struct Seen {
-    wire: Vec<Packet>,
+    in_flight: Vec<Packet>,
     /// The position in each call to the witness.
     pub(crate) positions: Vec<LogPosition>,
     /// Number of commands that were applied for their clients.
@@ -40,10 +40,12 @@ impl Seen {
             match output {
                 Output::Send(to, envelope) => {
                     let mut buffer = [0; 256];
-                    let len = envelope.encode(&mut buffer.as_mut_slice()).expect("room");
-                    self.wire.push((to.get(), len, buffer));
+                    let len = envelope
+                        .encode(&mut buffer.as_mut_slice())
+                        .expect("it fits");
+                    self.in_flight.push((to.get(), len, buffer));
                     if to == id(3) {
-                        self.note_call(&buffer[..len]);
+                        self.record_call(&buffer[..len]);
                     }
                 }
                 Output::SendChunk(to, _) => assert_ne!(to, id(3), "a snapshot"),
@@ -54,7 +56,7 @@ impl Seen {
         }
     }
 
-    fn note_call(&mut self, bytes: &[u8]) {
+    fn record_call(&mut self, bytes: &[u8]) {
         match decode_message(bytes, &Limits::default()).expect("a plain message") {
             Message::AppendEntriesCall { entries, .. } if entries.is_empty() => {
                 self.positions.push(entries.prev_position());
@@ -95,8 +97,8 @@ impl Pair {
         self.seen.execute(self.replicas[0].outputs());
     }
 
-    /// Gives a batch back to node 1.
-    pub(crate) fn give(&mut self, batch: Batch<Command>) {
+    /// Reports a batch of node 1 as persisted, and executes the outputs.
+    pub(crate) fn persist(&mut self, batch: Batch<Command>) {
         self.seen.execute(self.replicas[0].persisted(batch));
     }
 
@@ -116,15 +118,15 @@ impl Pair {
     pub(crate) fn settle(&mut self) {
         self.store();
         let mut rounds = 0;
-        while !self.seen.wire.is_empty() {
+        while !self.seen.in_flight.is_empty() {
             rounds += 1;
             assert!(rounds < MAX_ROUNDS, "the messages never end");
-            std::mem::swap(&mut self.seen.wire, &mut self.spare);
+            std::mem::swap(&mut self.seen.in_flight, &mut self.spare);
             for (to, len, bytes) in self.spare.drain(..) {
                 let bytes = &bytes[..len];
                 match to {
                     _ if self.down.contains(&to) => {}
-                    3 => self.seen.wire.extend(answer(&mut self.witness, bytes)),
+                    3 => self.seen.in_flight.extend(answer(&mut self.witness, bytes)),
                     _ => (self.replicas[to as usize - 1].receive(bytes)).expect("an envelope"),
                 }
             }
@@ -132,8 +134,8 @@ impl Pair {
         }
     }
 
-    /// This number of timeouts at a node, each with all that follows from it.
-    pub(crate) fn beat(&mut self, node: u64, count: u64) {
+    /// Fires the node's timer `count` times, and settles after each.
+    pub(crate) fn fire_timer(&mut self, node: u64, count: u64) {
         for _ in 0..count {
             self.replica(node).handle_timeout();
             self.settle();
@@ -145,18 +147,19 @@ impl Pair {
         ticket.expect("it leads").position()
     }
 
-    /// Takes node 2 down, and waits until the witness stands in.
+    /// Takes node 2 down, and waits until the leader uses the witness for its quorum.
     pub(crate) fn lose_follower(&mut self) {
         self.down.push(2);
-        self.beat(1, 12);
+        self.fire_timer(1, 12);
         self.seen.positions.clear();
     }
 }
 
 fn answer(witness: &mut Witness, bytes: &[u8]) -> Option<Packet> {
     let call = decode_message(bytes, &Limits::default()).expect("a plain message");
-    let (to, mut buffer) = (call.from().get(), [0; 256]);
+    let to = call.from().get();
+    let mut buffer = [0; 256];
     let reply = witness.handle_message(call).reply?;
-    let len = encode_message(&reply, &mut buffer.as_mut_slice()).expect("room");
+    let len = encode_message(&reply, &mut buffer.as_mut_slice()).expect("it fits");
     Some((to, len, buffer))
 }

@@ -17,14 +17,14 @@ fn the_witness_gets_only_heartbeats_while_the_other_server_keeps_up() {
         for _ in 0..30 {
             pair.propose(1);
             pair.replica(1).read().expect("it leads");
-            pair.beat(1, 1);
+            pair.fire_timer(1, 1);
         }
         assert_eq!((pair.seen.writes, pair.seen.reads), (30, 30));
         assert_eq!(pair.seen.positions, [LogPosition::ZERO; 30]);
         // So the other server can take over.
         pair.down.push(1);
         pair.witness.handle_timeout();
-        pair.beat(2, 3);
+        pair.fire_timer(2, 3);
         pair.propose(2);
         pair.settle();
         assert_eq!(pair.seen.writes, 31);
@@ -32,7 +32,7 @@ fn the_witness_gets_only_heartbeats_while_the_other_server_keeps_up() {
 }
 
 #[test]
-fn one_call_is_in_flight_and_the_next_one_has_all_that_has_come_meanwhile() {
+fn positions_are_coalesced_while_a_call_to_the_witness_is_in_flight() {
     for mut pair in Pair::both(&[1, 2, 3]) {
         pair.lose_follower();
         let positions = [(); 20].map(|()| {
@@ -41,7 +41,9 @@ fn one_call_is_in_flight_and_the_next_one_has_all_that_has_come_meanwhile() {
             position
         });
         pair.settle();
-        pair.seen.positions.retain(|it| *it != LogPosition::ZERO);
+        pair.seen
+            .positions
+            .retain(|position| *position != LogPosition::ZERO);
         let expected = [positions[0], positions[19]];
         assert_eq!(
             (&pair.seen.positions[..], pair.seen.writes),
@@ -60,9 +62,9 @@ fn a_position_leaves_with_the_batch_that_stores_it() {
             let batch = pair.replica(1).next_batch().expect("the append");
             pair.take_outputs();
             assert_eq!(pair.seen.positions, []);
-            let has_it = batch.records().any(|it| it.position() == position);
-            pair.give(batch);
-            if has_it {
+            let has_entry = batch.records().any(|record| record.position() == position);
+            pair.persist(batch);
+            if has_entry {
                 break;
             }
         }
@@ -109,7 +111,7 @@ fn the_patience_sets_the_number_of_positions_before_a_grant() {
 }
 
 #[test]
-fn a_witness_is_added_and_stands_in_without_a_snapshot() {
+fn an_added_witness_counts_towards_the_quorum_without_a_snapshot() {
     for mut pair in Pair::both(&[1, 2]) {
         pair.propose(1);
         pair.settle();
@@ -132,7 +134,7 @@ fn a_witness_that_does_not_answer_gets_no_vote() {
     for mut pair in Pair::both(&[1, 2]) {
         pair.down.push(3);
         pair.replica(1).add_member(id(3)).expect("it leads");
-        pair.beat(1, 110);
+        pair.fire_timer(1, 110);
         assert_eq!(*pair.replica(1).node().config(), config(&[1, 2]));
     }
 }
@@ -147,7 +149,7 @@ fn leadership_is_never_handed_to_a_witness() {
         pair.propose(1);
         pair.settle();
         pair.down.clear();
-        pair.beat(1, 10);
+        pair.fire_timer(1, 10);
         let refusal = pair.replica(1).remove_member(id(1));
         assert_eq!(refusal, Err(Refusal::Transferring(id(2))));
     }
@@ -175,18 +177,18 @@ fn a_replica_never_takes_itself_for_a_witness() {
 fn the_witness_is_reported_as_in_use_until_the_other_server_can_take_over() {
     let in_use = Problem::WitnessInUse { witness: id(3) };
     for mut pair in Pair::both(&[1, 2, 3]) {
-        // It stays at position zero, which is no problem.
-        pair.beat(1, 110);
+        // An unused witness stays at position zero, which is not a problem.
+        pair.fire_timer(1, 110);
         assert_eq!(problems(&mut pair), []);
         pair.lose_follower();
         pair.propose(1);
         pair.settle();
         assert_eq!(problems(&mut pair), [in_use, Problem::MemberSilent(id(2))]);
         pair.down.clear();
-        pair.beat(1, 10);
+        pair.fire_timer(1, 10);
         assert_eq!(problems(&mut pair), []);
         pair.down.push(3);
-        pair.beat(1, 10);
+        pair.fire_timer(1, 10);
         assert_eq!(problems(&mut pair), [Problem::MemberSilent(id(3))]);
     }
 }
@@ -198,7 +200,7 @@ fn a_commit_allocates_nothing_at_the_leader_or_the_witness() {
         pair.settle();
         if number.is_multiple_of(10) {
             pair.replica(1).read().expect("it leads");
-            pair.beat(1, 1);
+            pair.fire_timer(1, 1);
         }
         pair.seen.positions.clear();
     };
@@ -207,7 +209,7 @@ fn a_commit_allocates_nothing_at_the_leader_or_the_witness() {
             if is_alone {
                 pair.lose_follower();
             }
-            // The lists grow to a power of two, and then not for a while.
+            // Warm up past 1,024 entries, so that no vector grows during the measurement.
             (0..1_100).for_each(|number| round(&mut pair, number));
             let measured = allocation_counter::measure(|| {
                 (0..800).for_each(|number| round(&mut pair, number));
@@ -230,17 +232,18 @@ fn a_witness_that_is_removed_and_added_again_does_not_end_its_grant_below_a_comm
         let committed = pair.propose(1);
         for node in [2, 3] {
             pair.replica(1).remove_member(id(node)).expect("it leads");
-            pair.beat(1, 3);
+            pair.fire_timer(1, 3);
         }
         assert_eq!(*pair.replica(1).node().config(), config(&[1]));
         pair.replica(1).set_witnesses([]);
         pair.replica(1).set_witnesses([id(3)]);
         pair.seen.positions.clear();
         pair.replica(1).add_member(id(3)).expect("it leads");
-        pair.beat(1, 3);
+        pair.fire_timer(1, 3);
         assert_eq!(*pair.replica(1).node().config(), config(&[1, 3]));
         // Node 2 still takes the witness for a voter. With a lower position, the witness could elect it.
-        let is_safe = |it: &LogPosition| *it == LogPosition::ZERO || *it >= committed;
+        let is_safe =
+            |position: &LogPosition| *position == LogPosition::ZERO || *position >= committed;
         assert!(pair.seen.positions.iter().all(is_safe));
     }
 }

@@ -47,7 +47,7 @@ fn a_refusal_says_why_and_what_to_do() {
 }
 
 #[test]
-fn what_is_wrong_with_bytes_is_said_with_the_place() {
+fn a_decode_error_names_the_problem_and_its_offset() {
     for (problem, text) in [
         (DecodeProblem::Truncated, "the encoding ends too early"),
         (DecodeProblem::Trailing, "trailing bytes after the value"),
@@ -70,26 +70,26 @@ fn what_is_wrong_with_bytes_is_said_with_the_place() {
             offset: 12,
             problem,
         };
-        let said = error.to_string();
+        let message = error.to_string();
         assert!(
-            said.starts_with("byte 12: ") && said.contains(text),
-            "{said}"
+            message.starts_with("byte 12: ") && message.contains(text),
+            "{message}"
         );
-        let said = StoredError::from(error).to_string();
+        let message = StoredError::from(error).to_string();
         assert!(
-            said.starts_with("a record of the log is damaged: byte 12: "),
-            "{said}"
+            message.starts_with("a record of the log is damaged: byte 12: "),
+            "{message}"
         );
     }
 }
 
 #[test]
-fn a_buffer_that_is_too_small_is_called_so() {
+fn no_room_says_that_the_buffer_is_too_small() {
     assert_eq!(NoRoom.to_string(), "the buffer is too small for the value");
 }
 
 #[test]
-fn what_is_wrong_with_a_store_is_said() {
+fn a_stored_error_describes_the_inconsistency() {
     for (error, text) in [
         (
             StoredError::NotOneEntry(at(3, 4)),
@@ -134,8 +134,8 @@ fn what_is_wrong_with_a_store_is_said() {
 }
 
 #[test]
-fn tickets_and_snapshots_have_names() {
-    let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+fn tickets_and_snapshots_display_their_position_or_number() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     let ticket = cluster.propose(1, b"a");
     assert_eq!(ticket.to_string(), "proposal 1/3");
     let read = cluster.replica(1).read().expect("it leads");
@@ -143,15 +143,15 @@ fn tickets_and_snapshots_have_names() {
     cluster.settle();
     assert!(cluster.snapshot(1));
     let snapshot = cluster.replica(1).snapshot().expect("one was taken");
-    let said = snapshot.to_string();
-    assert!(said.starts_with("snapshot 1/3 {1,2,3} of "), "{said}");
+    let message = snapshot.to_string();
+    assert!(message.starts_with("snapshot 1/3 {1,2,3} of "), "{message}");
 }
 
 #[test]
-fn the_bounds_for_microcontrollers_carry_a_cluster() {
+fn the_small_options_run_a_cluster_of_seven() {
     let small = ReplicaOptions::small();
     assert!(Replica::<Vec<u8>>::restart(id(9), small.clone(), Stored::default()).is_ok());
-    let mut cluster = Cluster::<Vec<u8>>::founded(7, &small);
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(7, &small);
     for round in 0..200_u8 {
         cluster.propose(1, &[round; 128]);
         cluster.settle();
@@ -162,6 +162,6 @@ fn the_bounds_for_microcontrollers_carry_a_cluster() {
         }
     }
     assert!(cluster.replica(1).create_cluster(&ids(&[1])).eq(&false));
-    cluster.beat(1);
+    cluster.fire_timer(1);
     cluster.assert_equal_states();
 }
