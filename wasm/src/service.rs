@@ -108,7 +108,9 @@ impl RawService {
     #[must_use]
     pub fn deadline(&self, now_ms: f64) -> f64 {
         let member = self.member.as_ref();
-        member.map_or(f64::INFINITY, |it| it.deadline(now_ms as u64) as f64)
+        member.map_or(f64::INFINITY, |member| {
+            member.deadline(now_ms as u64) as f64
+        })
     }
 
     /// Reports that the last batch is durable.
@@ -223,7 +225,7 @@ impl RawService {
         &mut self,
         begin: impl FnOnce(&mut Engine<Machine, Payload>) -> Result<RequestId, Error>,
     ) -> f64 {
-        match self.member.as_mut().map(|it| it.request(begin)) {
+        match self.member.as_mut().map(|member| member.request(begin)) {
             Some(Ok(id)) => id as f64,
             Some(Err(error)) => -f64::from(outcome(&error) as u8),
             None => -f64::from(Outcome::TimedOut as u8),

@@ -53,13 +53,11 @@ async fn main() -> Outcome {
     let number = |place: usize, default| {
         arguments
             .get(place)
-            .map_or(Ok(default), |it| it.parse::<u64>())
+            .map_or(Ok(default), |argument| argument.parse::<u64>())
     };
     let usage = |_| "usage: grow [MEGABYTES] [WRITERS] [DIRECTORY]";
-    let (jobs, writers) = (
-        number(0, 100).map_err(usage)? * 1_000_000 / LEN as u64,
-        number(1, 64).map_err(usage)?,
-    );
+    let jobs = number(0, 100).map_err(usage)? * 1_000_000 / LEN as u64;
+    let writers = number(1, 64).map_err(usage)?;
     let temporary = tempfile::tempdir()?;
     let directory = arguments
         .get(2)
@@ -68,7 +66,7 @@ async fn main() -> Outcome {
         .map(|()| TcpListener::bind("127.0.0.1:0"))
         .into_iter();
     let addresses = listeners
-        .map(|it| Ok(it?.local_addr()?.to_string()))
+        .map(|listener| Ok(listener?.local_addr()?.to_string()))
         .collect::<Outcome<Vec<_>>>()?;
     let mut nodes = (1..=3)
         .map(|id| start(id, &directory, &addresses))
@@ -133,10 +131,8 @@ fn report(node: &mut Child) -> Outcome<String> {
 /// Runs a node until stdin closes. Prints its measurements for each input line: at once for the first line, and for later
 /// lines once the node has the state.
 async fn node(id: u64, directory: &str, addresses: &[String]) -> Outcome {
-    let (begun, builder) = (
-        Instant::now(),
-        Service::<Jobs>::builder(id, directory).queries(),
-    );
+    let begun = Instant::now();
+    let builder = Service::<Jobs>::builder(id, directory).queries();
     let builder = match id {
         4 => builder.address(&addresses[3]).join(&addresses[0]),
         _ => builder.first_nodes((1..=3).zip(addresses)),
@@ -147,8 +143,8 @@ async fn node(id: u64, directory: &str, addresses: &[String]) -> Outcome {
         let text = service.metrics().await
             + &std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let value = |name| {
-            let number = text.lines().find_map(|it| {
-                it.strip_prefix(name)?
+            let number = text.lines().find_map(|line| {
+                line.strip_prefix(name)?
                     .split_whitespace()
                     .next()?
                     .parse()
@@ -214,7 +210,8 @@ async fn time_queries(client: &Client<Jobs>, jobs: u64) -> Outcome {
 /// Measures the write throughput with and without readers, alternately.
 async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &AtomicU64) {
     const TURNS: u64 = 16;
-    let (reads, mut sums) = (Arc::new(AtomicU64::new(0)), [0; 2]);
+    let reads = Arc::new(AtomicU64::new(0));
+    let mut sums = [0; 2];
     for turn in 0..2 * TURNS {
         // This order is aperiodic, so that checksums and snapshots cannot synchronize with it.
         let side = turn.count_ones() as usize % 2;
@@ -225,7 +222,7 @@ async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &At
         sleep(Duration::from_secs(1)).await;
         sums[side] += writes.load(Relaxed) - before;
     }
-    let [alone, beside, reads] = [sums[0], sums[1], reads.load(Relaxed)].map(|it| it / TURNS);
+    let [alone, beside, reads] = [sums[0], sums[1], reads.load(Relaxed)].map(|total| total / TURNS);
     let ratio = beside as f64 / alone as f64;
     println!(
         "{count} × {reader:?}, {reads} answers a second: {alone} writes a second become {beside} ({ratio:.2})"
@@ -234,7 +231,8 @@ async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &At
 
 async fn read(reader: Reader, addresses: Vec<String>, reads: Arc<AtomicU64>) -> Outcome {
     let client = Client::<Jobs>::open(addresses).await?;
-    let (mut states, mut pages) = (client.watch(), client.watch_query((0, 20)));
+    let mut states = client.watch();
+    let mut pages = client.watch_query((0, 20));
     loop {
         match reader {
             Reader::Query => drop(client.query((0, 1)).await?),

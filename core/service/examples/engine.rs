@@ -122,7 +122,8 @@ impl Node {
             Job::SendChunk(to, chunk) => {
                 // If a newer snapshot has replaced this snapshot, the chunk counts as a lost packet.
                 if let Some(file) = snapshots.get(&chunk.snapshot().position().index.get()) {
-                    let (start, mut bytes) = (usize::try_from(chunk.offset())?, Vec::new());
+                    let start = usize::try_from(chunk.offset())?;
+                    let mut bytes = Vec::new();
                     chunk.encode(&file[start..start + chunk.len()], &mut bytes)?;
                     network.push((self.id, to, bytes));
                 }

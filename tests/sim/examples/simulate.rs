@@ -250,7 +250,7 @@ fn shrink(arguments: &Arguments, broken: &Broken) -> Broken {
     let mut shortest = broken.clone();
     for trouble in Options::TROUBLES {
         let mut without = shortest.without.clone();
-        if without.iter().any(|it| it == trouble) {
+        if without.iter().any(|excluded| excluded == trouble) {
             continue;
         }
         without.push((*trouble).to_owned());
@@ -274,7 +274,8 @@ fn report(arguments: &Arguments, broken: &Broken) {
         list if list.is_empty() => list,
         list => format!(" --without {list}"),
     };
-    let (seed, steps) = (shortest.seed, arguments.steps.min(shortest.step));
+    let seed = shortest.seed;
+    let steps = arguments.steps.min(shortest.step);
     eprintln!("shortest: step {}. To see it again:", shortest.step);
     let chosen = [
         (arguments.replicas, "--replicas "),
@@ -283,7 +284,10 @@ fn report(arguments: &Arguments, broken: &Broken) {
         (arguments.options, "--options "),
         (arguments.liberties, "--liberties "),
     ];
-    let kind: String = chosen.iter().filter(|it| it.0).map(|it| it.1).collect();
+    let kind: String = chosen
+        .iter()
+        .filter_map(|&(is_set, flag)| is_set.then_some(flag))
+        .collect();
     eprintln!(
         "  cargo xtask simulate {kind}--seeds {seed}..{} --steps {steps}{without} --trace 50",
         seed + 1

@@ -57,7 +57,10 @@ impl Bootstrap {
 
     pub(super) fn peer_ids(&self) -> impl Iterator<Item = u64> {
         let id = self.id;
-        self.first_nodes.iter().copied().filter(move |it| *it != id)
+        self.first_nodes
+            .iter()
+            .copied()
+            .filter(move |node| *node != id)
     }
 
     /// Returns when the peers must be probed again.

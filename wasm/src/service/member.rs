@@ -153,7 +153,7 @@ impl Member {
         if let Some(cluster) = membership.cluster()
             && membership
                 .get(from)
-                .is_some_and(|it| it.store != packet.store)
+                .is_some_and(|sender| sender.store != packet.store)
         {
             // The sender has lost its data, and with it its votes, or belongs to another cluster.
             let store = packet.store;
@@ -197,7 +197,8 @@ impl Member {
         let hello = Hello {
             is_request,
             is_new: bootstrap.is_some(),
-            first_nodes: bootstrap.map_or_else(Vec::new, |it| it.first_nodes().to_vec()),
+            first_nodes: bootstrap
+                .map_or_else(Vec::new, |bootstrap| bootstrap.first_nodes().to_vec()),
         };
         self.send(to, Content::Hello(hello));
     }
@@ -235,7 +236,7 @@ impl Member {
         self.try_bootstrap(now_ms);
         let replica = self.engine.replica_mut();
         let shutdown = self.shutdown.as_mut();
-        let may_stop = shutdown.is_some_and(|it| it.hand_over(replica, now_ms));
+        let may_stop = shutdown.is_some_and(|shutdown| shutdown.hand_over(replica, now_ms));
         let from = self.id;
         let store = self.store;
         let packets = &mut self.packets;

@@ -24,9 +24,11 @@ impl Member {
         result.number(last.term.get());
         result.number(last.index.get());
         result.number(node.commit_index().get());
-        let has_lost_data = replica.problems().any(|it| matches!(it, Problem::LostData));
+        let has_lost_data = replica
+            .problems()
+            .any(|problem| matches!(problem, Problem::LostData));
         result.number(has_lost_data.into());
-        let not_upgraded = self.engine.problems().filter_map(|it| match it {
+        let not_upgraded = self.engine.problems().filter_map(|problem| match problem {
             Problem::NotUpgraded { node, .. } => Some(node),
             _ => None,
         });

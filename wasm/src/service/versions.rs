@@ -10,7 +10,7 @@ use super::member::Member;
 impl Member {
     /// Returns why apply is halted, if it is.
     pub(super) fn fault(&self) -> Option<Fault> {
-        let stall = self.engine.stall().map(|it| it.fault);
+        let stall = self.engine.stall().map(|stall| stall.fault);
         self.newer_version.map(Fault::Newer).or(stall)
     }
 

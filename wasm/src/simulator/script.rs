@@ -126,7 +126,10 @@ impl RawScriptWorld {
             for list in [world.in_flight(), world.held()] {
                 result.list(list, |result, packet| result.number(packet.number));
             }
-            let new = world.in_flight().iter().filter(|it| it.number > after);
+            let new = world
+                .in_flight()
+                .iter()
+                .filter(|packet| packet.number > after);
             result.list(new, put_packet);
         })
     }

@@ -369,7 +369,7 @@ impl RawSimulation {
             }
             AnySimulation::AsyncStorage(traced) => {
                 let servers = traced.simulation.servers();
-                result.list(servers, |result, it| result.server(it.server()));
+                result.list(servers, |result, server| result.server(server.server()));
             }
         })
     }

@@ -53,7 +53,8 @@ pub(crate) async fn run(options: &Options) -> bool {
         random,
     };
     cluster.until_written(None).await;
-    let (begun, mut rounds) = (Instant::now(), Vec::new());
+    let begun = Instant::now();
+    let mut rounds = Vec::new();
     for number in 1..=options.kills {
         print!("kill {number} of {}: ", options.kills);
         rounds.push(cluster.round(number % 2 == 1).await);
@@ -64,7 +65,8 @@ pub(crate) async fn run(options: &Options) -> bool {
         writers,
         ..
     } = cluster;
-    let (writes, seconds) = (writers.writes(), begun.elapsed().as_secs());
+    let writes = writers.writes();
+    let seconds = begun.elapsed().as_secs();
     writers.end().await;
     let mut client = Client::new(true, addresses, TIMEOUT);
     let seen = clients.end(&mut client).await;
@@ -76,11 +78,16 @@ pub(crate) async fn run(options: &Options) -> bool {
     println!(
         "The board stored {} records in all, and {} in the {:.0} s in which both servers were up and had caught up.",
         board.records().await,
-        rounds.iter().map(|it| it.calm_records).sum::<u64>(),
-        rounds.iter().map(|it| it.calm.as_secs_f64()).sum::<f64>(),
+        rounds.iter().map(|round| round.calm_records).sum::<u64>(),
+        rounds
+            .iter()
+            .map(|round| round.calm.as_secs_f64())
+            .sum::<f64>(),
     );
     // On a busy machine, the follower can fall behind just before a kill, but not each time.
-    let has_taken_over = rounds.iter().any(|it| it.kills_leader && it.has_gone_on);
+    let has_taken_over = rounds
+        .iter()
+        .any(|round| round.kills_leader && round.has_gone_on);
     assert!(has_taken_over, "the follower has never taken over");
     assert_eq!(servers.processes.running(), [1, 2]);
     are_short
@@ -98,7 +105,8 @@ impl Cluster {
         self.wait().await;
         self.servers.start_one(victim);
         self.servers.until_calm().await;
-        let (records, calm) = (self.board.records().await, Instant::now());
+        let records = self.board.records().await;
+        let calm = Instant::now();
         self.wait().await;
         self.until_written(None).await;
         let round = Round {
@@ -142,14 +150,19 @@ impl Cluster {
 
 fn print_pauses(rounds: &[Round]) -> bool {
     let of = |is_meant: fn(&Round) -> bool| {
-        let pauses = || rounds.iter().filter(|it| is_meant(it)).map(|it| it.pause);
+        let pauses = || {
+            rounds
+                .iter()
+                .filter(|round| is_meant(round))
+                .map(|round| round.pause)
+        };
         (median(pauses()), pauses().fold(0.0, f64::max))
     };
     let all = of(|_| true);
     println!("| pause after the kill of | median | longest |\n|---|---:|---:|");
     for (who, (median, longest)) in [
-        ("the leader", of(|it| it.kills_leader)),
-        ("the follower", of(|it| !it.kills_leader)),
+        ("the leader", of(|round| round.kills_leader)),
+        ("the follower", of(|round| !round.kills_leader)),
         ("either server", all),
     ] {
         println!("| {who} | {median:.2} s | {longest:.2} s |");

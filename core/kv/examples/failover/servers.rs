@@ -23,7 +23,7 @@ impl Servers {
         let mut servers = Self {
             processes: Processes::new_in(&options.dir, count),
             binary: options.server.clone(),
-            devices: board.map(|it| it.devices.clone()),
+            devices: board.map(|board| board.devices.clone()),
         };
         (1..=count).for_each(|id| servers.start_one(id));
         servers

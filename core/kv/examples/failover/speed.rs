@@ -36,7 +36,7 @@ pub(crate) async fn run(options: &Options) {
         print(&round.to_string(), row);
         rows.push(row);
     }
-    let medians = [0, 1, 2, 3].map(|column| median(rows.iter().map(|it| it[column])));
+    let medians = [0, 1, 2, 3].map(|column| median(rows.iter().map(|row| row[column])));
     print("median", medians);
 }
 
@@ -48,23 +48,21 @@ async fn measure(options: &Options, mut board: Option<&mut Board>) -> (f64, f64)
         None => follower_of_three(&servers).await,
     };
     servers.processes[follower].kill();
-    let (killed, mut writers) = (
-        Instant::now(),
-        Writers::start(&servers, CLIENTS, Load::Puts(BYTES)),
-    );
+    let killed = Instant::now();
+    let mut writers = Writers::start(&servers, CLIENTS, Load::Puts(BYTES));
     wait::until("a write is acknowledged", || {
         writers.have_written_since(killed)
     })
     .await;
     // All clients find the leader, and open their sessions.
     sleep(Duration::from_secs(1)).await;
-    let before = (records(&mut board).await, writers.writes(), Instant::now());
+    let records_before = records(&mut board).await;
+    let writes_before = writers.writes();
+    let started = Instant::now();
     sleep(LENGTH).await;
-    let records = records(&mut board).await - before.0;
-    let (writes, seconds) = (
-        writers.writes() - before.1,
-        before.2.elapsed().as_secs_f64(),
-    );
+    let records = records(&mut board).await - records_before;
+    let writes = writers.writes() - writes_before;
+    let seconds = started.elapsed().as_secs_f64();
     writers.end().await;
     assert_eq!(
         servers.processes.running().len(),

@@ -73,10 +73,12 @@ impl Writers {
 }
 
 async fn write(mut client: Client, number: usize, load: Load, seen: Arc<Mutex<Seen>>) {
-    let (key, mut last) = (format!("writer {number}"), None);
+    let key = format!("writer {number}");
+    let mut last = None;
     for count in 0_u64.. {
         let value = count.to_string();
-        let (key, expected) = (key.clone(), last.take());
+        let key = key.clone();
+        let expected = last.take();
         let write = match load {
             Load::Chain => {
                 last = Some(value.clone());
@@ -99,10 +101,12 @@ async fn write(mut client: Client, number: usize, load: Load, seen: Arc<Mutex<Se
             Outcome::Done,
             "writer {number} misses an acknowledged write before write {count}"
         );
-        let (mut seen, now) = (seen.lock().unwrap(), Instant::now());
+        let mut seen = seen.lock().unwrap();
+        let now = Instant::now();
         seen.longest_gap = seen.longest_gap.max(now - seen.last);
-        (seen.writes, seen.last, seen.last_begun) =
-            (seen.writes + 1, now, seen.last_begun.max(begun));
+        seen.writes = seen.writes + 1;
+        seen.last = now;
+        seen.last_begun = seen.last_begun.max(begun);
         if seen.is_over {
             break;
         }

@@ -85,7 +85,7 @@ async fn work(cluster: Cluster) -> Result<(), Error> {
     let jobs = Client::<Jobs>::open(cluster.peers).await?;
     while let Some(id) = jobs.write(Command::Take { lease_ms: 5_000 }).await? {
         let (_, page) = jobs.query((id, 1)).await?;
-        if let Some((_, text)) = page.first().filter(|it| it.0 == id) {
+        if let Some((_, text)) = page.first().filter(|(first_id, _)| *first_id == id) {
             println!("job {id}: {text}");
         }
         jobs.write(Command::Finish(id)).await?;

@@ -32,7 +32,7 @@ impl StateMachine for Jobs {
         let (id, end, text) = match command {
             Command::Add(text) => (context.index, now, text),
             Command::Take { lease_ms } => {
-                let &(_, id) = self.due.first().filter(|it| it.0 <= now)?;
+                let &(_, id) = self.due.first().filter(|(expiry, _)| *expiry <= now)?;
                 (id, now.saturating_add(lease_ms), self.remove(id)?)
             }
             Command::Finish(id) => return self.remove(id).map(|_| id),

@@ -20,14 +20,15 @@ use tables::{Command, Shop};
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     // The port of node 1 for browsers. The next five ports are used, too.
-    let first: u16 = env::var("SHOP_PORT").map_or(Ok(7191), |it| it.parse())?;
+    let first: u16 = env::var("SHOP_PORT").map_or(Ok(7191), |port| port.parse())?;
     let website = env::var("SHOP_WEBSITE").unwrap_or("http://localhost:8000".into());
     let address = |id: u16| format!("127.0.0.1:{}", first + 2 + id);
     let id = match &env::args().skip(1).collect::<Vec<_>>()[..] {
         [id] if ["1", "2", "3"].contains(&&**id) => id.parse::<u16>()?,
         [what, product] if what == "buy" => {
             let shop = Client::<Sqlite<Shop>>::open([1, 2, 3].map(address)).await?;
-            let (customer, product) = ("terminal".into(), product.clone());
+            let customer = "terminal".into();
+            let product = product.clone();
             println!(
                 "{:?}",
                 shop.write(Command::Buy { customer, product }).await?

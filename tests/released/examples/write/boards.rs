@@ -39,7 +39,8 @@ fn images<const WORD: usize>(to: &Path, name: &str) -> Result<Wires> {
     keep("torn-write", torn_write, 1)?;
     // The store erases the next sector when the present one is half full.
     alone.restart()?;
-    let (mut before, mut steps) = (Vec::new(), Vec::new());
+    let mut before = Vec::new();
+    let mut steps = Vec::new();
     for number in 6..200 {
         alone.put(number..number + 1)?;
         (before, steps) = alone.watch(Boards::tidy)?;

@@ -50,11 +50,11 @@ fn main() -> Result<()> {
         directory.context("usage: write DIRECTORY [KIND ...], such as tests/released/0.1.1")?;
     let directory = Path::new(&directory);
     let kinds: Vec<_> = arguments.collect();
-    if let Some(other) = kinds.iter().find(|it| !KINDS.contains(&it.as_str())) {
+    if let Some(other) = kinds.iter().find(|kind| !KINDS.contains(&kind.as_str())) {
         bail!("there is no kind {other}: choose from {}", KINDS.join(", "));
     }
-    let is_wanted = |kind: &str| kinds.is_empty() || kinds.iter().any(|it| it == kind);
-    for kind in KINDS.into_iter().filter(|it| is_wanted(it)) {
+    let is_wanted = |kind: &str| kinds.is_empty() || kinds.iter().any(|wanted| wanted == kind);
+    for kind in KINDS.into_iter().filter(|kind| is_wanted(kind)) {
         fs::create_dir_all(directory.join(kind))?;
     }
     if is_wanted("applications") {

@@ -126,7 +126,8 @@ impl<'a> Nodes<'a> {
     }
 
     fn start(&mut self, id: u64, arguments: &[&str]) {
-        let (addresses, dir) = (&self.processes.addresses, self.processes.dir());
+        let addresses = &self.processes.addresses;
+        let dir = self.processes.dir();
         let mut serve = kv::serve(&self.programs.kv, id, addresses, dir);
         serve.args(self.arguments).args(arguments);
         self.processes.start(id, &mut serve);
@@ -163,7 +164,9 @@ impl<'a> Nodes<'a> {
         let enough = async {
             loop {
                 let written = watcher.get("7.0").await?;
-                if written.is_some_and(|number| number.parse::<u64>().is_ok_and(|it| it > 20)) {
+                if written
+                    .is_some_and(|number| number.parse::<u64>().is_ok_and(|number| number > 20))
+                {
                     return Ok::<_, anyhow::Error>(());
                 }
             }

@@ -40,7 +40,8 @@ async fn keep(
 fn stopped() -> Cluster {
     let mut cluster = Cluster::new(3);
     for (host, address) in cluster.hosts.values_mut().zip(ADDRESSES) {
-        (host.address, host.listen) = (address.into(), address.into());
+        host.address = address.into();
+        host.listen = address.into();
     }
     cluster
 }
@@ -60,7 +61,9 @@ async fn peers() -> Result<Cluster> {
     let mut cluster = stopped();
     let start = |host| with_peers(&cluster, host).start();
     let nodes: [_; 3] = tokio::try_join!(start(1), start(2), start(3))?.into();
-    cluster.nodes.extend(nodes.map(|it| (it.status().id, it)));
+    cluster
+        .nodes
+        .extend(nodes.map(|node| (node.status().id, node)));
     for id in 1..=3 {
         cluster[id].write(id.into()).await?;
     }
@@ -93,7 +96,8 @@ async fn copied() -> Result<Cluster> {
     cluster[2].read(|_| ()).await?;
     let store = cluster.path(2).join("store");
     let names = || store.read_dir().into_iter().flatten().flatten();
-    let is_stored = || names().any(|it| it.file_name().to_string_lossy().starts_with("snapshot-"));
+    let is_stored =
+        || names().any(|entry| entry.file_name().to_string_lossy().starts_with("snapshot-"));
     until("the copy is stored", is_stored).await;
     cluster.stop(2).await;
     ensure!(store.join("copied").exists());

@@ -33,9 +33,10 @@ async fn dated(to: &Path, commands: u64, padding: usize) -> Result<()> {
 
 /// A node with a name, a version and a skipped command, and its backup.
 async fn versioned(directory: &Path) -> Result<()> {
-    let (to, dir) = (directory.join("service/versioned"), TempDir::new()?);
+    let to = directory.join("service/versioned");
+    let dir = TempDir::new()?;
     let service = Service::<Versioned>::builder(1, dir.path()).start().await?;
-    for number in (0..20).map(|it| (it + 18) % 20) {
+    for number in (0..20).map(|step| (step + 18) % 20) {
         ensure!(service.write(number).await.is_ok() == (number != 0));
     }
     let backup = dir.path().join("backup");

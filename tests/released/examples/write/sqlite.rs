@@ -24,12 +24,13 @@ pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
 /// A node with two steps, a failed command and a skipped one. Its files are taken while it runs, as a kill leaves them, and
 /// again after a shutdown, which seals the database.
 async fn killed_and_sealed(directory: &Path) -> Result<()> {
-    let (to, dir) = (directory.join("sqlite/killed"), TempDir::new()?);
+    let to = directory.join("sqlite/killed");
+    let dir = TempDir::new()?;
     let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
         .start()
         .await?;
     ensure!(service.write(7).await.is_ok());
-    for number in (0..20).map(|it| (it + 18) % 20) {
+    for number in (0..20).map(|step| (step + 18) % 20) {
         ensure!(service.write(number).await.is_ok() == ![0, 7].contains(&number));
     }
     let backup = dir.path().join("backup");
@@ -81,7 +82,8 @@ async fn migrated(to: &Path) -> Result<()> {
 /// The result of `raftbare-ctl import`, which does not know the texts of the steps. No node has started on it.
 async fn imported(programs: &Programs, to: &Path) -> Result<()> {
     let dir = TempDir::new()?;
-    let (file, node) = (dir.path().join("plain.sqlite"), dir.path().join("node"));
+    let file = dir.path().join("plain.sqlite");
+    let node = dir.path().join("node");
     let sql = Rows::SCHEMA.join(";") + "; INSERT INTO numbers VALUES (7, 0), (3, 0)";
     Connection::open(&file)?.execute_batch(&sql)?;
     let mut import = Command::new(&programs.ctl);

@@ -26,8 +26,10 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The copy has the numbers 1 and 2. The entries after it have more numbers, a failed command and a skipped one. The skip
 /// makes the donor compact its log, so only these entries can take a member from the copy to the donor's snapshot.
 pub(crate) async fn write(directory: &Path) -> Result<()> {
-    let (to, nodes) = (directory.join("transfer/with-log"), TempDir::new()?);
-    let (dir, address) = (nodes.path().join("1"), ports::address());
+    let to = directory.join("transfer/with-log");
+    let nodes = TempDir::new()?;
+    let dir = nodes.path().join("1");
+    let address = ports::address();
     let builder = Service::<Sqlite<Rows>>::builder(1, &dir);
     let donor = builder.address(&address).start().await?;
     for number in [1, 2] {

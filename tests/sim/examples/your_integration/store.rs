@@ -89,7 +89,8 @@ impl Stored {
         let (encoding, rest) = unpack(record)?;
         let limits = Limits::default();
         if let Ok((term, vote)) = codec::decode_hard_state(encoding, &limits) {
-            (self.term, self.vote) = (term, vote);
+            self.term = term;
+            self.vote = vote;
             return Some(());
         }
         let entries = codec::decode_entries(encoding, &limits).ok()?;

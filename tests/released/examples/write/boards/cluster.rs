@@ -72,7 +72,8 @@ impl<const WORD: usize> Boards<WORD> {
     /// The leader takes these settings; each third one is deleted again.
     pub(super) fn put(&mut self, numbers: std::ops::Range<u32>) -> Result<()> {
         for number in numbers {
-            let (key, value) = (format!("lamp {}", number % 9), format!("level {number}"));
+            let key = format!("lamp {}", number % 9);
+            let value = format!("level {number}");
             let key = &key;
             let command = match number % 3 {
                 2 => Command::Delete { key },
