@@ -28,6 +28,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub(super) fn date_in_version(&self, version: u32, time_ms: u64) -> Option<u64> {
         let is_on =
             M::calendar_time_since_raw()? <= version && !self.machine().flags_raw().needs_upgrade;
-        self.calendar.filter(|_| is_on).map(|it| it(time_ms))
+        self.calendar
+            .filter(|_| is_on)
+            .map(|calendar| calendar(time_ms))
     }
 }

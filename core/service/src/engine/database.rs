@@ -11,7 +11,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Continues with a state that has applied all entries up to `index`, which can be beyond the end of the log.
     /// Returns the old state.
     pub fn continue_at(&mut self, index: u64, state: Replicated<M>) -> Replicated<M> {
-        let (finalized, own) = (state.version(), *state.machine().versions_raw().end());
+        let finalized = state.version();
+        let own = *state.machine().versions_raw().end();
         let fault = (finalized > own).then_some(Fault::Newer(finalized));
         self.driver.continue_at(index, state, fault)
     }
@@ -27,7 +28,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let node = self.replica().node();
         let knows_members = node
             .leader_id()
-            .is_some_and(|it| node.config().contains(it));
+            .is_some_and(|leader| node.config().contains(leader));
         knows_members && self.reports.has_waited() && self.reports.past(index).next().is_none()
     }
 

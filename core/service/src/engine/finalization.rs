@@ -8,7 +8,7 @@
 //! The leader finalizes an upgrade with one log entry, [`Entry::Version`] or [`Entry::Migrate`]. Up to that entry, the new
 //! binary applies the log in the old version, so you can restart any node with the old binary. **Once the entry commits, a
 //! rollback is impossible:** the old binary cannot apply the entry, and no entry lowers the version. The last chance to
-//! prevent that is before the leader proposes the entry, because neither a hold nor a canceled order retracts a proposal.
+//! prevent that is before the leader proposes the entry, because neither a hold nor a canceled request retracts a proposal.
 //!
 //! A single node can lose its rollback earlier, if it stores a snapshot that the old binary cannot read. That happens to a
 //! state in memory without a working `downgrade`, when the log reaches its limit: see [`RollbackWindow`]. Without
@@ -28,11 +28,11 @@
 //! sets no barrier: a new cluster has nothing to roll back to, and a runtime without maintenance, such as firmware, never
 //! leaves [`Gate::Open`].
 //!
-//! # Holds and orders
+//! # Holds and finalization requests
 //!
 //! A node holds the upgrade if its settings say so, if its new binary has failed at a command, or if it rejects a migration
-//! step. The node that receives `finalize-upgrade` has an *order*, and sets a flag in its reports. Members suspend the holds of
-//! their settings while they see that flag, so the order survives a leader change. No order suspends the other holds.
+//! step. The node that receives `finalize-upgrade` has a *request*, and sets a flag in its reports. Members suspend the holds of
+//! their settings while they see that flag, so the request survives a leader change. No request suspends the other holds.
 
 use core::fmt;
 
@@ -126,22 +126,22 @@ impl fmt::Display for Obstacle {
 ///
 /// These invariants hold after each [`Engine::step_finalization`]:
 ///
-/// - An order or a barrier exists only while an upgrade is pending.
-/// - The node reports [`Flags::ORDERS`] only while it has an order.
+/// - A request or a barrier exists only while an upgrade is pending.
+/// - The node reports [`Flags::REQUESTS_FINALIZATION`] only while it has a request.
 /// - The gate is `CatchingUp` or `Draining` only on a leader with a barrier.
 /// - The gate is never `Draining` for a database.
 /// - The gate is `Blocked` only if `is_informed` is set, and there is no barrier.
 #[derive(Debug, Default)]
 pub(super) struct Upgrade {
-    /// Whether the settings of this node hold upgrades. Constant after the start. [`Flags::HOLDS`] is the effective hold.
+    /// Whether the settings of this node hold upgrades. Constant after the start. [`Flags::HOLDS_UPGRADE`] is the effective hold.
     holds: bool,
     /// Whether this process has started without any entry of a leader. Constant after the start.
     has_started_empty: bool,
     /// Whether this process knows the finalized version. Before that, an upgrade can seem pending only because the node is
     /// replaying an old log. Never reset.
     is_informed: bool,
-    /// When the operator's order expires. `None` if this node has no order.
-    order_end_ms: Option<u64>,
+    /// When the operator's request expires. `None` if this node has no request.
+    request_end_ms: Option<u64>,
     barrier: Option<Barrier>,
     pub(super) window: RollbackWindow,
 }
@@ -174,19 +174,21 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Call this before the first input. It needs [`Maintenance`](super::Maintenance).
     pub fn hold_upgrades(&mut self) {
         self.upgrade_mut().holds = true;
-        self.reports.flags.set(Flags::HOLDS, true);
+        self.reports.flags.set(Flags::HOLDS_UPGRADE, true);
     }
 
     /// Returns whether this binary has a version or a format that is not finalized, and a member holds it. While a member
-    /// rejects a migration step, the upgrade does not wait for an order, and so does not count as held.
+    /// rejects a migration step, the upgrade does not wait for a request, and so does not count as held.
     pub fn is_upgrade_held(&self) -> bool {
-        self.gate == Gate::Blocked && self.any_member(Flags::HOLDS) && !self.is_step_rejected()
+        self.gate == Gate::Blocked
+            && self.any_member(Flags::HOLDS_UPGRADE)
+            && !self.is_step_rejected()
     }
 
-    /// Orders the finalization of the version that all members run, even if members hold it. Returns whether nothing is left
+    /// Requests the finalization of the version that all members run, even if members hold it. Returns whether nothing is left
     /// to finalize: call this repeatedly until then, after a linearizable [read](Self::read).
     ///
-    /// The order ends at an obstacle, or [`timeout_ms`](super::Options::timeout_ms) after the last call.
+    /// The request ends at an obstacle, or [`timeout_ms`](super::Options::timeout_ms) after the last call.
     pub fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle> {
         if let Some(obstacle) = self.obstacle() {
             self.cancel_finalization();
@@ -194,20 +196,20 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         if self.is_upgrade_pending() {
             let end_ms = now_ms.saturating_add(self.timeout_ms);
-            self.upgrade_mut().order_end_ms = Some(end_ms);
+            self.upgrade_mut().request_end_ms = Some(end_ms);
         }
         Ok(!self.is_upgrade_pending() && self.replicated().version() >= self.own_version())
     }
 
-    /// Returns whether an order waits for the leader's [running checks](StepCheck::Running), which can outlast any timeout.
+    /// Returns whether a request waits for the leader's [running checks](StepCheck::Running), which can outlast any timeout.
     pub fn is_checking_steps(&self) -> bool {
-        self.any_member(Flags::CHECKS)
+        self.any_member(Flags::CHECKS_STEPS)
     }
 
-    /// Withdraws the order of [`finalize_upgrade`](Self::finalize_upgrade). The leader can have acted on it already. Returns
-    /// the member that has applied the fewest entries, if the order was still waiting and that member is behind this node.
+    /// Withdraws the request of [`finalize_upgrade`](Self::finalize_upgrade). The leader can have acted on it already. Returns
+    /// the member that has applied the fewest entries, if the request was still waiting and that member is behind this node.
     pub fn cancel_finalization(&mut self) -> Option<NodeId> {
-        self.upgrade_mut().order_end_ms.take()?;
+        self.upgrade_mut().request_end_ms.take()?;
         let (slowest, report) = (self.reports.iter()).min_by_key(|(_, report)| report.applied)?;
         (report.applied < self.applied()).then_some(slowest)
     }
@@ -219,14 +221,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return true;
         };
         self.gate_of_new_cluster() == Some(Gate::Open)
-            || upgrade.barrier.is_some_and(|it| self.all_have_passed(it))
+            || upgrade
+                .barrier
+                .is_some_and(|barrier| self.all_have_passed(barrier))
     }
 
     /// Returns whether the barrier is still valid, and all members have applied the log up to it.
     fn all_have_passed(&self, barrier: Barrier) -> bool {
         let has_passed = |id| {
             let fresh_report = self.reports.since(id, barrier.since_ms);
-            fresh_report.is_some_and(|it| it.applied >= barrier.index)
+            fresh_report.is_some_and(|report| report.applied >= barrier.index)
         };
         self.candidate() == Some(barrier.candidate)
             && self.applied() >= barrier.index
@@ -275,10 +279,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let Some(upgrade) = &self.upgrade else {
             return;
         };
-        let has_order = upgrade.order_end_ms.is_some();
+        let has_request = upgrade.request_end_ms.is_some();
         let has_barrier = upgrade.barrier.is_some();
-        debug_assert!(!(has_order || has_barrier) || self.is_upgrade_pending());
-        debug_assert!(has_order || !self.reports.flags.has(Flags::ORDERS));
+        debug_assert!(!(has_request || has_barrier) || self.is_upgrade_pending());
+        debug_assert!(has_request || !self.reports.flags.has(Flags::REQUESTS_FINALIZATION));
         debug_assert!(match self.gate {
             Gate::Open | Gate::Closed => true,
             Gate::CatchingUp => has_barrier && self.is_leader(),
@@ -294,7 +298,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns whether the cluster is known to run in its finalized version, as opposed to being new or replaying its log.
     pub(super) fn is_version_in_use(&self) -> bool {
-        self.gate != Gate::Open && self.upgrade.as_ref().is_some_and(|it| it.is_informed)
+        self.gate != Gate::Open
+            && self
+                .upgrade
+                .as_ref()
+                .is_some_and(|upgrade| upgrade.is_informed)
     }
 
     /// Returns whether this node has applied an entry of the current term, and so all that earlier leaders have finalized. A
@@ -302,7 +310,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn knows_finalized_version(&self) -> bool {
         let node = self.replica().node();
         let applied_term = node.log().entries().get_term(LogIndex::new(self.applied()));
-        let leader_report = node.leader_id().and_then(|it| self.reports.of(it));
+        let leader_report = node.leader_id().and_then(|leader| self.reports.of(leader));
         applied_term == Some(node.current_term())
             && (self.is_leader() || leader_report.is_some() || self.reports.has_waited())
     }
@@ -314,51 +322,53 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     fn is_step_rejected(&self) -> bool {
-        self.migrations().is_some() && self.any_member(Flags::REJECTS)
+        self.migrations().is_some() && self.any_member(Flags::REJECTS_STEP)
     }
 
-    /// Updates the order and the hold of this node, and tells the other members about a change.
+    /// Updates the request and the hold of this node, and tells the other members about a change.
     fn update_flags(&mut self, now_ms: u64) {
         let is_pending = self.is_upgrade_pending();
 
-        // An order ends at its timeout, with the upgrade, or at an obstacle.
-        let order_end_ms = self.upgrade_mut().order_end_ms;
-        let has_order = order_end_ms.is_some_and(|end_ms| now_ms < end_ms)
+        // A request ends at its timeout, with the upgrade, or at an obstacle.
+        let request_end_ms = self.upgrade_mut().request_end_ms;
+        let has_request = request_end_ms.is_some_and(|end_ms| now_ms < end_ms)
             && is_pending
             && self.obstacle().is_none();
-        if !has_order {
-            self.upgrade_mut().order_end_ms = None;
+        if !has_request {
+            self.upgrade_mut().request_end_ms = None;
         }
-        // A missing report can hide an obstacle, so the members learn of the order only when all have reported.
-        let orders = has_order && self.has_all_reports();
+        // A missing report can hide an obstacle, so the members learn of the request only when all have reported.
+        let announces_request = has_request && self.has_all_reports();
 
-        let is_ordered = orders || self.is_ordered_by_peer();
-        let is_held_by_settings = self.upgrade_mut().holds && !is_ordered;
-        // No order overrides a binary that cannot replay the log. The node can be past the command with the state of a
+        let is_requested = announces_request || self.is_requested_by_peer();
+        let is_held_by_settings = self.upgrade_mut().holds && !is_requested;
+        // No request overrides a binary that cannot replay the log. The node can be past the command with the state of a
         // donor, and look healthy: without this hold, the cluster would finalize the faulty binary.
         let has_failed = is_pending && self.driver.failed_command().is_some();
         let rejects = is_pending && self.step_check() == StepCheck::Rejected;
         let holds = is_held_by_settings || has_failed || rejects;
-        let checks = is_ordered && self.is_leader() && self.step_check() == StepCheck::Running;
+        let checks = is_requested && self.is_leader() && self.step_check() == StepCheck::Running;
 
         let old_flags = self.reports.flags;
-        self.reports.flags.set(Flags::ORDERS, orders);
-        self.reports.flags.set(Flags::HOLDS, holds);
-        self.reports.flags.set(Flags::REJECTS, rejects);
-        self.reports.flags.set(Flags::CHECKS, checks);
+        self.reports
+            .flags
+            .set(Flags::REQUESTS_FINALIZATION, announces_request);
+        self.reports.flags.set(Flags::HOLDS_UPGRADE, holds);
+        self.reports.flags.set(Flags::REJECTS_STEP, rejects);
+        self.reports.flags.set(Flags::CHECKS_STEPS, checks);
         if self.reports.flags != old_flags {
             self.report_to_all(false);
         }
     }
 
-    /// Returns whether another member has an order for the version of this binary.
-    fn is_ordered_by_peer(&self) -> bool {
+    /// Returns whether another member has a request for the version of this binary.
+    fn is_requested_by_peer(&self) -> bool {
         self.reports.iter().any(|(_, report)| {
-            report.flags.has(Flags::ORDERS) && report.version == self.own_version()
+            report.flags.has(Flags::REQUESTS_FINALIZATION) && report.version == self.own_version()
         })
     }
 
-    /// Returns the first reason for which an order cannot succeed.
+    /// Returns the first reason for which a request cannot succeed.
     fn obstacle(&self) -> Option<Obstacle> {
         let own_id = self.replica().node().id();
         let own_report = self.report();
@@ -400,7 +410,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let mut entries =
             (self.applied().saturating_add(1)..=last).filter_map(|index| self.entry_at(index));
         self.migrations().is_some()
-            && entries.any(|it| matches!(it, Entry::Migrate { version, .. } if version == target))
+            && entries
+                .any(|entry| matches!(entry, Entry::Migrate { version, .. } if version == target))
     }
 
     /// Returns the gate if the cluster has never run in an earlier version, so that there is nothing to roll back to.
@@ -426,7 +437,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     fn is_held_or_halted(&self) -> bool {
-        self.any_member(Flags::HOLDS)
+        self.any_member(Flags::HOLDS_UPGRADE)
             || self.stall().is_some()
             || (self.reports.iter()).any(|(_, report)| report.stall.is_some())
     }

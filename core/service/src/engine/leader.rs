@@ -99,7 +99,11 @@ impl LeaderState {
         seq: u64,
     ) -> bool {
         let key = (replica.node().current_term(), session, seq);
-        if self.large_writes.iter().all(|it| it.1 != key) {
+        if self
+            .large_writes
+            .iter()
+            .all(|(_, proposed)| *proposed != key)
+        {
             let Some(ticket) = entry.propose_at(date, replica) else {
                 return false;
             };
@@ -126,15 +130,19 @@ impl LeaderState {
 
     /// Returns the origin of this read, and forgets the read.
     pub(super) fn take_read_origin(&mut self, ticket: ReadTicket) -> Option<ReadOrigin> {
-        let position = self.reads.iter().position(|it| it.0 == ticket)?;
+        let position = self.reads.iter().position(|(read, ..)| *read == ticket)?;
         Some(self.reads.remove(position).1)
     }
 
     /// Forgets a proposal that was applied or rejected, or whose outcome is unknown.
     pub(super) fn on_proposal_done(&mut self, ticket: Ticket) {
-        if let Some(position) = self.large_writes.iter().position(|it| it.0 == ticket) {
+        if let Some(position) = self
+            .large_writes
+            .iter()
+            .position(|(write, _)| *write == ticket)
+        {
             self.large_writes.remove(position);
         }
-        self.wake.take_if(|it| *it == ticket);
+        self.wake.take_if(|wake| *wake == ticket);
     }
 }

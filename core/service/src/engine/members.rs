@@ -75,9 +75,13 @@ impl PendingChanges {
 
     /// Makes the oldest request for this change time out now.
     pub(super) fn cancel_change(&mut self, change: &Change) {
-        let mut open = self.pending.iter_mut().filter(|it| it.deadline_ms > 0);
-        if let Some(pending) = open.find(|it| it.change == *change) {
-            (pending.send_at_ms, pending.deadline_ms) = (u64::MAX, 0);
+        let mut open = self
+            .pending
+            .iter_mut()
+            .filter(|pending| pending.deadline_ms > 0);
+        if let Some(pending) = open.find(|pending| pending.change == *change) {
+            pending.send_at_ms = u64::MAX;
+            pending.deadline_ms = 0;
         }
     }
 
@@ -100,7 +104,11 @@ impl PendingChanges {
     #[inline]
     pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<(Option<RequestId>, Change)> {
         let mut due = Vec::new();
-        for pending in self.pending.iter_mut().filter(|it| it.send_at_ms <= now_ms) {
+        for pending in self
+            .pending
+            .iter_mut()
+            .filter(|pending| pending.send_at_ms <= now_ms)
+        {
             pending.send_at_ms = now_ms.saturating_add(Self::POLL_MS);
             due.push((Some(pending.id), pending.change.clone()));
         }
@@ -118,7 +126,7 @@ impl PendingChanges {
         let position = self
             .pending
             .iter()
-            .position(|it| it.id == id && it.deadline_ms > 0)?;
+            .position(|pending| pending.id == id && pending.deadline_ms > 0)?;
         if progress == Ok(false) {
             let pending = self.pending.get_mut(position)?;
             pending.deadline_ms = now_ms.saturating_add(timeout_ms);
@@ -135,10 +143,10 @@ impl PendingChanges {
         if self.pending.is_empty() {
             return;
         }
-        self.pending.retain(|it| {
-            let keep = now_ms < it.deadline_ms;
+        self.pending.retain(|pending| {
+            let keep = now_ms < pending.deadline_ms;
             if !keep {
-                responses.push((it.id, Err(Error::TimedOut)));
+                responses.push((pending.id, Err(Error::TimedOut)));
             }
             keep
         });
@@ -147,9 +155,9 @@ impl PendingChanges {
     /// Returns the time of the next poll or timeout.
     #[inline]
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
-        let times = self.pending.iter().map(|it| match leader {
-            Some(_) => it.send_at_ms.min(it.deadline_ms),
-            None => it.deadline_ms,
+        let times = self.pending.iter().map(|pending| match leader {
+            Some(_) => pending.send_at_ms.min(pending.deadline_ms),
+            None => pending.deadline_ms,
         });
         times.min().unwrap_or(u64::MAX)
     }
@@ -158,9 +166,9 @@ impl PendingChanges {
 /// Returns whether this voter has nothing to register: its member record is up to date, or it is removed, or its node
 /// ID belongs to another store.
 fn is_registered(id: u64, info: &NodeInfo, membership: &Membership) -> bool {
-    membership.get(id).is_some_and(|it| {
-        let is_same = it.address == info.address && it.standing == MemberState::Member;
-        is_same || it.store != info.store || it.standing == MemberState::Removed
+    membership.get(id).is_some_and(|listed| {
+        let is_same = listed.address == info.address && listed.standing == MemberState::Member;
+        is_same || listed.store != info.store || listed.standing == MemberState::Removed
     })
 }
 
@@ -223,21 +231,25 @@ impl ChangeExecutor {
     ) -> Progress {
         let id = NodeId::new(new.id);
         let old = membership.get(new.id);
-        if old.is_some_and(|it| it.store != new.store || it.standing == MemberState::Removed) {
+        if old.is_some_and(|old| old.store != new.store || old.standing == MemberState::Removed) {
             return Err(Refused::NumberUsed);
         }
         let is_leaving = |(id, until_ms)| id == new.id && time_ms < until_ms;
         if self.leaving.is_some_and(is_leaving) || self.is_removing(replica, new.id) {
             return Ok(false);
         }
-        if self.unreachable_node.take_if(|it| *it == new.id).is_some() {
+        if self
+            .unreachable_node
+            .take_if(|node| *node == new.id)
+            .is_some()
+        {
             return Err(Refused::Silent);
         }
         let config = replica.node().config();
         let is_voter = config.voters.contains(&id) && !config.is_joint_consensus();
-        let has_address = old.is_some_and(|it| it.address == new.address);
+        let has_address = old.is_some_and(|old| old.address == new.address);
         if is_voter {
-            let is_done = has_address && old.is_some_and(|it| it.standing == MemberState::Member);
+            let is_done = has_address && old.is_some_and(|old| old.standing == MemberState::Member);
             if !is_done {
                 new.standing = MemberState::Member;
                 propose_member(replica, new, time_ms);
@@ -279,11 +291,11 @@ impl ChangeExecutor {
             return Ok(false);
         }
         let old = membership.get(id);
-        let is_done = old.is_some_and(|it| it.standing == MemberState::Removed);
+        let is_done = old.is_some_and(|old| old.standing == MemberState::Removed);
         let member = Member {
             id,
             address: String::new(),
-            store: old.map_or(0, |it| it.store),
+            store: old.map_or(0, |old| old.store),
             standing: MemberState::Removed,
         };
         if !is_done && !self.is_removing(replica, id) && propose_member(replica, member, time_ms) {
@@ -307,7 +319,7 @@ impl ChangeExecutor {
         ticket: Ticket,
         is_member: impl FnOnce(NodeId) -> bool,
     ) {
-        if let Some((_, id)) = self.adding.take_if(|it| it.0 == ticket)
+        if let Some((_, id)) = self.adding.take_if(|(addition, _)| *addition == ticket)
             && !is_member(NodeId::new(id))
         {
             self.unreachable_node = Some(id);
@@ -321,9 +333,9 @@ pub(super) fn half_removed(membership: &Membership, config: &ClusterConfig) -> O
     let members = membership
         .members()
         .iter()
-        .filter(|it| it.standing == MemberState::Member);
+        .filter(|member| member.standing == MemberState::Member);
     let gone = members
-        .map(|it| it.id)
+        .map(|member| member.id)
         .find(|id| !config.contains(NodeId::new(*id)));
     gone.filter(|_| !config.is_joint_consensus())
 }

@@ -53,7 +53,7 @@ pub enum StepCheck {
     Passed,
     /// The checks take long, so a leader accepts commands meanwhile. Those that need the new version wait.
     Running,
-    /// The node holds the upgrade, so that no leader finalizes any of the steps. No order overrides this hold.
+    /// The node holds the upgrade, so that no leader finalizes any of the steps. `finalize-upgrade` does not override this hold.
     Rejected,
 }
 
@@ -106,8 +106,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Sets the version of this node's database library, after [`set_step_hashes`](Self::set_step_hashes).
     pub fn set_library(&mut self, version: u32) {
-        if let Some(it) = self.migrations_mut() {
-            it.library = version;
+        if let Some(migrations) = self.migrations_mut() {
+            migrations.library = version;
         }
     }
 
@@ -127,8 +127,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return;
         };
         let term = self.replica().node().current_term();
-        let (mut upgrade_term, mut next_poll_ms) =
-            (migrations.upgrade_term, migrations.next_poll_ms);
+        let mut upgrade_term = migrations.upgrade_term;
+        let mut next_poll_ms = migrations.next_poll_ms;
         let is_due = self.machine().flags_raw().needs_upgrade
             && self.is_leader()
             && self.is_current()
@@ -139,34 +139,38 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         let unknown: Vec<_> = self.replica().servers().filter(is_unknown).collect();
         if is_due && unknown.is_empty() && self.may_finalize() {
-            let (time_ms, version) = (self.time_ms(now_ms), 0);
+            let time_ms = self.time_ms(now_ms);
+            let version = 0;
             let ticket = Entry::Migrate { time_ms, version }.propose(self.replica_mut());
             upgrade_term = ticket.map(|_| term);
         } else if now_ms >= next_poll_ms && self.replica().node().leader_id().is_some() {
             next_poll_ms = now_ms.saturating_add(POLL_MS);
             unknown.into_iter().for_each(|id| self.report_to(id, true));
         }
-        if let Some(it) = self.migrations_mut() {
-            (it.upgrade_term, it.next_poll_ms) = (upgrade_term, next_poll_ms);
+        if let Some(migrations) = self.migrations_mut() {
+            migrations.upgrade_term = upgrade_term;
+            migrations.next_poll_ms = next_poll_ms;
         }
     }
 
     /// Call this before each turn. With `wants_reports`, the node polls for reports even if it has no new version.
     pub fn set_finalization(&mut self, finalization: Finalization, wants_reports: bool) {
-        if let Some(it) = self.migrations_mut() {
-            (it.finalization, it.wants_reports) = (finalization, wants_reports);
+        if let Some(migrations) = self.migrations_mut() {
+            migrations.finalization = finalization;
+            migrations.wants_reports = wants_reports;
         }
     }
 
     /// Call this before each turn.
     pub fn set_step_check(&mut self, check: StepCheck) {
-        if let Some(it) = self.migrations_mut() {
-            it.check = check;
+        if let Some(migrations) = self.migrations_mut() {
+            migrations.check = check;
         }
     }
 
     pub(super) fn step_check(&self) -> StepCheck {
-        self.migrations().map_or(StepCheck::Passed, |it| it.check)
+        self.migrations()
+            .map_or(StepCheck::Passed, |migrations| migrations.check)
     }
 
     /// Returns the number of leading steps that all servers are known to share, and a member that contradicts this node.
@@ -174,18 +178,19 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let Some(migrations) = self.migrations() else {
             return (0, None);
         };
-        let (finalized, mut shared, mut mismatch) =
-            (self.finalized_version(), self.own_version(), None);
+        let finalized = self.finalized_version();
+        let mut shared = self.own_version();
+        let mut mismatch = None;
         for node in self.replica().servers() {
-            let version = self.reports.of(node).map_or(0, |it| it.version);
+            let version = self.reports.of(node).map_or(0, |report| report.version);
             let equal = match migrations.reported.get(&node).filter(|_| version > 0) {
                 Some(hashes) => {
                     let mut pairs = (1..=version).zip(hashes.iter().zip(&migrations.own));
                     let step = pairs
                         .find(|(_, (theirs, ours))| theirs != ours)
-                        .map(|it| it.0);
+                        .map(|(step, _)| step);
                     mismatch = mismatch.or(step.map(|step| Mismatch::Differs { node, step }));
-                    step.map_or(version, |it| it.saturating_sub(1))
+                    step.map_or(version, |step| step.saturating_sub(1))
                 }
                 // Nodes of 0.1.4 and of later releases can bootstrap a cluster together.
                 None if finalized == 0 => version,
@@ -222,8 +227,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns whether apply is halted because a migration step has failed.
     pub fn has_failed_step(&self) -> bool {
-        let stall = self.stall().filter(|it| it.fault == Fault::Panicked);
-        let entry = stall.and_then(|it| self.entry_at(it.index));
+        let stall = self.stall().filter(|stall| stall.fault == Fault::Panicked);
+        let entry = stall.and_then(|stall| self.entry_at(stall.index));
         self.migrations().is_some()
             && matches!(entry, Some(Entry::Version { .. } | Entry::Migrate { .. }))
     }
@@ -238,8 +243,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let reported = &self.migrations()?.reported;
         self.reports
             .iter()
-            .map(|it| it.0)
-            .find(|it| !reported.contains_key(it))
+            .map(|(node, _)| node)
+            .find(|node| !reported.contains_key(node))
     }
 
     /// The condition is constant, so firmware contains no code for databases.
@@ -254,8 +259,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Sends the hashes that precede this report. Returns the report as it must be sent.
     pub(super) fn announce_steps(&mut self, to: NodeId, mut report: Report) -> Report {
-        if let Some(it) = self.migrations() {
-            let bytes = [&it.library.to_le_bytes(), it.own.as_flattened()].concat();
+        if let Some(migrations) = self.migrations() {
+            let bytes = [
+                &migrations.library.to_le_bytes(),
+                migrations.own.as_flattened(),
+            ]
+            .concat();
             self.send(to, &Frame::StepHashes(&bytes));
             if report.finalized == 0 {
                 report.checksum = FOLLOWS_HASHES;
@@ -269,27 +278,29 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     pub(super) fn on_step_hashes(&mut self, from: NodeId, bytes: &[u8]) {
-        if let Some(it) = self.migrations_mut()
+        if let Some(migrations) = self.migrations_mut()
             && let [library, hashes @ ..] = bytes.as_chunks().0
         {
-            it.libraries.insert(from, u32::from_le_bytes(*library));
-            it.announced.insert(from, hashes.to_vec());
+            migrations
+                .libraries
+                .insert(from, u32::from_le_bytes(*library));
+            migrations.announced.insert(from, hashes.to_vec());
         }
     }
 
     /// Pairs a report with the hashes before it, so that both describe the same process. Returns the completed report, or
     /// `None` if its hashes are known to be lost.
     pub(super) fn pair_with_steps(&mut self, from: NodeId, mut report: Report) -> Option<Report> {
-        if let Some(it) = self.migrations_mut() {
-            match it.announced.remove(&from) {
+        if let Some(migrations) = self.migrations_mut() {
+            match migrations.announced.remove(&from) {
                 Some(hashes) => {
                     report.version = u32::try_from(hashes.len()).unwrap_or(u32::MAX);
-                    it.reported.insert(from, hashes);
+                    migrations.reported.insert(from, hashes);
                 }
                 None if report.checksum == FOLLOWS_HASHES => return None,
                 None => {
-                    it.reported.remove(&from);
-                    it.libraries.remove(&from);
+                    migrations.reported.remove(&from);
+                    migrations.libraries.remove(&from);
                 }
             }
         }

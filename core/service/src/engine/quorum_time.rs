@@ -36,7 +36,7 @@ impl QuorumTime {
 
     /// The clock must have been set at `now_ms`, or it would make up for the time in which it was stopped.
     pub(super) fn on_read_ready(&mut self, ticket: ReadTicket, now_ms: u64) {
-        if self.read.take_if(|it| *it == ticket).is_some() {
+        if self.read.take_if(|read| *read == ticket).is_some() {
             self.confirmed_ms = Some(now_ms);
         }
     }
@@ -55,7 +55,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         let grace_ms = self.quorum_step_ms.saturating_mul(2);
         let confirmed_ms = self.quorum_time.confirmed_ms;
-        confirmed_ms.map_or(0, |it| it.saturating_add(grace_ms).min(now_ms))
+        confirmed_ms.map_or(0, |time_ms| time_ms.saturating_add(grace_ms).min(now_ms))
     }
 
     /// Returns the cluster time at which a leader must append an entry, if the state machine's timer is due at `wake_ms`.

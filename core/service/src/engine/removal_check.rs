@@ -32,14 +32,15 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Call this about every 100 ms before a removal through the replica. [`change_members`](Self::change_members) does that
     /// itself. One node is checked at a time.
     pub fn may_remove(&mut self, id: NodeId, now_ms: u64) -> Result<bool, Refused> {
-        let (config, ms) = (self.replica().node().config(), now_ms as u32);
+        let config = self.replica().node().config();
+        let ms = now_ms as u32;
         // In these cases, the replica begins no removal of a voter.
         if !self.is_leader() || !config.voters.contains(&id) || config.is_joint_consensus() {
             return Ok(true);
         }
         let running = self
             .removal_check
-            .filter(|it| ms.wrapping_sub(it.polled_ms) <= ABANDONED_MS);
+            .filter(|check| ms.wrapping_sub(check.polled_ms) <= ABANDONED_MS);
         let mut check = running.unwrap_or_else(|| RemovalCheck {
             id,
             quorum: self.probe_voters(now_ms),

@@ -51,7 +51,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     ///
     /// Returns `None` if the copy is up to date, or must first load the snapshot of a [`Job::Load`](super::Job::Load).
     pub fn replay(&self, after: u64) -> Option<Replay<P>> {
-        let (replica, end) = (self.replica(), self.applied());
+        let replica = self.replica();
+        let end = self.applied();
         let start = replica.node().log().snapshot_position().index.get();
         let command = |index| {
             let (_, payload) = command_at(replica, index)?;
@@ -88,7 +89,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if self.driver.must_wait_to_apply_ahead() {
             return Ahead::Later;
         }
-        let command = Some(record.command).filter(|it| !it.is_empty());
+        let command = Some(record.command).filter(|command| !command.is_empty());
         let mark_skipped = |state: &mut Replicated<M>| {
             if record.is_skipped {
                 state.skip(record.index, record.command);

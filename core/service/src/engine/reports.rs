@@ -36,21 +36,22 @@ pub(crate) struct Report {
     pub(super) flags: Flags,
 }
 
-/// What a node says about an upgrade. The bits are a wire format.
+/// The upgrade status of a node. The bits are a wire format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Flags(u8);
 
 impl Flags {
     /// The cluster must not finalize an upgrade.
-    pub(super) const HOLDS: u8 = 1;
+    pub(super) const HOLDS_UPGRADE: u8 = 1;
     /// An operator has asked the node to finalize its version.
-    pub(super) const ORDERS: u8 = 2;
+    pub(super) const REQUESTS_FINALIZATION: u8 = 2;
     /// The node can send its state in the finalized version.
-    pub(super) const DOWNGRADES: u8 = 4;
+    pub(super) const CAN_DOWNGRADE: u8 = 4;
     /// The node holds the upgrade because it rejects a migration step. Release 0.1.5 sees only the hold.
-    pub(super) const REJECTS: u8 = 8;
-    /// The node leads, and an order waits for its checks of the migration steps. Releases before 0.1.7 ignore this.
-    pub(super) const CHECKS: u8 = 16;
+    pub(super) const REJECTS_STEP: u8 = 8;
+    /// The node leads, and a finalization request waits while the node checks the migration steps.
+    /// Releases before 0.1.7 ignore this flag.
+    pub(super) const CHECKS_STEPS: u8 = 16;
 
     pub(super) fn has(self, flag: u8) -> bool {
         self.0 & flag != 0
@@ -71,7 +72,7 @@ impl Report {
 
     /// Returns the version that a binary needs to read the state that the node sends.
     pub(crate) fn exported_version(&self) -> u32 {
-        if self.flags.has(Flags::DOWNGRADES) {
+        if self.flags.has(Flags::CAN_DOWNGRADE) {
             self.finalized
         } else {
             self.version
@@ -134,10 +135,10 @@ struct Received {
 
 /// The recent reports of the other members, and the polling for them.
 ///
-/// | State | `rounds` | A missing report means |
+/// | State | `polls` | A missing report means |
 /// |---|---|---|
 /// | idle | 0 | nothing |
-/// | polling | 1 to [`ROUNDS`](Self::ROUNDS) | that the member may still respond |
+/// | polling | 1 to [`MAX_MISSED_POLLS`](Self::MAX_MISSED_POLLS) | that the member may still respond |
 /// | [has waited](Self::has_waited) | more, and polls continue | that the member is unreachable, or its release is too old |
 ///
 /// Each poll advances the state, and polls happen only while a leader is known. The state returns to idle as soon as no
@@ -151,7 +152,7 @@ struct Received {
 pub(crate) struct Reports {
     received: Vec<Received>,
     /// The number of consecutive polls.
-    rounds: u8,
+    polls: u8,
     next_poll_ms: u64,
     /// Whether session expiry needs reports.
     pub(crate) is_wanted: bool,
@@ -167,9 +168,9 @@ pub(crate) struct Reports {
 impl Reports {
     const POLL_MS: u64 = 400;
     /// A member that has not responded to this many polls counts as unreachable.
-    const ROUNDS: u8 = 4;
+    const MAX_MISSED_POLLS: u8 = 4;
     /// How long a report counts. Its sender can have restarted with another binary, so old reports prove nothing.
-    const VALID_MS: u64 = Self::POLL_MS * Self::ROUNDS as u64;
+    const VALID_MS: u64 = Self::POLL_MS * Self::MAX_MISSED_POLLS as u64;
 
     /// Replaces the last report of a member.
     pub(crate) fn insert(&mut self, from: NodeId, report: Report, now_ms: u64) {
@@ -178,7 +179,7 @@ impl Reports {
             expires_ms: now_ms.saturating_add(Self::VALID_MS),
             report,
         };
-        match self.received.iter_mut().find(|it| it.sender == from) {
+        match self.received.iter_mut().find(|last| last.sender == from) {
             Some(last) => *last = received,
             None => self.received.push(received),
         }
@@ -187,7 +188,7 @@ impl Reports {
 
     /// Completes the last report of a member.
     pub(crate) fn set_never_applied(&mut self, from: NodeId, index: u64) {
-        if let Some(last) = self.received.iter_mut().find(|it| it.sender == from) {
+        if let Some(last) = self.received.iter_mut().find(|last| last.sender == from) {
             last.report.never_applied = index;
         }
     }
@@ -195,10 +196,10 @@ impl Reports {
     /// Drops the reports that have expired or are not from members. Returns whether to poll now, and counts that poll.
     #[inline]
     pub(crate) fn must_poll(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
-        debug_assert!((self.rounds == 0) == (self.next_poll_ms == 0));
+        debug_assert!((self.polls == 0) == (self.next_poll_ms == 0));
         if !self.received.is_empty() {
             self.received
-                .retain(|it| now_ms < it.expires_ms && node.config().contains(it.sender));
+                .retain(|last| now_ms < last.expires_ms && node.config().contains(last.sender));
         }
         if !(is_needed || self.is_wanted) {
             self.restart_polling();
@@ -207,7 +208,7 @@ impl Reports {
         // Without a leader, this node may be the one that is cut off, so the silence of others must not count.
         let is_due = now_ms >= self.next_poll_ms && node.leader_id().is_some();
         if is_due {
-            self.rounds = self.rounds.saturating_add(1);
+            self.polls = self.polls.saturating_add(1);
             self.next_poll_ms = now_ms.saturating_add(Self::POLL_MS);
         }
         is_due
@@ -215,30 +216,30 @@ impl Reports {
 
     /// Returns to the idle state, so that the silence of a member counts only after new polls.
     pub(crate) fn restart_polling(&mut self) {
-        self.rounds = 0;
+        self.polls = 0;
         self.next_poll_ms = 0;
     }
 
     /// Returns whether each member has had time to respond.
     pub(crate) fn has_waited(&self) -> bool {
-        self.rounds > Self::ROUNDS
+        self.polls > Self::MAX_MISSED_POLLS
     }
 
     /// Returns the report of a member.
     pub(crate) fn of(&self, id: NodeId) -> Option<&Report> {
-        let last = self.received.iter().find(|it| it.sender == id)?;
+        let last = self.received.iter().find(|last| last.sender == id)?;
         Some(&last.report)
     }
 
     /// Returns the report of a member, if it has arrived at this time or later.
     pub(super) fn since(&self, id: NodeId, time_ms: u64) -> Option<&Report> {
-        let last = self.received.iter().find(|it| it.sender == id)?;
+        let last = self.received.iter().find(|last| last.sender == id)?;
         (last.expires_ms >= time_ms.saturating_add(Self::VALID_MS)).then_some(&last.report)
     }
 
     /// Returns each report with its sender.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
-        self.received.iter().map(|it| (it.sender, &it.report))
+        self.received.iter().map(|last| (last.sender, &last.report))
     }
 
     /// Returns the members that have applied this index, and whose apply is not halted.
@@ -258,14 +259,14 @@ mod tests {
         let mut report: Report = decode(&[3, 2, 9, 0, 0, 8, 7]).unwrap();
         report.skip_request = 0x8000_0010_0000_0003;
         report.unpack();
-        assert_eq!(report.flags, Flags(Flags::CHECKS));
+        assert_eq!(report.flags, Flags(Flags::CHECKS_STEPS));
     }
 
     #[test]
-    fn release_0_1_4_sees_neither_the_version_nor_the_checksum_of_a_holder() {
+    fn release_0_1_4_sees_neither_the_version_nor_the_checksum_of_a_node_that_holds_an_upgrade() {
         let bytes = [3, 2, 9, 0, 0, 8, 7];
         let mut report: Report = decode(&bytes).unwrap();
-        report.flags.set(Flags::HOLDS, true);
+        report.flags.set(Flags::HOLDS_UPGRADE, true);
         report.pack(true);
         let mut seen: Report = decode(&encode(&report).unwrap()).unwrap();
         assert_eq!(

@@ -75,7 +75,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         let fails = self.has_rollback_window() && self.downgrade() == Some(Downgrade::Fails);
         let failed = self.driver.failed_command();
-        let has_adopted = self.runs_new_binary() && failed.is_some_and(|it| it <= self.applied());
+        let has_adopted =
+            self.runs_new_binary() && failed.is_some_and(|index| index <= self.applied());
         let node = self.replica().node().id();
         (window.into_iter())
             .chain(fails.then_some(RollbackWindow::DOWNGRADE_FAILED))
@@ -116,7 +117,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             self.upgrade_mut().window.downgrade = Some((version, self.probe_downgrade(version)));
         }
         let works = self.downgrade() == Some(Downgrade::Works);
-        self.reports.flags.set(Flags::DOWNGRADES, works);
+        self.reports.flags.set(Flags::CAN_DOWNGRADE, works);
         let schedule = match self.postpones_snapshots() {
             true => Schedule::Postponed,
             false => Schedule::Usual,

@@ -29,7 +29,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Fault::NotSkipped(index) => Problem::CommandNotSkipped { index },
             _ => Problem::CommandUnreadable { index },
         });
-        let stalled = self.reports.iter().filter(|it| it.1.stall.is_some());
+        let stalled = self
+            .reports
+            .iter()
+            .filter(|(_, report)| report.stall.is_some());
         let stalled = stalled.map(|(node, _)| Problem::MemberStalled { node });
         let version = self.own_version();
         let old = self
@@ -44,7 +47,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns the highest version that is known to be finalized, even if this node has not applied that entry yet.
     pub(super) fn finalized_version(&self) -> u32 {
-        let reported = self.reports.iter().map(|it| it.1.finalized);
+        let reported = self.reports.iter().map(|(_, report)| report.finalized);
         reported.fold(self.replicated().version(), u32::max)
     }
 
@@ -54,7 +57,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let waits = own > self.finalized_version() && self.driver.is_current();
         self.replica().servers().filter(move |id| {
             let report = self.reports.of(*id);
-            waits && report.map_or(self.reports.has_waited(), |it| it.version < own)
+            waits && report.map_or(self.reports.has_waited(), |report| report.version < own)
         })
     }
 
@@ -68,7 +71,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns [`Error::Outdated`] if this node needs a newer binary to apply the log.
     pub fn check_version(&self) -> Result<(), Error> {
-        match self.stall().map(|it| it.fault) {
+        match self.stall().map(|stall| stall.fault) {
             Some(Fault::Newer(_) | Fault::Unreadable) => Err(Error::Outdated),
             _ => Ok(()),
         }
@@ -77,7 +80,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Returns whether this leader accepts commands. A leader waits for a finalization that is under way, so that a new
     /// cluster begins with the version of its binaries.
     pub(crate) fn takes_commands(&self) -> bool {
-        let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
+        let version = self.version_in_log();
+        let versions = self.machine().versions_raw();
         let is_settled = || {
             version >= *versions.end()
                 || self.gate == Gate::CatchingUp
@@ -101,7 +105,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     pub(super) fn finalization(&self) -> Finalization {
         let migrations = self.migrations();
-        migrations.map_or(Finalization::Idle, |it| it.finalization)
+        migrations.map_or(Finalization::Idle, |migrations| migrations.finalization)
     }
 
     /// Returns the version in which the next entry of this leader will be applied.
@@ -118,7 +122,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let is_needed = is_ahead
             || self.stall().is_some()
             || self.needs_new_format()
-            || self.migrations().is_some_and(|it| it.wants_reports);
+            || self
+                .migrations()
+                .is_some_and(|migrations| migrations.wants_reports);
         if self
             .reports
             .must_poll(self.driver.replica().node(), is_needed, now_ms)
@@ -143,14 +149,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let versions = self
             .replica()
             .servers()
-            .map(|id| self.reports.of(id).map_or(0, |it| it.version));
+            .map(|id| self.reports.of(id).map_or(0, |report| report.version));
         versions.fold(self.own_version(), u32::min)
     }
 
     /// On the leader, proposes the highest version that all members run.
     pub(super) fn finalize_common_version(&mut self, now_ms: u64) {
-        let (node, version) = (self.replica().node(), self.common_version());
-        let (term, time_ms) = (node.current_term(), self.time_ms(now_ms));
+        let node = self.replica().node();
+        let version = self.common_version();
+        let term = node.current_term();
+        let time_ms = self.time_ms(now_ms);
         let is_due =
             self.is_leader() && self.driver.is_current() && version > self.version_in_log();
         if is_due
@@ -168,7 +176,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let next = self
             .reports
             .past(stall.index)
-            .map(|it| it.0)
+            .map(|(node, _)| node)
             .find(|id| voters.contains(id));
         if let Some(next) = next.filter(|_| self.is_leader()) {
             // The replica refuses while another transfer is under way.
@@ -191,7 +199,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     pub(super) fn report_to(&mut self, to: NodeId, wants_reply: bool) {
         let mut report = self.announce_steps(to, self.report());
-        report.pack(report.flags.has(Flags::HOLDS) && self.migrations().is_none());
+        report.pack(report.flags.has(Flags::HOLDS_UPGRADE) && self.migrations().is_none());
         self.send(
             to,
             &Frame::Report {

@@ -52,7 +52,7 @@ impl WriteOrigins {
         if !self.index.contains(key) {
             return None;
         }
-        let position = self.origins.iter().position(|it| it.key == key)?;
+        let position = self.origins.iter().position(|origin| origin.key == key)?;
         self.remove(position)
     }
 
@@ -83,8 +83,11 @@ mod tests {
                 };
                 let from = NodeId::new(random.below(3));
                 if random.below(3) == 0 {
-                    let position = plain.iter().position(|it| it.key == key);
-                    assert_eq!(origins.take(key), position.map(|it| plain.remove(it).from));
+                    let position = plain.iter().position(|origin| origin.key == key);
+                    assert_eq!(
+                        origins.take(key),
+                        position.map(|position| plain.remove(position).from)
+                    );
                 } else {
                     origins.insert(key, from);
                     if !plain.contains(&Origin { key, from }) {

@@ -58,7 +58,7 @@ impl WriteQueue {
     }
 
     pub(super) fn get(&self, id: RequestId) -> Option<&Write> {
-        self.writes.iter().find(|it| it.id == id)
+        self.writes.iter().find(|write| write.id == id)
     }
 
     /// Returns the sequence number of the first write in this process's own session.
@@ -66,8 +66,8 @@ impl WriteQueue {
         if self.remote.len() == self.len() {
             return None;
         }
-        let own = self.writes.iter().find(|it| it.is_own());
-        own.map(|it| it.key.seq)
+        let own = self.writes.iter().find(|write| write.is_own());
+        own.map(|write| write.key.seq)
     }
 
     pub(super) fn push(&mut self, write: Write) {
@@ -80,12 +80,12 @@ impl WriteQueue {
 
     /// Removes the oldest write with this key.
     pub(super) fn take(&mut self, key: WriteKey, own_session: u64) -> Option<Write> {
-        let may_be_own =
-            key.session == own_session && self.first_own_seq().is_some_and(|it| it <= key.seq);
+        let may_be_own = key.session == own_session
+            && self.first_own_seq().is_some_and(|first| first <= key.seq);
         if !(may_be_own || self.remote.contains(key)) {
             return None;
         }
-        self.take_first(|it| it.key == key)
+        self.take_first(|write| write.key == key)
     }
 
     /// Removes the oldest write that matches.
@@ -108,20 +108,22 @@ impl WriteQueue {
 
     /// Makes all writes due, for a new leader. Equal retry times are still sorted.
     pub(super) fn reset_retries(&mut self) {
-        self.writes.iter_mut().for_each(|it| it.retry = Retry::NOW);
+        self.writes
+            .iter_mut()
+            .for_each(|write| write.retry = Retry::NOW);
     }
 
     /// Returns the earliest retry time.
     #[inline]
     pub(super) fn next_retry_ms(&self) -> u64 {
-        let unsorted = (self.sorted..self.len()).map(|it| self.retry_ms_at(it));
+        let unsorted = (self.sorted..self.len()).map(|position| self.retry_ms_at(position));
         unsorted.fold(self.retry_ms_at(0), u64::min)
     }
 
     #[inline]
     fn retry_ms_at(&self, position: usize) -> u64 {
         let write = self.writes.get(position);
-        write.map_or(u64::MAX, |it| it.retry.at_ms)
+        write.map_or(u64::MAX, |write| write.retry.at_ms)
     }
 
     /// Visits the writes that are due, oldest first. `visit` may change only their `retry`, `attempts` and `version`.
@@ -169,7 +171,7 @@ mod tests {
             .writes
             .iter()
             .filter(matches)
-            .map(|it| it.id)
+            .map(|write| write.id)
             .collect()
     }
 
@@ -193,26 +195,34 @@ mod tests {
                         queue.push(write(now_ms, WriteKey { session: OWN, seq }, true));
                     }
                     4..=10 => {
-                        let oldest = ids(&queue, |it| it.key == key).first().copied();
-                        assert_eq!(queue.take(key, OWN).map(|it| it.id), oldest, "seed {seed}");
+                        let oldest = ids(&queue, |write| write.key == key).first().copied();
+                        assert_eq!(
+                            queue.take(key, OWN).map(|write| write.id),
+                            oldest,
+                            "seed {seed}"
+                        );
                     }
                     _ => {
-                        let due = ids(&queue, |it| it.retry.at_ms <= now_ms);
+                        let due = ids(&queue, |write| write.retry.at_ms <= now_ms);
                         let mut visited = Vec::new();
-                        queue.for_each_due(now_ms, |it| {
-                            visited.push(it.id);
+                        queue.for_each_due(now_ms, |write| {
+                            visited.push(write.id);
                             let wait_ms = [3, 30, 30, u64::MAX][random.below(4) as usize];
-                            it.retry.at_ms = now_ms.saturating_add(wait_ms);
+                            write.retry.at_ms = now_ms.saturating_add(wait_ms);
                         });
                         assert_eq!(visited, due, "seed {seed}");
                     }
                 }
                 let all = || queue.writes.iter();
-                let retry_ms = all().map(|it| it.retry.at_ms).fold(u64::MAX, u64::min);
+                let retry_ms = all()
+                    .map(|write| write.retry.at_ms)
+                    .fold(u64::MAX, u64::min);
                 assert_eq!(queue.next_retry_ms(), retry_ms, "seed {seed}");
-                let own_seq = all().find(|it| it.is_own()).map(|it| it.key.seq);
+                let own_seq = all()
+                    .find(|write| write.is_own())
+                    .map(|write| write.key.seq);
                 assert_eq!(queue.first_own_seq(), own_seq, "seed {seed}");
-                let bytes: usize = all().map(|it| it.command.len()).sum();
+                let bytes: usize = all().map(|write| write.command.len()).sum();
                 assert_eq!(queue.bytes(), bytes, "seed {seed}");
             }
         }
@@ -226,7 +236,9 @@ mod tests {
             let mut queue = WriteQueue::default();
             for now_ms in 1..1_000 {
                 queue.push(write(now_ms, key(now_ms), true));
-                queue.for_each_due(now_ms, |it| it.retry.at_ms = now_ms.saturating_add(wait_ms));
+                queue.for_each_due(now_ms, |write| {
+                    write.retry.at_ms = now_ms.saturating_add(wait_ms)
+                });
                 queue.take(key(now_ms.saturating_sub(100)), OWN);
                 assert_eq!(queue.sorted, queue.len());
             }

@@ -12,7 +12,8 @@ use crate::versions::{V0_1_5, pairs_since};
 fn the_tool_administers_the_other_version() {
     for (tool, other) in pairs_since(V0_1_5) {
         let mut cluster = Cluster::new();
-        let mut nodes = [(1, other), (2, tool), (3, tool)].map(|(id, it)| cluster.found(it, id, 3));
+        let mut nodes = [(1, other), (2, tool), (3, tool)]
+            .map(|(id, version)| cluster.start_initial(version, id, 3));
         cluster.expect_progress(&mut nodes);
         for (command, text) in [
             ("status", "healthy"),
@@ -50,7 +51,8 @@ fn a_diverged_database_is_named_and_repaired_by_the_other_version() {
 fn resync(new_cluster: fn() -> Cluster) {
     for (tool, other) in pairs_since(V0_1_5) {
         let mut cluster = new_cluster();
-        let mut nodes = [(1, other), (2, tool), (3, tool)].map(|(id, it)| cluster.found(it, id, 3));
+        let mut nodes = [(1, other), (2, tool), (3, tool)]
+            .map(|(id, version)| cluster.start_initial(version, id, 3));
         cluster.expect_progress(&mut nodes);
         cluster.diverge(&mut nodes[0]);
         for node in [1, 3] {
@@ -69,7 +71,8 @@ fn resync(new_cluster: fn() -> Cluster) {
 fn a_step_is_held_by_one_version_and_finalized_by_the_other() {
     for (holder, other) in pairs_since(V0_1_5) {
         let mut cluster = Cluster::with_sqlite();
-        let mut nodes = [(1, other), (2, holder)].map(|(id, it)| cluster.found(it, id, 2));
+        let mut nodes =
+            [(1, other), (2, holder)].map(|(id, version)| cluster.start_initial(version, id, 2));
         cluster.expect_progress(&mut nodes);
         for (id, version, role) in [(2, holder, "next hold"), (1, other, "next found")] {
             nodes[id - 1].kill();
@@ -100,7 +103,7 @@ fn a_step_is_held_by_one_version_and_finalized_by_the_other() {
 fn a_witness_of_the_other_version_lets_only_one_server_recover() {
     for (servers, other) in pairs_since(V0_1_5) {
         let mut cluster = Cluster::new();
-        let mut nodes = [1, 2].map(|id| cluster.found(servers, id, 2));
+        let mut nodes = [1, 2].map(|id| cluster.start_initial(servers, id, 2));
         cluster.expect_progress(&mut nodes);
         let _witness = cluster.witness_program(other, 1);
         cluster.expect_ctl(servers, "wait --dir 3", 0, "any one member can fail");
@@ -111,6 +114,6 @@ fn a_witness_of_the_other_version_lets_only_one_server_recover() {
         let recover = |id| format!("recover --accept-data-loss --dir {id}");
         cluster.expect_ctl(servers, &recover(1), 0, "the only member");
         cluster.expect_ctl(servers, &recover(2), 1, "already recovered on node 1");
-        assert_ne!(ask(&mut cluster.found(servers, 1, 1), "read"), 0);
+        assert_ne!(ask(&mut cluster.start_initial(servers, 1, 1), "read"), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! Clients that check what was acknowledged, as long as they run.
+//! Background clients that check that no acknowledged write is lost or applied twice.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
@@ -16,10 +16,10 @@ const WRITERS: usize = 4;
 /// Number of operations of each client that count as progress.
 const PROGRESS: u64 = 20;
 
-/// A key that one client counts up.
+/// A key that one client increments.
 #[derive(Default)]
 struct Counter {
-    begun: AtomicU64,
+    started: AtomicU64,
     acknowledged: AtomicU64,
 }
 
@@ -27,7 +27,7 @@ struct Counter {
 struct Shared {
     counters: [Counter; WRITERS],
     reads: AtomicU64,
-    is_over: AtomicBool,
+    should_stop: AtomicBool,
 }
 
 pub(crate) struct Clients {
@@ -47,7 +47,7 @@ impl Clients {
         }
     }
 
-    /// Waits until every client has done something more.
+    /// Waits until every client has completed [`PROGRESS`] more operations.
     pub(crate) async fn expect_progress(&self) {
         let counts = || {
             let counters = self.shared.counters.iter();
@@ -66,20 +66,20 @@ impl Clients {
         .await;
     }
 
-    pub(crate) async fn end(self) {
-        self.shared.is_over.store(true, SeqCst);
+    pub(crate) async fn stop(self) {
+        self.shared.should_stop.store(true, SeqCst);
         for task in self.tasks {
             task.await.unwrap();
         }
     }
 }
 
-/// Counts up. A write that was lost or done twice leaves another number than the next write expects.
+/// Increments a key with compare-and-swap, which fails if a write was lost or applied twice.
 async fn write(shared: Arc<Shared>, mut client: Client, key: usize) {
     let counter = &shared.counters[key];
     let mut expected = None;
-    while !shared.is_over.load(SeqCst) {
-        let number = counter.begun.fetch_add(1, SeqCst) + 1;
+    while !shared.should_stop.load(SeqCst) {
+        let number = counter.started.fetch_add(1, SeqCst) + 1;
         let cas = Write::Cas {
             key: key.to_string(),
             expected: expected.clone(),
@@ -96,10 +96,10 @@ async fn write(shared: Arc<Shared>, mut client: Client, key: usize) {
     }
 }
 
-/// Reads what the others write: at least what was acknowledged before.
+/// Checks that reads are linearizable: each includes all writes acknowledged before it began.
 async fn read(shared: Arc<Shared>, mut client: Client) {
     for key in (0..WRITERS).cycle() {
-        if shared.is_over.load(SeqCst) {
+        if shared.should_stop.load(SeqCst) {
             break;
         }
         let counter = &shared.counters[key];
@@ -107,7 +107,7 @@ async fn read(shared: Arc<Shared>, mut client: Client) {
         let value = client.get(&key.to_string()).await;
         let value = value.expect("the cluster answers");
         let number = value.map_or(0, |value| value.parse().expect("a number"));
-        let most = counter.begun.load(SeqCst);
+        let most = counter.started.load(SeqCst);
         assert!(
             (least..=most).contains(&number),
             "key {key}: {number}, not {least} to {most}"
@@ -116,15 +116,15 @@ async fn read(shared: Arc<Shared>, mut client: Client) {
     }
 }
 
-/// A write that is sent again and again, as if its answer were lost, and must be done once.
-pub(crate) struct Once(Request);
+/// A write that is retried as if its response were lost. The cluster must deduplicate it.
+pub(crate) struct RetriedWrite(Request);
 
-impl Once {
+impl RetriedWrite {
     pub(crate) async fn write(nodes: &Nodes) -> Self {
         let Outcome::Opened(session) = ask_leader(nodes, &Request::Open).await else {
             panic!("no session is opened");
         };
-        let once = Self(Request::Write {
+        let retried = Self(Request::Write {
             session,
             number: 1,
             write: Write::Cas {
@@ -133,12 +133,12 @@ impl Once {
                 value: "written".into(),
             },
         });
-        once.write_again(nodes).await;
-        once
+        retried.retry(nodes).await;
+        retried
     }
 
-    /// Done twice, it would find its own value.
-    pub(crate) async fn write_again(&self, nodes: &Nodes) {
+    /// Expects the original outcome. A second execution would fail, because the key now exists.
+    pub(crate) async fn retry(&self, nodes: &Nodes) {
         assert_eq!(ask_leader(nodes, &self.0).await, Outcome::Done);
     }
 }

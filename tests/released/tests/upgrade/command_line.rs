@@ -35,7 +35,7 @@ fn every_released_flag_is_offered() {
             expect_flags(name, released, &[]);
             let commands = commands_in(&help_of(name, released, &[]));
             assert_eq!(commands.is_empty(), name == "WITNESS");
-            for command in commands.iter().filter(|it| *it != "help") {
+            for command in commands.iter().filter(|command| *command != "help") {
                 expect_flags(name, released, &[command]);
             }
         }
@@ -52,10 +52,10 @@ fn expect_flags(name: &str, released: Version, command: &[&str]) {
     let flags = |help: &str| -> BTreeSet<String> {
         let lines = help.lines().map(str::trim_start);
         let options = lines.filter(|line| line.starts_with('-'));
-        let flags = options.filter_map(|line| line.split(' ').find(|it| it.starts_with("--")));
+        let flags = options.filter_map(|line| line.split(' ').find(|word| word.starts_with("--")));
         flags.map(str::to_owned).collect()
     };
-    let [released, today] = [released, Today].map(|it| help_of(name, it, command));
+    let [released, today] = [released, Today].map(|version| help_of(name, version, command));
     assert!(flags(&released).len() > 1, "{released}");
     assert!(
         flags(&released).is_subset(&flags(&today)),

@@ -1,13 +1,13 @@
 //! Released key-value servers in one cluster with today's.
 
-use crate::clients::{Clients, Once};
+use crate::clients::{Clients, RetriedWrite};
 use crate::nodes::End::{Killed, Stopped};
 use crate::nodes::Nodes;
 use crate::programs::Program::{self, Of};
 use crate::versions::Version::Today;
 use crate::versions::{V0_1_4, since};
 
-/// Of(V0_1_0) nodes and today's replace each other under load, and both lead.
+/// Released nodes and today's replace each other under load, and both lead.
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn a_cluster_in_the_new_format_is_upgraded_and_rolled_back() {
@@ -19,7 +19,7 @@ async fn a_cluster_in_the_new_format_is_upgraded_and_rolled_back() {
 async fn upgrade_and_roll_back(released: Program) {
     let mut nodes = Nodes::start(&[released, released, Of(Today)]);
     nodes.expect_new_format().await;
-    let once = Once::write(&nodes).await;
+    let retried = RetriedWrite::write(&nodes).await;
     let clients = Clients::start(&nodes);
     for (id, end, program, leaders) in [
         (2, Killed, Of(Today), [2, 1]),
@@ -29,10 +29,10 @@ async fn upgrade_and_roll_back(released: Program) {
         nodes.replace(id, end, program).await;
         for leader in leaders {
             nodes.hand_over_to(leader).await;
-            once.write_again(&nodes).await;
+            retried.retry(&nodes).await;
             clients.expect_progress().await;
         }
     }
-    clients.end().await;
+    clients.stop().await;
     nodes.expect_equal_states().await;
 }

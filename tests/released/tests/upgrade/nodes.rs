@@ -16,9 +16,9 @@ use crate::programs::Program;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum End {
-    /// As its operator stops it.
+    /// A graceful shutdown.
     Stopped,
-    /// Without a warning.
+    /// A crash.
     Killed,
 }
 
@@ -75,7 +75,7 @@ impl Nodes {
         self.processes.start(id, &mut command);
     }
 
-    /// Ends a node, and starts this program on its store. The others cut their logs in between, so the node also needs
+    /// Stops a node, and starts this program on its store. The others compact their logs in between, so the node also needs
     /// a snapshot of the leader.
     pub(crate) async fn replace(&mut self, id: u64, end: End, program: Program) {
         match end {
@@ -122,7 +122,7 @@ impl Nodes {
         .await;
     }
 
-    /// Stops all nodes when they have applied the same commands, and compares what they have made of them.
+    /// Stops all nodes when they have applied the same commands, and compares their states.
     pub(crate) async fn expect_equal_states(mut self) {
         let ids: Vec<_> = self.processes.addresses.keys().copied().collect();
         for &id in &ids {

@@ -6,11 +6,13 @@ use crate::versions::{V0_1_3, V0_1_4, V0_1_5, pairs_since, since};
 
 /// An empty cluster for each release, and one with SQLite for each release from `with_sqlite` on.
 fn clusters(with_sqlite: Version) -> impl Iterator<Item = (Cluster, Version)> {
-    let in_memory = since(V0_1_3).into_iter().map(|it| (Cluster::new(), it));
+    let in_memory = since(V0_1_3)
+        .into_iter()
+        .map(|release| (Cluster::new(), release));
     in_memory.chain(
         since(with_sqlite)
             .into_iter()
-            .map(|it| (Cluster::with_sqlite(), it)),
+            .map(|release| (Cluster::with_sqlite(), release)),
     )
 }
 
@@ -33,7 +35,7 @@ fn released_clients_use_todays_nodes() {
 /// Clients write, read and watch, at the leader and at a follower.
 fn clients(clients: Version, nodes: Version) {
     let mut cluster = Cluster::new();
-    let mut nodes = [1, 2].map(|id| cluster.found(nodes, id, 2));
+    let mut nodes = [1, 2].map(|id| cluster.start_initial(nodes, id, 2));
     cluster.expect_progress(&mut nodes);
     let mut clients = [1, 2].map(|node| cluster.client(clients, node));
     // A watch begins with the whole state, and then gets the changes.
@@ -62,9 +64,9 @@ fn released_nodes_join_todays_cluster() {
     }
 }
 
-/// One node joins at the leader, and another at a follower. Then they replace the founder.
-fn join(mut cluster: Cluster, newcomers: Version, founder: Version) {
-    let mut first = cluster.found(founder, 1, 1);
+/// One node joins at the leader, and another at a follower. Then they replace the first node.
+fn join(mut cluster: Cluster, newcomers: Version, initial: Version) {
+    let mut first = cluster.start_initial(initial, 1, 1);
     cluster.expect_progress([&mut first]);
     let mut second = cluster.join(newcomers, 2, 1);
     cluster.expect_progress([&mut second, &mut first]);
@@ -93,13 +95,13 @@ fn released_nodes_install_todays_snapshots() {
 }
 
 /// The log of a restored cluster begins with a snapshot, so the leader must send it to a new node.
-fn snapshot(mut cluster: Cluster, newcomer: Version, founder: Version) {
-    let mut lost = cluster.found(founder, 1, 1);
+fn snapshot(mut cluster: Cluster, newcomer: Version, initial: Version) {
+    let mut lost = cluster.start_initial(initial, 1, 1);
     cluster.expect_progress([&mut lost]);
     ask(&mut lost, "backup");
     lost.kill();
 
-    let mut leader = cluster.restore(founder, 2);
+    let mut leader = cluster.restore(initial, 2);
     cluster.expect_progress([&mut leader]);
     let mut new = cluster.join(newcomer, 3, 2);
     cluster.expect_progress([&mut new, &mut leader]);
@@ -109,18 +111,18 @@ fn snapshot(mut cluster: Cluster, newcomer: Version, founder: Version) {
 /// Each node is killed in turn, and restarts on its store with today's program. A released client stays connected.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
-fn a_cluster_is_founded_by_both_versions_and_upgraded() {
+fn a_cluster_is_bootstrapped_by_both_versions_and_upgraded() {
     for released in since(V0_1_3) {
         let mut cluster = Cluster::new();
         let versions = [(1, released), (2, Today), (3, released)];
-        let mut nodes = versions.map(|(id, version)| cluster.found(version, id, 3));
+        let mut nodes = versions.map(|(id, version)| cluster.start_initial(version, id, 3));
         cluster.expect_progress(&mut nodes);
         let mut client = cluster.client(released, 1);
         for id in 1..=3 {
             cluster.expect_progress([&mut client]);
             nodes[id - 1].kill();
             cluster.expect_progress([&mut nodes[id % 3]]);
-            nodes[id - 1] = cluster.found(Today, id, 3);
+            nodes[id - 1] = cluster.start_initial(Today, id, 3);
             cluster.expect_progress(&mut nodes);
             cluster.expect_watched(&mut client);
         }
@@ -134,11 +136,12 @@ fn a_cluster_is_founded_by_both_versions_and_upgraded() {
 fn a_cluster_with_sqlite_is_upgraded_and_rolled_back() {
     for released in since(V0_1_4) {
         let mut cluster = Cluster::with_sqlite();
-        let mut nodes = [(1, released), (2, Today)].map(|(id, it)| cluster.found(it, id, 2));
+        let mut nodes =
+            [(1, released), (2, Today)].map(|(id, version)| cluster.start_initial(version, id, 2));
         cluster.expect_progress(&mut nodes);
         for (id, version) in [(2, released), (1, Today)] {
             nodes[id - 1].kill();
-            nodes[id - 1] = cluster.found(version, id, 2);
+            nodes[id - 1] = cluster.start_initial(version, id, 2);
             cluster.expect_progress(&mut nodes);
         }
     }
@@ -160,11 +163,11 @@ fn todays_witness_serves_both_versions() {
     }
 }
 
-/// Each server goes on alone with the witness program, long enough for a grant. Then the witness changes its version.
+/// Each server runs alone with the witness, long enough for a grant. Then the witness changes its version.
 fn witness(server: Version, first: Version, second: Version) {
     let mut cluster = Cluster::new();
     let versions = [Today, server];
-    let mut nodes = [1, 2].map(|id| cluster.found(versions[id - 1], id, 2));
+    let mut nodes = [1, 2].map(|id| cluster.start_initial(versions[id - 1], id, 2));
     cluster.expect_progress(&mut nodes);
     let mut witness = cluster.witness_program(first, 1);
     witness.wait_for_log("the witness is a member");
@@ -174,7 +177,7 @@ fn witness(server: Version, first: Version, second: Version) {
         for _ in 0..10 {
             cluster.expect_progress([&mut nodes[survivor]]);
         }
-        nodes[lost] = cluster.found(versions[lost], lost + 1, 2);
+        nodes[lost] = cluster.start_initial(versions[lost], lost + 1, 2);
         cluster.expect_progress(&mut nodes);
         for node in &mut nodes {
             expect_healthy(node);

@@ -38,11 +38,11 @@ impl Cluster {
     }
 
     /// Starts or restarts one of the first `count` nodes.
-    pub(crate) fn found(&self, version: Version, id: usize, count: usize) -> Process {
+    pub(crate) fn start_initial(&self, version: Version, id: usize, count: usize) -> Process {
         self.start_as(version, "found", id, count)
     }
 
-    /// Like [`found`](Self::found), with other first arguments, such as `hold`.
+    /// Like [`start_initial`](Self::start_initial), with other first arguments, such as `hold`.
     pub(crate) fn start_as(
         &self,
         version: Version,
@@ -104,7 +104,7 @@ impl Cluster {
         wait::blocking(&format!("`{arguments}` says {text:?}"), || {
             let output = command.output().unwrap();
             let [out, error] =
-                [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+                [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
             print!("{out}{error}");
             let has_text = out.contains(text) || error.contains(text);
             (output.status.code() == Some(code) && has_text).then_some(out)

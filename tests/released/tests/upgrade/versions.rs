@@ -20,7 +20,7 @@ pub(crate) const V0_1_5: Version = Version::Release(0, 1, 5);
 
 impl Version {
     fn parse(text: &str) -> Self {
-        let numbers: Vec<_> = text.split('.').map(|it| it.parse().unwrap()).collect();
+        let numbers: Vec<_> = text.split('.').map(|part| part.parse().unwrap()).collect();
         Self::Release(numbers[0], numbers[1], numbers[2])
     }
 
@@ -37,7 +37,7 @@ impl Version {
 pub(crate) fn since(first: Version) -> Vec<Version> {
     let all = variable("RELEASES");
     let all = all.split(' ').map(Version::parse);
-    let releases: Vec<_> = all.filter(|it| *it >= first).collect();
+    let releases: Vec<_> = all.filter(|release| *release >= first).collect();
     assert!(
         !releases.is_empty(),
         "this run has no release since {first:?}"

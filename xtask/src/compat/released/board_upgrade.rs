@@ -14,7 +14,7 @@ use anyhow::{Context, Result};
 const VERSION: &str = "0.1.6";
 
 pub(crate) fn test() -> Result<()> {
-    let release = RELEASES.iter().find(|it| it.version == VERSION);
+    let release = RELEASES.iter().find(|release| release.version == VERSION);
     let tree = release.context("the release is not listed")?.sources()?;
     let settings = read(&tree.join("embedded-example/boards/pico/src/main.rs"))?;
     let tutorial = read(&tree.join(TUTORIAL))?;

@@ -63,7 +63,9 @@ impl Compiler {
 
     /// Enables these cargo features in all sources.
     pub(super) fn enable(&mut self, features: &[&str]) {
-        let flags = features.iter().map(|it| format!("--cfg=feature=\"{it}\""));
+        let flags = features
+            .iter()
+            .map(|feature| format!("--cfg=feature=\"{feature}\""));
         self.flags.extend(flags);
     }
 
@@ -92,9 +94,11 @@ impl Compiler {
         };
         let directory = release.directory().join(self.variant);
         fs::create_dir_all(&directory)?;
-        let (stamp, file) = (directory.join(format!("{file}.done")), directory.join(file));
+        let stamp = directory.join(format!("{file}.done"));
+        let file = directory.join(file);
         let code = code(source)?;
-        let (mut rustc, crate_name) = (self.command(&code), name.replace('-', "_"));
+        let mut rustc = self.command(&code);
+        let crate_name = name.replace('-', "_");
         // Warnings are allowed: released programs can use deprecated names.
         rustc
             .arg(source)

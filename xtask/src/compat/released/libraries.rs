@@ -31,7 +31,8 @@ impl Libraries {
         let messages: Result<Vec<Value>, _> = messages.collect();
         let mut messages = messages.context("cargo writes no JSON")?;
         messages.sort_by_cached_key(preference);
-        let is_wanted = |file: &Path| target.is_none_or(|name| file.iter().any(|it| it == name));
+        let is_wanted =
+            |file: &Path| target.is_none_or(|name| file.iter().any(|part| part == name));
         let mut libraries = Self::default();
         for message in &messages {
             let linked = texts(&message["linked_paths"]);
@@ -92,7 +93,10 @@ fn preference(message: &Value) -> (Vec<u64>, usize) {
     let id = message["package_id"].as_str().unwrap_or_default();
     let version = id.rsplit(['#', '@']).next().unwrap_or_default();
     (
-        version.split('.').map_while(|it| it.parse().ok()).collect(),
+        version
+            .split('.')
+            .map_while(|part| part.parse().ok())
+            .collect(),
         texts(&message["features"]).count(),
     )
 }

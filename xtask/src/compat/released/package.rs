@@ -169,7 +169,8 @@ fn install(release: Release, packed: &Path) -> Result<PathBuf> {
             remove_test(&file, name)?;
         }
     }
-    let (web_rtc, (old, new)) = (directory.join("ways-namespace.mjs"), NO_INVITATION);
+    let web_rtc = directory.join("ways-namespace.mjs");
+    let (old, new) = NO_INVITATION;
     if web_rtc.exists() && read(&web_rtc)?.contains(old) {
         change(&web_rtc, old, new)?;
     }

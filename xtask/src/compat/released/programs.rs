@@ -33,23 +33,23 @@ const EXAMPLES: [(&str, &str, Check); 25] = [
     ("many_groups", "core/examples/many_groups/main.rs", run),
     ("preferred_leader", "core/examples/preferred_leader/main.rs", run),
     ("state_on_disk", "core/examples/state_on_disk/main.rs", run),
-    ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
+    ("grow", "core/server/examples/grow.rs", |command| run(command.args(["1", "8"]))),
     ("jobs", "core/server/examples/jobs/main.rs", jobs),
     ("poll", "core/server/examples/poll.rs", readme::start_poll),
-    ("shop", "core/server/examples/shop/main.rs", |it| shop::test(it.get_program().as_ref(), working_directory(it)?)),
+    ("shop", "core/server/examples/shop/main.rs", |command| shop::test(command.get_program().as_ref(), working_directory(command)?)),
     ("witness", "core/witness/src/main.rs", witness),
     ("decode", "embedded-example/examples/decode.rs", decode),
     ("durable", "embedded-example/examples/durable/main.rs", run),
     ("junction", "embedded-example/examples/junction/main.rs", run),
     ("locks", "embedded-example/examples/locks/main.rs", run),
     ("minimal", "embedded-example/examples/minimal.rs", run),
-    ("power_cuts", "embedded-example/examples/power_cuts.rs", |it| run(it.arg("40"))),
-    ("play", "tests/sim/examples/play.rs", |it| run(it.arg(root().join(SCENARIO)))),
-    ("simulate", "tests/sim/examples/simulate.rs", |it| run(it.args(["--seeds=0..2", "--steps=1000"]))),
-    ("trace", "tests/sim/examples/trace.rs", |it| run(it.args(["1000", "1"]))),
+    ("power_cuts", "embedded-example/examples/power_cuts.rs", |command| run(command.arg("40"))),
+    ("play", "tests/sim/examples/play.rs", |command| run(command.arg(root().join(SCENARIO)))),
+    ("simulate", "tests/sim/examples/simulate.rs", |command| run(command.args(["--seeds=0..2", "--steps=1000"]))),
+    ("trace", "tests/sim/examples/trace.rs", |command| run(command.args(["1000", "1"]))),
     ("your_integration", "tests/sim/examples/your_integration/main.rs", run),
-    ("wasm_trace", "wasm/examples/trace.rs", |it| run(it.args(["basic", "1000", "1"]))),
-    ("wasm_traces", "wasm/examples/traces.rs", |it| run(it.args(["basic", "1000", "1"]))),
+    ("wasm_trace", "wasm/examples/trace.rs", |command| run(command.args(["basic", "1000", "1"]))),
+    ("wasm_traces", "wasm/examples/traces.rs", |command| run(command.args(["basic", "1000", "1"]))),
     ("consumer_sim", "xtask/consumer/sim/src/main.rs", run),
     ("consumer_std", "xtask/consumer/std/src/main.rs", run),
 ];
@@ -101,7 +101,8 @@ struct Programs<'a> {
 impl Programs<'_> {
     fn examples(&mut self, sources: &Path) -> Result<()> {
         for (name, path, check) in EXAMPLES {
-            let (source, today) = (sources.join(path), root().join(path));
+            let source = sources.join(path);
+            let today = root().join(path);
             if !source.exists() {
                 continue;
             }
@@ -124,8 +125,10 @@ impl Programs<'_> {
 
     /// The sample `no_std` library, and the program that calls it.
     fn without_std(&mut self, sources: &Path) -> Result<()> {
-        let (name, package) = ("consumer_no_std", "xtask/consumer/no_std");
-        let [lib, main] = ["src/lib.rs", "src/main.rs"].map(|it| sources.join(package).join(it));
+        let name = "consumer_no_std";
+        let package = "xtask/consumer/no_std";
+        let [lib, main] =
+            ["src/lib.rs", "src/main.rs"].map(|file| sources.join(package).join(file));
         if !self.seen.insert(code(&lib)? + &code(&main)?) {
             return Ok(());
         }

@@ -1,4 +1,4 @@
-//! Builds servers as they were released. `tests/released/tests/upgrade` forms clusters of these and today's.
+//! Builds the servers of earlier releases, for the mixed-version clusters of `tests/released/tests/upgrade`.
 
 use super::{
     compiler::{Compiler, Output},
@@ -13,32 +13,34 @@ use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 
 /// The directory of the key-value server in releases up to 0.1.4.
-const KV: &str = "core/examples/kv";
+const KV_DIRECTORY: &str = "core/examples/kv";
 /// The release whose key-value server also runs on today's core.
 const KV_RELEASE: Release = RELEASES[0];
 
 /// A binary that the tests run in several versions: the name in its environment variables, and its main source file.
 type Program = (&'static str, &'static str);
-const KV_MAIN: Program = ("KV", "core/kv/src/main.rs");
-const KV_MAIN_EARLIER: Program = ("KV", "core/examples/kv/src/main.rs");
+const KV_NAME: &str = "KV";
+const KV_MAIN: Program = (KV_NAME, "core/kv/src/main.rs");
+const KV_MAIN_EARLIER: Program = (KV_NAME, "core/examples/kv/src/main.rs");
 const CTL: Program = ("CTL", "core/ctl/src/main.rs");
 const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
 const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");
 const WITNESS: Program = ("WITNESS", "core/witness/src/main.rs");
 
-/// Errors of the core that the released tests of the server compare word by word. They may be reworded.
-const TEXTS: [&str; 2] = [
+/// Error messages that the released tests compare verbatim. Wording may change, so those comparisons are disabled.
+const ERROR_MESSAGES: [&str; 2] = [
     "\"error: the command is longer than 32768 bytes\"",
     "\"error: node 3 cannot take over: it is no other voter, or one is on the way\"",
 ];
 
-/// Released tests that wait ten seconds for nodes which are not there. The test `upgrade` adds and removes nodes that are.
-const SLOW: [&str; 2] = [
+/// Released tests that are skipped, because each waits ten seconds for an unreachable node.
+/// The test `upgrade` covers membership changes with running nodes.
+const SLOW_TESTS: [&str; 2] = [
     "a_cluster_that_is_not_there_is_told",
     "nodes_join_and_leave",
 ];
 
-const NO_SITE: &str = "mod site {
+const SITE_STUB: &str = "mod site {
     pub struct Site<F, A> { pub html: String, pub port: u16, pub token: String, pub feed: F, pub acts: A }
     impl<F, A> Site<F, A> { pub async fn serve<L>(self, _: L) {} }
 }";
@@ -62,10 +64,10 @@ pub(super) fn build(today: &Compiler) -> Result<Vec<(String, PathBuf)>> {
     }
     for release in releases() {
         if release == KV_RELEASE {
-            let first = kv(&mut with_released_core(today, release)?)?;
-            programs.push((variable(KV_MAIN.0, release.version), first));
+            let first = build_kv(&mut with_released_core(today, release)?)?;
+            programs.push((variable(KV_NAME, release.version), first));
         } else {
-            programs.extend(later_servers(today, release)?);
+            programs.extend(build_release(today, release)?);
         }
     }
     Ok(programs)
@@ -82,9 +84,9 @@ pub(super) fn test(today: &Compiler, programs: Vec<(String, PathBuf)>) -> Result
         .envs(programs);
     if selected() == RELEASES {
         let mut compiler = today.clone();
-        let adapted = kv(&mut compiler)?;
-        kv_tests(&compiler, &adapted)?;
-        tests.env(variable(KV_MAIN.0, "adapted"), adapted);
+        let adapted = build_kv(&mut compiler)?;
+        run_kv_tests(&compiler, &adapted)?;
+        tests.env(variable(KV_NAME, "adapted"), adapted);
     } else {
         tests.arg("--skip=earlier::");
     }
@@ -108,7 +110,7 @@ fn with_released_core(today: &Compiler, release: Release) -> Result<Compiler> {
 }
 
 /// Builds the programs that a release supports on its own libraries. Returns each with its environment variable.
-fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, PathBuf)>> {
+fn build_release(today: &Compiler, release: Release) -> Result<Vec<(String, PathBuf)>> {
     let sources = release.sources()?;
     let mut compiler = with_released_core(today, release)?;
     compiler.enable(&["ctl", "log", "recording", "sqlite"]);
@@ -123,16 +125,16 @@ fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, Path
     } else {
         compiler.add(release, "raftbare_rules", "core/rules")?;
         let kv = if release.version == "0.1.4" {
-            KV
+            KV_DIRECTORY
         } else {
             "core/kv"
         };
         compiler.add(release, "raftbare_kv", kv)?;
         programs.push((SUM_SQLITE, root()));
     }
-    for program in [CTL, KV_MAIN, KV_MAIN_EARLIER, WITNESS] {
-        if sources.join(program.1).exists() {
-            programs.push((program, sources.clone()));
+    for (name, source) in [CTL, KV_MAIN, KV_MAIN_EARLIER, WITNESS] {
+        if sources.join(source).exists() {
+            programs.push(((name, source), sources.clone()));
         }
     }
     let build = |((name, source), tree): (Program, PathBuf)| {
@@ -146,30 +148,30 @@ fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, Path
 /// Copies the sources of the key-value server without the page of `--watch`. It needed a web framework, and no test opens it.
 fn kv_without_site(release: Release) -> Result<PathBuf> {
     let sources = release.directory().join("kv");
-    copy(&release.sources()?.join(KV).join("src"), &sources)?;
-    change(&sources.join("watch.rs"), "mod site;", NO_SITE)?;
+    copy(&release.sources()?.join(KV_DIRECTORY).join("src"), &sources)?;
+    change(&sources.join("watch.rs"), "mod site;", SITE_STUB)?;
     Ok(sources)
 }
 
 /// Builds the released key-value server on the compiler's core.
-fn kv(compiler: &mut Compiler) -> Result<PathBuf> {
-    compiler.add(KV_RELEASE, "raftbare_kv", KV)?;
-    let main = KV_RELEASE.sources()?.join(KV).join("src/main.rs");
+fn build_kv(compiler: &mut Compiler) -> Result<PathBuf> {
+    compiler.add(KV_RELEASE, "raftbare_kv", KV_DIRECTORY)?;
+    let main = KV_RELEASE.sources()?.join(KV_DIRECTORY).join("src/main.rs");
     compiler.build(KV_RELEASE, "raftbare-kv", &main, Output::Program)
 }
 
 /// Runs the quick tests of the released key-value server.
-fn kv_tests(compiler: &Compiler, server: &Path) -> Result<()> {
-    let tests = KV_RELEASE.sources()?.join(KV).join("tests");
+fn run_kv_tests(compiler: &Compiler, server: &Path) -> Result<()> {
+    let tests = KV_RELEASE.sources()?.join(KV_DIRECTORY).join("tests");
     let process = KV_RELEASE.write("process", &read(&tests.join("process.rs"))?)?;
-    for text in TEXTS {
+    for text in ERROR_MESSAGES {
         change(&process, text, "&error[..]")?;
     }
     let server = format!("{server:?}");
     change(&process, "env!(\"CARGO_BIN_EXE_raftbare-kv\")", &server)?;
     for (name, source) in [("process", process), ("failing", tests.join("failing.rs"))] {
         let built = compiler.build(KV_RELEASE, name, &source, Output::Tests)?;
-        let slow = SLOW.map(|name| format!("--skip={name}"));
+        let slow = SLOW_TESTS.map(|name| format!("--skip={name}"));
         run(program(built).arg(THREADS).args(slow))?;
     }
     Ok(())

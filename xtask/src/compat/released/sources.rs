@@ -28,7 +28,8 @@ impl Release {
         // An interrupted run must not leave half a tree under the final name.
         let partial = emptied(sources.with_extension("partial"))?;
         let packed = sources.with_extension("tar");
-        let (mut git, mut tar) = (program("git"), program("tar"));
+        let mut git = program("git");
+        let mut tar = program("tar");
         run(git.args(["archive", "--output"]).arg(&packed).arg(commit))?;
         run(tar.arg("-xf").arg(&packed).arg("-C").arg(&partial))?;
         fs::remove_file(packed)?;

@@ -4,7 +4,7 @@ use raftbare::NodeId;
 use raftbare_kit::ports;
 use raftbare_kv::store::{self, Form};
 
-use crate::clients::{Clients, Once};
+use crate::clients::{Clients, RetriedWrite};
 use crate::command_line::{commands, help, use_as_client};
 use crate::nodes::End::{Killed, Stopped};
 use crate::nodes::Nodes;
@@ -34,9 +34,9 @@ const COMMANDS: [&str; 11] = [
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn a_cluster_is_upgraded_and_rolled_back() {
     let mut nodes = Nodes::start(&[Of(V0_1_0), Of(V0_1_0), Of(V0_1_3)]);
-    let once = Once::write(&nodes).await;
+    let retried = RetriedWrite::write(&nodes).await;
     let clients = Clients::start(&nodes);
-    // A node to replace, and those that lead one after the other then.
+    // Each step names the node to replace, and the nodes that then lead in turn.
     for (id, end, program, leaders) in [
         (2, Stopped, TodayInOldFormat, [3, 2]),
         (3, Killed, Of(Today), [2, 1]),
@@ -50,13 +50,13 @@ async fn a_cluster_is_upgraded_and_rolled_back() {
         nodes.replace(id, end, program).await;
         for leader in leaders {
             nodes.hand_over_to(leader).await;
-            once.write_again(&nodes).await;
+            retried.retry(&nodes).await;
             clients.expect_progress().await;
         }
     }
     nodes.expect_new_format().await;
-    once.write_again(&nodes).await;
-    clients.end().await;
+    retried.retry(&nodes).await;
+    clients.stop().await;
     nodes.expect_equal_states().await;
 }
 
@@ -113,7 +113,7 @@ fn every_released_flag_is_taken() {
     assert_eq!(untried, ["help"]);
 }
 
-/// It would take a node without its file for a new one, which has never voted.
+/// Otherwise, the released server would miss its file, and start as a new node that has never voted.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_released_server_refuses_the_log_of_todays() {

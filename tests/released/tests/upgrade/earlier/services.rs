@@ -15,7 +15,7 @@ const NEWER_DATABASE: &str = "a newer version of raftbare";
 fn a_held_database_returns_to_the_release_after_all_nodes_were_upgraded() {
     let mut cluster = Cluster::with_sqlite();
     for finalizes in [false, true] {
-        let mut nodes = [1, 2].map(|id| cluster.found(V0_1_4, id, 2));
+        let mut nodes = [1, 2].map(|id| cluster.start_initial(V0_1_4, id, 2));
         cluster.expect_progress(&mut nodes);
         nodes[0].kill();
         nodes[0] = cluster.start_as(Today, "hold", 1, 2);
@@ -26,7 +26,7 @@ fn a_held_database_returns_to_the_release_after_all_nodes_were_upgraded() {
             "node 2 runs raftbare 0.1.4",
         );
         nodes[1].kill();
-        nodes[1] = cluster.found(Today, 2, 2);
+        nodes[1] = cluster.start_initial(Today, 2, 2);
         cluster.expect_progress(&mut nodes);
         cluster.expect_ctl(Today, "status --dir 2", 0, "An upgrade is held");
         cluster.expect_ctl(Today, "backup held --replace --dir 2", 0, "needs version 2");
@@ -46,7 +46,8 @@ fn a_held_database_returns_to_the_release_after_all_nodes_were_upgraded() {
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn sql_gets_new_results_when_the_last_node_is_upgraded() {
     let mut cluster = Cluster::with_sqlite();
-    let mut nodes = [(1, Today), (2, V0_1_4)].map(|(id, it)| cluster.found(it, id, 2));
+    let mut nodes =
+        [(1, Today), (2, V0_1_4)].map(|(id, version)| cluster.start_initial(version, id, 2));
     for node in &mut nodes {
         assert_eq!(ask(node, "add 0"), 0);
     }
@@ -56,17 +57,19 @@ fn sql_gets_new_results_when_the_last_node_is_upgraded() {
         wait::blocking("the SQL works", || (ask(node, "add 0") == 15).then_some(()));
     };
     nodes[1].kill();
-    nodes[1] = cluster.found(Today, 2, 2);
+    nodes[1] = cluster.start_initial(Today, 2, 2);
     until_upgraded(&mut nodes[0]);
     // A new node replays the earlier commands with their old results.
     let mut third = cluster.join(Today, 3, 1);
     assert_eq!(
-        [&mut nodes[1], &mut third].map(|it| ask(it, "read")),
+        [&mut nodes[1], &mut third].map(|node| ask(node, "read")),
         [15; 2]
     );
 
     nodes[1].kill();
-    cluster.found(V0_1_4, 2, 2).wait_for_log(NEWER_DATABASE);
+    cluster
+        .start_initial(V0_1_4, 2, 2)
+        .wait_for_log(NEWER_DATABASE);
     until_upgraded(&mut cluster.restore(Today, 4));
 }
 
@@ -74,7 +77,7 @@ fn sql_gets_new_results_when_the_last_node_is_upgraded() {
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_released_node_applies_nothing_in_an_upgraded_database() {
     let cluster = Cluster::with_sqlite();
-    let mut first = cluster.found(Today, 1, 1);
+    let mut first = cluster.start_initial(Today, 1, 1);
     assert_eq!(ask(&mut first, "add 0"), 1);
     ask(&mut first, "backup");
     cluster.restore(V0_1_4, 3).wait_for_log(NEWER_DATABASE);
@@ -95,7 +98,8 @@ fn a_released_node_applies_nothing_in_an_upgraded_database() {
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn a_witness_waits_until_all_nodes_are_upgraded() {
     let mut cluster = Cluster::new();
-    let mut nodes = [(1, Today), (2, V0_1_3)].map(|(id, it)| cluster.found(it, id, 2));
+    let mut nodes =
+        [(1, Today), (2, V0_1_3)].map(|(id, version)| cluster.start_initial(version, id, 2));
     cluster.expect_progress(&mut nodes);
     for (member, text) in [(1, "waits for node 2"), (2, "0.1.4 or newer")] {
         // The witness asks until its timeout, and then reports the last refusal, if one has arrived.
@@ -107,7 +111,7 @@ async fn a_witness_waits_until_all_nodes_are_upgraded() {
         .await;
     }
     nodes[1].kill();
-    nodes[1] = cluster.found(Today, 2, 2);
+    nodes[1] = cluster.start_initial(Today, 2, 2);
     let _witness = cluster.witness(2, TIMEOUT).await.unwrap();
     let mut client = cluster.client(V0_1_3, 2);
     cluster.expect_progress([&mut client]);
@@ -118,12 +122,12 @@ async fn a_witness_waits_until_all_nodes_are_upgraded() {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn the_admin_tool_works_beside_a_released_node() {
-    let in_memory = [V0_1_3, V0_1_4].map(|it| (Cluster::new(), it));
+    let in_memory = [V0_1_3, V0_1_4].map(|version| (Cluster::new(), version));
     for (mut cluster, released) in in_memory
         .into_iter()
         .chain([(Cluster::with_sqlite(), V0_1_4)])
     {
-        let mut old = cluster.found(released, 1, 1);
+        let mut old = cluster.start_initial(released, 1, 1);
         cluster.expect_progress([&mut old]);
         let mut new = cluster.join(Today, 2, 1);
         cluster.expect_progress([&mut new]);
