@@ -107,7 +107,7 @@ fn golden_vectors() {
 }
 
 #[test]
-fn every_message_is_read_again() {
+fn every_message_round_trips() {
     let mut generator = Generator::new(1);
     for _ in 0..50_000 {
         let message = generator.message();
@@ -131,7 +131,7 @@ fn every_message_is_read_again() {
 }
 
 #[test]
-fn every_stored_value_is_read_again() {
+fn every_stored_value_round_trips() {
     let mut generator = Generator::new(2);
     let limits = Limits::default();
     for _ in 0..20_000 {
@@ -202,7 +202,7 @@ fn any_bytes_are_refused_or_canonical() {
 }
 
 #[test]
-fn what_is_not_canonical_is_refused_where_it_stands() {
+fn a_non_canonical_encoding_is_refused_with_its_offset() {
     use DecodeProblem::{IndexTooLarge, NotCanonical, Tag, TooLong, Truncated, Version};
     let cases: [(&[u8], usize, DecodeProblem); 14] = [
         (&[], 0, Truncated),
@@ -261,7 +261,7 @@ fn what_is_not_canonical_is_refused_where_it_stands() {
 }
 
 #[test]
-fn limits_are_kept_before_memory_is_taken() {
+fn limits_are_checked_before_allocation() {
     let entries = |text: &str| parse_entries(text).expect("in the notation");
     let decoded = |entries: &LogEntries, limits: &Limits| {
         let mut bytes = Vec::new();

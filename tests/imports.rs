@@ -344,7 +344,7 @@ fn planted(parent: &str, y: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_circle_within_a_directory_is_found() {
+fn a_cycle_within_a_directory_is_found() {
     for y in [
         "use super::x::X;",
         "use super::{B, X};",
@@ -358,7 +358,7 @@ fn a_circle_within_a_directory_is_found() {
 }
 
 #[test]
-fn a_circle_between_directories_is_found() {
+fn a_cycle_between_directories_is_found() {
     assert_eq!(planted("", "use crate::c::C;"), ["a > c > a"]);
 }
 
@@ -379,7 +379,7 @@ fn a_child_can_always_use_the_own_type_of_its_parent() {
 }
 
 #[test]
-fn a_circle_is_found() {
+fn an_import_cycle_is_found() {
     let imports = [("a", "b"), ("b", "c"), ("c", "d"), ("d", "b"), ("e", "a")];
     let mut imports: Imports = imports
         .map(|(from, to)| (from.to_owned(), [to.to_owned()].into()))

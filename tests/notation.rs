@@ -110,7 +110,7 @@ fn nodes_parse_back() {
 }
 
 #[test]
-fn the_printed_form_is_this() {
+fn values_print_in_the_expected_notation() {
     let golden: [(&dyn Display, &str); 32] = [
         (&NodeId::new(u64::MAX), "18446744073709551615"),
         (&Term::new(3), "3"),

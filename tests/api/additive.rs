@@ -32,7 +32,7 @@ fn a_leader_names_itself_and_a_candidate_nobody() {
 }
 
 #[test]
-fn match_indexes_are_the_leaders_alone_to_tell() {
+fn only_a_leader_reports_match_indexes() {
     let mut node = leader(1, 2, LOG); // the log ends at 2/3, the call of its `Term` entry is #2
     assert_eq!(node.match_index(id(1)), Some(index(3)));
     assert_eq!(

@@ -27,7 +27,7 @@ fn timeouts_sat_out(node: &mut Node) -> usize {
 }
 
 #[test]
-fn it_sits_out_each_delay_once() {
+fn a_node_waits_for_each_campaign_delay_once() {
     let plain = follower(1, 2, None, LOG);
     for timeouts in 0..=u8::MAX {
         for node in [plain.clone(), stable(plain.clone(), 8)] {

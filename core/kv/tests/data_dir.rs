@@ -27,7 +27,7 @@ fn start_and_stop(dir: &Path) -> String {
 
 /// The name of a new directory is an entry of the directory above it. The node opens that one only to sync it.
 #[test]
-fn a_new_directory_is_synced_with_the_one_above() {
+fn a_new_directory_is_synced_with_its_parent() {
     let above = tempfile::tempdir().unwrap();
     let events = inotify::init(CreateFlags::NONBLOCK).unwrap();
     inotify::add_watch(&events, above.path(), WatchFlags::OPEN).unwrap();

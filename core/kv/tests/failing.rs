@@ -69,7 +69,7 @@ fn error_of_a_batch(error: io::ErrorKind) -> StoreError {
 
 /// For this cause, the service says that the machine must be restarted.
 #[test]
-fn a_failed_sync_is_no_damage() {
+fn a_failed_sync_is_not_reported_as_corruption() {
     assert_eq!(error_of_a_batch(io::ErrorKind::Other).cause(), Cause::Other);
 }
 

@@ -176,7 +176,7 @@ fn a_conversion_that_was_cut_short_begins_again() {
 }
 
 #[test]
-fn a_log_that_is_gone_is_no_new_store() {
+fn a_missing_log_is_not_taken_for_a_new_store() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node-1.redb");
     make_store(&path, Form::Log);

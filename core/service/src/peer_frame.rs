@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_released_prefixes_stay() {
+    fn released_frame_prefixes_are_unchanged() {
         for (bytes, frame) in [
             ([0x27, 0x40, 7], PeerFrame::Health(&[7])),
             ([0x27, 0x41, 7], PeerFrame::FaultTolerance(&[7])),
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_is_for_the_engine() {
+    fn frames_without_a_known_prefix_go_to_the_engine() {
         for bytes in [
             &[][..],
             &[0x27],

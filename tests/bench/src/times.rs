@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn all_play_the_same_number_of_rounds() {
+    fn all_contenders_run_the_same_number_of_rounds() {
         let (slow, fast) = (Cell::new(0), Cell::new(0));
         let players: Vec<Player<'_>> = vec![
             Box::new(|rounds| {

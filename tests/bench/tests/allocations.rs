@@ -32,7 +32,7 @@ fn this_crate_allocates_nothing_in_a_steady_state() {
 
 /// That the count is not blind: the others do allocate here and there.
 #[test]
-fn the_others_allocate() {
+fn the_other_crates_allocate() {
     assert_eq!(allocations(REFERENCE, "heartbeat"), 0);
     assert_eq!(allocations("noraft 0.7.1", "commit-3"), 400);
 }

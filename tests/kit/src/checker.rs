@@ -321,7 +321,7 @@ mod tests {
 
     /// Many writes without a response, each of which may have taken effect at any time.
     #[test]
-    fn writes_in_doubt_cost_no_time() {
+    fn writes_with_unknown_outcomes_do_not_slow_the_checker() {
         let mut history: Vec<_> = (0..500)
             .map(|at| open(at, put(&format!("x{at}"))))
             .collect();

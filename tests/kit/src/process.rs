@@ -328,7 +328,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_child_is_heard_killed_and_restarted() {
+    fn a_child_process_can_be_read_killed_and_restarted() {
         if let Some(name) = child_settings::<String>() {
             eprintln!("{name} runs");
             let mut lines = stdin_lines();
@@ -337,7 +337,7 @@ mod tests {
             }
             std::process::exit(7);
         }
-        let test = "process::tests::a_child_is_heard_killed_and_restarted";
+        let test = "process::tests::a_child_process_can_be_read_killed_and_restarted";
         let mut nodes = Processes::new(1);
         let first = nodes.start(1, &mut this_test(test, &"first"));
         first.send_line("this");

@@ -160,7 +160,7 @@ fn compare(name: &str, found: &str) {
 }
 
 #[test]
-fn the_stores_of_servers_are_read_and_go_on() {
+fn released_server_stores_open_and_remain_usable() {
     for &(name, id) in SERVERS {
         // As it is, and converted into the other form.
         for form in [Form::Redb, Form::Log] {
@@ -204,7 +204,7 @@ fn the_service_finds_all_pairs_in_the_stores_of_servers() {
 }
 
 #[test]
-fn the_stores_of_services_are_read_and_go_on() {
+fn released_service_stores_open_and_remain_usable() {
     std::thread::scope(|scope| {
         for name in SERVICES {
             scope.spawn(move || compare_service(name));
@@ -303,7 +303,7 @@ async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
 }
 
 #[test]
-fn databases_and_their_backups_are_read_and_go_on() {
+fn released_databases_and_backups_open_and_remain_usable() {
     // Each start of a node waits for an election, so the cases run side by side.
     std::thread::scope(|scope| {
         for (name, endings) in DATABASES {
@@ -377,7 +377,7 @@ async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
 }
 
 #[test]
-fn the_flashes_of_applications_are_read_and_go_on() {
+fn flash_images_of_applications_open_and_remain_usable() {
     for name in APPLICATIONS {
         let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = applications::describe(image);
@@ -392,7 +392,7 @@ fn the_flashes_of_applications_are_read_and_go_on() {
 }
 
 #[test]
-fn the_flashes_of_witnesses_are_read_and_go_on() {
+fn flash_images_of_witnesses_open_and_remain_usable() {
     for name in WITNESS_BOARDS {
         let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = witness_board::describe(image);
@@ -402,7 +402,7 @@ fn the_flashes_of_witnesses_are_read_and_go_on() {
 }
 
 #[test]
-fn the_flashes_of_boards_are_read_and_go_on() {
+fn flash_images_of_boards_open_and_remain_usable() {
     for &(name, id, word) in BOARDS {
         let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = match word {

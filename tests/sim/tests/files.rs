@@ -133,7 +133,7 @@ fn another_encoding_is_named_with_its_line() {
 
 /// The number of the line that cannot be read, and what could be there.
 #[test]
-fn a_slip_is_answered_with_what_is_possible_there() {
+fn a_typo_is_reported_with_the_valid_alternatives() {
     for (line, what) in [
         (
             "timout 1",

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn leaders_must_follow_each_other() {
+    fn the_output_must_show_a_new_leader_with_more_commits() {
         let first = "1  70  leader  1  40  0  0\n2  71  follower  1  40  0  0\n";
         let second = "1  -  does not answer\n2  71  leader  2  55  0  0\n";
         assert!(shows_new_leaders(&format!("{first}{second}")));

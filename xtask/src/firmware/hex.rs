@@ -54,7 +54,7 @@ mod tests {
     use crate::firmware::elf::{segments, tests::file as elf};
 
     #[test]
-    fn lines_have_addresses_and_sums() {
+    fn lines_have_addresses_and_checksums() {
         let elf = elf(&[(0x100, &[1; 17], 17, false), (0x1_fffe, &[2; 3], 3, true)]);
         let lines = "\
 :1001000001010101010101010101010101010101DF

@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_over_its_limit_is_told_and_what_is_no_number_too() {
+    fn a_ratio_that_is_over_its_limit_or_not_a_number_is_reported() {
         assert_eq!(shares(0.5).exceeded(), None);
         let told = "commit: 0.501 of the reference, limit 0.500";
         assert_eq!(shares(0.501).exceeded().as_deref(), Some(told));

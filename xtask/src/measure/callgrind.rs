@@ -131,7 +131,7 @@ mod tests {
     use super::instructions_in;
 
     #[test]
-    fn the_sum_is_read() {
+    fn the_instruction_total_is_parsed() {
         let counted = "# callgrind format\nevents: Ir\nsummary: 17\n\nfn=(1)\n+3 4\ntotals: 4711\n";
         assert_eq!(instructions_in(counted), Some(4711));
         assert_eq!(instructions_in("summary: 17\n"), None);

@@ -271,7 +271,7 @@ mod tests {
     const OWN: (&str, &str) = ("raftbare::node::Node::send", "/tree/core/src/node.rs");
 
     #[test]
-    fn a_panic_is_the_cores_own_if_nothing_but_a_check_is_between() {
+    fn a_panic_is_attributed_to_the_core_through_unwrap_but_not_through_alloc() {
         let option = "/x/library/core/src/option.rs";
         let tree = ("alloc::Tree::pop", "/x/library/alloc/src/tree.rs");
         let unwrap = ("core::option::Option<u8>::unwrap", option);

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_active_toolchain_is_asked() {
+    fn the_active_toolchain_has_the_host_target_and_no_unknown_target() {
         let host = host().unwrap();
         assert!(has_target(&host), "{host}");
         assert!(!has_target("there-is-no-such-target"));

@@ -153,7 +153,7 @@ mod tests {
     const PEERS: &str = "1=alpha:7001,2=10.0.0.2:7001,3=[::1]:7003";
 
     #[test]
-    fn lists_are_read_as_people_write_them() {
+    fn lists_are_parsed_in_their_common_spellings() {
         let expected = [(1, "alpha:7001"), (2, "10.0.0.2:7001"), (3, "[::1]:7003")];
         let expected = List(expected.map(|(id, at)| (id, at.to_owned())).to_vec());
         for text in [
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_wrong_is_named() {
+    fn an_invalid_list_is_refused_with_the_reason() {
         for (text, problem) in [
             ("", "an element of the list is empty"),
             ("1=a:1,,3=c:3", "an element of the list is empty"),

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_comes_twice_is_done_once() {
+    fn a_duplicate_write_is_applied_once() {
         let mut state = State::default();
         assert_eq!(state.apply_command(3, Command::Open), Outcome::Opened(3));
         assert_eq!(state.apply_command(4, put(3, 1, "a")), Outcome::Done);
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn the_session_that_was_not_used_goes_first() {
+    fn the_least_recently_used_session_is_evicted_first() {
         let mut state = State::default();
         for index in 1..=FEW_SESSIONS as u64 {
             state.apply_command(index, Command::Open);
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn many_sessions_are_kept_from_a_command_on() {
+    fn keep_many_sessions_raises_the_session_limit() {
         let mut state = State::default();
         state.apply_command(1, Command::KeepManySessions);
         for index in 2..=MANY_SESSIONS as u64 + 1 {

@@ -33,7 +33,7 @@ const HEALED: &str = "a healed cluster answers";
 impl State for Sqlite<JobTables> {
     type Load = JobLoad;
     const NAME: &str = "jobs on SQLite";
-    const TEST: &str = "the_job_queue_on_sqlite_survives";
+    const TEST: &str = "the_job_queue_on_sqlite_survives_random_faults";
     const LOADED: &str = "has fetched";
 
     fn configure(builder: Builder<Self>) -> Builder<Self> {

@@ -68,7 +68,7 @@ const BRIEF: Least = (0, &[("kills", 6), ("additions", 1), ("loaded states", 1)]
 const MAX_CHANGE_AGE: usize = 15;
 
 #[tokio::test]
-async fn a_service_survives() {
+async fn a_service_survives_random_faults() {
     match child_settings() {
         Some(settings) => service::run_node::<Pairs>(settings).await,
         None => run(Plain::<Pairs>::new(None), full_or(EACH_FAULT)).await,
@@ -76,7 +76,7 @@ async fn a_service_survives() {
 }
 
 #[tokio::test]
-async fn the_job_queue_on_sqlite_survives() {
+async fn the_job_queue_on_sqlite_survives_random_faults() {
     if let Some(settings) = child_settings() {
         return service::run_node::<Sqlite<JobTables>>(settings).await;
     }
@@ -86,12 +86,12 @@ async fn the_job_queue_on_sqlite_survives() {
 }
 
 #[tokio::test]
-async fn the_key_value_server_survives() {
+async fn the_key_value_server_survives_random_faults() {
     run(kv::Kv::default(), full_or(EACH_FAULT)).await;
 }
 
 #[tokio::test]
-async fn a_cluster_with_a_witness_survives() {
+async fn a_cluster_with_a_witness_survives_random_faults() {
     let seed = number("RAFTBARE_SEED", 1);
     let length = Duration::from_secs(number("RAFTBARE_CHAOS_SECONDS", 0));
     tokio::join!(

@@ -17,7 +17,7 @@ const BALLAST: (usize, usize) = (20, 2_000);
 impl State for Pairs {
     type Load = PairLoad<false>;
     const NAME: &str = "Service";
-    const TEST: &str = "a_service_survives";
+    const TEST: &str = "a_service_survives_random_faults";
     const LOADED: &str = SNAPSHOT_LOADED;
 
     fn probe() -> Option<Write> {

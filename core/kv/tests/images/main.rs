@@ -126,7 +126,7 @@ fn a_large_snapshot_is_synced_in_steps() {
 
 /// The test of the test: a store that promises before it syncs is caught.
 #[test]
-fn a_promise_before_the_sync_is_found() {
+fn an_acknowledgement_before_the_sync_is_detected() {
     for form in [Form::Log, Form::Redb] {
         let mut work = work::alone(form, 40);
         let events = &mut work.events;

@@ -102,7 +102,7 @@ fn a_damaged_store_is_named_and_not_used() {
 }
 
 #[test]
-fn a_directory_that_cannot_be_is_named() {
+fn a_directory_that_cannot_be_created_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     let directory = dir.path().join("file").join("directory");
     std::fs::write(dir.path().join("file"), "").unwrap();
@@ -150,7 +150,7 @@ fn all_subcommands_take_the_usual_flags_and_refuse_a_quoted_directory() {
 }
 
 #[test]
-fn a_cluster_that_is_not_there_is_told() {
+fn an_unreachable_cluster_is_reported() {
     let address = ports::address();
     let peers = format!("1={address}");
     let output = kv(&["status", "--peers", &peers]);

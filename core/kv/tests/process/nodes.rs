@@ -139,7 +139,7 @@ fn clients_do_not_lock_nodes_out() {
 /// A node that was not added hears so, and who could help.
 #[cfg(unix)]
 #[test]
-fn a_stranger_is_told_so() {
+fn an_unknown_node_logs_that_it_must_be_added() {
     let (nodes, mut stranger) = (Nodes::new(1), Nodes::stopped(0));
     stranger.addresses = [(1, nodes.addresses[&1].clone()), (9, ports::address())].into();
     stranger.start(9, &["--found", "1,9"]);

@@ -108,7 +108,7 @@ fn the_first_node_without_its_volume_does_not_create_a_second_cluster() {
 }
 
 #[test]
-fn a_copy_and_a_wrong_number_are_refused_and_a_node_that_has_moved_is_found() {
+fn a_copied_store_and_a_wrong_node_id_are_refused_and_a_moved_node_is_found() {
     let (first, mut second, node) = two();
     expect_refusal(
         &first,
@@ -135,7 +135,7 @@ fn a_copy_and_a_wrong_number_are_refused_and_a_node_that_has_moved_is_found() {
 }
 
 #[test]
-fn a_member_stays_itself_when_its_store_is_converted() {
+fn a_member_keeps_its_identity_when_its_store_is_converted() {
     let (_first, mut second, _) = two();
     for form in ["redb", "log"] {
         second.stop(2);

@@ -147,7 +147,7 @@ fn a_witness_waits_for_the_new_format() {
 
 /// Released clients read the answer in this way, and turn to the next node after any error.
 #[tokio::test]
-async fn a_witness_welcomes_no_client() {
+async fn a_witness_refuses_clients() {
     let address = ports::address();
     let mut nodes = Nodes::stopped(0);
     nodes.addresses.insert(3, address.clone());

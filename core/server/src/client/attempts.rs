@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_result_from_the_log_speaks_for_an_earlier_attempt() {
+    fn a_refused_retry_leaves_the_outcome_of_an_earlier_attempt_unknown() {
         let mut attempts = Attempts { writes: 2 };
         let failure = "the command has failed with SQLite code 2067, and has changed nothing";
         assert_eq!(attempts.error_for(failure.into()).sqlite_code(), Some(2067));

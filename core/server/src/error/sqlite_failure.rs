@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_released_texts_stay() {
+    fn released_error_texts_are_unchanged() {
         for (code, text) in [
             (
                 Some(2067),

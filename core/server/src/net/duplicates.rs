@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn only_two_processes_that_run_at_once_with_one_store_are_a_pair() {
+    fn only_concurrent_processes_with_one_store_are_duplicates() {
         let pair = |first: &[_], second: &[_]| find_pair(&round(first), &round(second));
         let copies = [(7, 1), (7, 2)];
         assert_eq!(pair(&copies, &copies), Some(["a".into(), "b".into()]));

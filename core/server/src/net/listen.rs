@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_and_the_addresses_of_interfaces_are_here() {
+    fn only_loopback_and_interface_addresses_are_local() {
         let is_local = |ip: &str| is_among(ip.parse().unwrap(), [IpAddr::from([10, 0, 0, 1])]);
         assert!(
             ["10.0.0.1", "::ffff:10.0.0.1", "127.0.1.1"]

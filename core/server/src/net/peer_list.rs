@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_named() {
+    fn an_invalid_peer_list_is_refused_with_the_reason() {
         for (text, reason) in [
             (" , ", "is empty"),
             ("a:1,b", "`b` has no port"),

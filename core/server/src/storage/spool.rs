@@ -173,7 +173,7 @@ mod tests {
     use crate::util::checksum::checksum;
 
     #[test]
-    fn bytes_come_back_and_leave_no_file() {
+    fn spooled_bytes_are_read_back_and_leave_no_file() {
         let dir = tempfile::tempdir().unwrap();
         for len in [0, 1, Spool::PART, Spool::PART + 1, 3 * Spool::PART] {
             let bytes: Vec<u8> = (0..251).cycle().take(len).collect();

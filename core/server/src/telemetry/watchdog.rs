@@ -112,7 +112,7 @@ mod tests {
     use crate::util::progress::LongWork;
 
     #[test]
-    fn long_work_is_no_hang() {
+    fn long_work_is_not_reported_as_a_hang() {
         let (mut idle, progress) = (Idle::default(), Progress::of_this_thread());
         let mut after = |time_ms, has_turned| {
             (0..time_ms / TICK_MS).fold(None, |_, _| idle.tick(has_turned, progress.take()))

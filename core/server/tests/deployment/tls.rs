@@ -186,7 +186,7 @@ async fn connect_without_certificate(ca: &Path, address: &str) -> io::Error {
 }
 
 #[tokio::test]
-async fn a_node_without_tls_refuses_it() {
+async fn a_node_without_tls_refuses_tls_connections() {
     let (mut cluster, authority) = prepared(1);
     cluster.start(1).await;
     let tls = authority.certify("client", "client.test", 2999);

@@ -138,7 +138,7 @@ async fn a_copy_of_a_wrong_state_is_no_majority_after_a_restart() {
 }
 
 #[tokio::test]
-async fn of_two_servers_the_one_that_has_panicked_copies_only_by_order() {
+async fn of_two_servers_the_one_that_has_panicked_resyncs_only_on_request() {
     let cluster = running(2).await;
     cluster[1].write((1, "panic at 2".into())).await.unwrap();
     until("node 2 waits", || named(&cluster[2], "keeps_state") == [2]).await;

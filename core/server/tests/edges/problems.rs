@@ -56,7 +56,7 @@ async fn a_node_whose_partner_was_replaced_by_a_stranger_says_so() {
 }
 
 #[tokio::test]
-async fn a_node_whose_disk_went_back_says_so() {
+async fn a_node_whose_disk_was_rolled_back_reports_it() {
     let mut cluster = running(3).await;
     cluster.kill(3).await;
     let store = cluster.path(3).join("store");

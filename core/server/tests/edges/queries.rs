@@ -41,7 +41,7 @@ impl Queries for Numbers {
 }
 
 #[tokio::test]
-async fn queries_are_fresh_at_any_node_and_old_ones_need_no_majority() {
+async fn queries_are_linearizable_at_any_node_and_stale_queries_need_no_majority() {
     let mut cluster = running(3).await;
     let client = cluster.client([3]).await;
     for number in 1..30 {
@@ -125,7 +125,7 @@ impl Queries for Other {
 }
 
 #[tokio::test]
-async fn a_question_without_an_answer_gets_a_sentence() {
+async fn an_oversized_or_panicking_query_returns_an_error() {
     let mut cluster = running(1).await;
     let client = cluster.client([1]).await;
     assert_invalid(

@@ -373,7 +373,7 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_removed_witness_returns_under_a_new_number() {
+async fn a_removed_witness_returns_under_a_new_node_id() {
     let (mut cluster, _witness) = with_witness().await;
     cluster[1].remove_node(3).await.unwrap();
     logged("node 3 was removed: take witness 3 out of the settings").await;
@@ -388,7 +388,7 @@ async fn a_removed_witness_returns_under_a_new_number() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn wrong_settings_get_a_sentence() {
+async fn wrong_witness_settings_are_explained() {
     let mut cluster = prepared(2);
     let server = cluster.address(2).to_owned();
     for (id, place, text) in [

@@ -80,7 +80,7 @@ fn story(setup: Setup, rounds: &[&[Fault]]) -> Story {
 }
 
 #[test]
-fn remedies_heal_the_fixed_stories() {
+fn remedies_repair_the_cluster_in_the_scripted_incidents() {
     binary::run_if_child();
     let witness = |setup| Setup {
         has_witness: true,

@@ -49,7 +49,7 @@ async fn first_cause(service: &Service<Numbers>) -> Cause {
 }
 
 #[tokio::test]
-async fn a_backup_under_load_begins_another_cluster() {
+async fn a_backup_taken_under_load_restores_a_new_cluster() {
     let mut cluster = running().await;
     let writing = Arc::new(cluster.nodes.remove(&2).unwrap());
     let is_over = Arc::new(AtomicBool::new(false));
@@ -188,7 +188,7 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
 }
 
 #[tokio::test]
-async fn one_of_three_nodes_goes_on_alone() {
+async fn one_of_three_nodes_is_recovered_as_a_single_node_cluster() {
     let mut cluster = running().await;
     let directory = cluster.path("1");
     let recover = |others: &[u64]| {

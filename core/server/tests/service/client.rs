@@ -78,7 +78,7 @@ async fn each_write_of_a_client_is_applied_once() {
 }
 
 #[tokio::test]
-async fn what_is_too_long_is_explained() {
+async fn an_exceeded_size_limit_is_explained() {
     let cluster = Cluster::<Numbers>::running(3).await;
     let client = cluster.client(1..=3).await;
     let refused = client.write(vec![u64::MAX; 200_000]).await;

@@ -149,7 +149,7 @@ async fn the_status_names_problems_and_lags() {
 }
 
 #[tokio::test]
-async fn calls_that_find_no_room_are_busy() {
+async fn calls_beyond_the_queue_limit_fail_with_busy() {
     let cluster = Cluster::new(3);
     let builder = cluster.builder(1).timeout(Duration::from_millis(300));
     let service = Arc::new(builder.start().await.unwrap());
@@ -171,7 +171,7 @@ async fn calls_that_find_no_room_are_busy() {
 }
 
 #[tokio::test]
-async fn a_panic_of_a_reader_is_its_own() {
+async fn a_panic_in_a_read_affects_only_its_caller() {
     let cluster = Cluster::new(1);
     let service = Arc::new(cluster.builder(1).start().await.unwrap());
     let reader = service.clone();

@@ -88,7 +88,7 @@ async fn a_node_that_has_lost_its_data_is_refused() {
 }
 
 #[tokio::test]
-async fn a_number_belongs_to_one_node_forever() {
+async fn a_node_id_is_never_reused() {
     let mut cluster = running().await;
     // Another node 3, with the address and the data directory of an unused node ID.
     let refusal = async |cluster: &Cluster, unused: u64| {

@@ -82,7 +82,7 @@ pub(crate) fn parse(text: &str) -> BTreeMap<String, f64> {
 }
 
 #[tokio::test]
-async fn every_line_is_one_of_prometheus() {
+async fn every_line_is_in_the_prometheus_text_format() {
     let cluster = Cluster::<Count>::running(3).await;
     for count in 1..=20 {
         assert_eq!(cluster[1].write(Apply::Quickly).await, Ok(count));

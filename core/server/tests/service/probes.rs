@@ -169,7 +169,7 @@ fn assert_alerts_use_only(series: &[String]) {
 }
 
 #[tokio::test]
-async fn a_long_replay_is_live() {
+async fn a_node_is_live_but_not_ready_during_a_long_replay() {
     let mut cluster = Cluster::<Count>::running(1).await;
     for _ in 0..100 {
         cluster[1].write(Apply::Slowly).await.unwrap();

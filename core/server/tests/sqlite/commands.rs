@@ -192,7 +192,7 @@ async fn rows_that_differ_are_found_although_the_answers_are_equal() {
 }
 
 #[tokio::test]
-async fn the_tables_wake_up_without_a_command() {
+async fn a_database_runs_wake_without_a_command() {
     let (_cluster, [node]) = running().await;
     node.write(script(&["INSERT INTO alarms VALUES (300), (1e15)"]))
         .await

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_nesting_counts() {
+    fn each_kind_of_nesting_counts_towards_the_depth_limit() {
         let at = Ipv4Addr::LOCALHOST;
         let kinds: [&dyn Fn(Tree) -> Tree; 5] = [
             &|it| Tree::Option(Some(it.into())),

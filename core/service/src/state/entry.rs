@@ -140,7 +140,7 @@ mod tests {
 
     /// A snapshot follows these entries at once, so no stored log in `tests/released` has them.
     #[test]
-    fn rare_entries_keep_their_bytes() {
+    fn version_skip_expire_and_migrate_entries_keep_their_encoding() {
         let (time_ms, version, index, before_ms) = (1, 2, 3, 4);
         let entries = [
             Entry::Version { time_ms, version },

@@ -236,7 +236,7 @@ fn of_two_servers_neither_has_diverged() {
 }
 
 #[test]
-fn the_last_copy_spreads_only_by_order() {
+fn a_diverged_last_copy_is_replicated_only_on_request() {
     let mut fleet = fleet(false);
     diverge(&mut fleet, &[1]);
     assert_eq!(resync(&mut fleet, 1, Some(1)), Err(ResyncError::BadDonor));
@@ -367,7 +367,7 @@ fn a_snapshot_of_an_unnoticed_divergence_outvotes_nobody() {
 }
 
 #[test]
-fn of_two_servers_the_halted_one_copies_only_by_order() {
+fn of_two_servers_the_halted_one_resyncs_only_on_request() {
     let mut fleet = fleet(false);
     remove(&mut fleet, 3);
     fleet.deploy(2, PANICS);

@@ -61,7 +61,7 @@ fn cluster_time_goes_on_over_changes_of_the_leader() {
 
 /// A node whose clock runs 10 % fast makes the cluster's time run at most that much faster.
 #[test]
-fn a_fast_clock_makes_no_larger_error() {
+fn cluster_time_drifts_no_more_than_the_fastest_clock() {
     let mut cluster =
         three_nodes_with(|id, it| it.clock_rate = if id == 1 { 1_100 } else { 1_000 });
     for _ in 0..20 {
@@ -185,7 +185,7 @@ fn a_follower_that_writes_without_a_pause_keeps_its_session() {
 }
 
 #[test]
-fn a_thousand_reads_at_once_cost_two_questions() {
+fn a_thousand_concurrent_reads_need_two_requests_to_the_leader() {
     let mut cluster = three_nodes();
     let node = cluster.leader().expect("somebody leads") % 3 + 1;
     // A packet takes a millisecond, so each frame of the service layer is counted once.
@@ -236,7 +236,7 @@ fn too_many_requests_are_refused() {
 
 /// A node with a lower limit has the same state as the others. It refuses long commands only while it leads.
 #[test]
-fn the_limit_of_the_leader_counts() {
+fn only_the_leaders_limit_on_command_size_applies() {
     let mut cluster = three_nodes();
     cluster.host(3).config.options.set_max_command(1_000);
     cluster.restart(3);

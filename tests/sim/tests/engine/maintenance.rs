@@ -25,7 +25,7 @@ fn check(fleet: &mut Fleet, index: u64, values: [u32; 3]) {
 }
 
 #[test]
-fn a_difference_is_named_with_its_beginning_until_it_ends() {
+fn a_divergence_is_reported_with_its_index_range_until_it_ends() {
     let mut fleet = Fleet::new([0, 0, 1].map(version));
     fleet.pass(500);
     // The third node has another version, so its checksums do not count.
@@ -64,7 +64,7 @@ fn write(fleet: &mut Fleet, session: u8, number: u64) -> Result<(), Error> {
 }
 
 #[test]
-fn the_oldest_answers_go_and_their_commands_are_not_applied_again() {
+fn the_oldest_answers_are_evicted_and_their_commands_are_not_applied_again() {
     let mut fleet = Fleet::new([version(0); 3]);
     leader_limits(&mut fleet).max_answer_bytes = 2;
     // As long as a client can be asking again, it keeps its answer.

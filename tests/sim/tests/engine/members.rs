@@ -44,7 +44,7 @@ fn voters(cluster: &mut Cluster) -> Vec<u64> {
 }
 
 #[test]
-fn the_first_nodes_learn_who_is_who() {
+fn the_initial_nodes_record_all_stores_and_addresses_in_the_membership() {
     let mut cluster = three_nodes();
     cluster.pass(500);
     let stores = [1, 2, 3].map(|id| node_info(id).store);
@@ -91,7 +91,7 @@ fn a_removal_wins_in_each_step_of_an_addition() {
 }
 
 #[test]
-fn a_number_that_was_used_is_refused() {
+fn a_used_node_id_is_refused() {
     let mut cluster = three_nodes();
     cluster.pass(500);
     let other = Change::Add {

@@ -140,7 +140,7 @@ fn a_grant_that_outlives_recover_is_found() {
 }
 
 #[test]
-fn a_seed_repeats_its_story() {
+fn a_seed_reproduces_its_run() {
     for seed in seeds_or(0..5) {
         assert_eq!(run(seed, None).0.story(), run(seed, None).0.story());
     }

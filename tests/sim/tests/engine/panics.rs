@@ -206,7 +206,7 @@ fn a_member_that_panics_only_when_it_replays_a_command_prevents_its_skip() {
 }
 
 #[test]
-fn an_order_to_skip_never_drops_other_writes() {
+fn a_skip_request_never_drops_other_writes() {
     for (before, after) in [(0, 0), (1, 0), (1, 2), (0, 2)] {
         let mut fleet = Fleet::new([version(0); 3]);
         let kinds = [vec![0; before], vec![POISON], vec![0; after]].concat();

@@ -253,7 +253,7 @@ fn one_member_holds_under_any_leader_and_any_member_finalizes() {
 }
 
 #[test]
-fn a_refused_order_names_the_member_and_has_no_later_effect() {
+fn a_refused_finalization_request_names_the_member_and_has_no_later_effect() {
     let (mut fleet, node) = (held_cluster(), NodeId::new(2));
     make_leader(&mut fleet, 1);
     deploy(&mut fleet, &[2], version(0));
@@ -271,7 +271,7 @@ fn a_refused_order_names_the_member_and_has_no_later_effect() {
 }
 
 #[test]
-fn an_order_survives_a_leader_change() {
+fn a_finalization_request_survives_a_leader_change() {
     let mut fleet = held_cluster();
     make_leader(&mut fleet, 1);
     assert_eq!(

@@ -68,7 +68,7 @@ fn draw(random: &mut Random) -> Command {
 }
 
 #[test]
-fn one_owner_at_a_time() {
+fn a_lock_has_one_owner_at_a_time() {
     simulate::<Locks>(draw)
         .seeds(0..60)
         .always(|locks, context| {
@@ -79,7 +79,7 @@ fn one_owner_at_a_time() {
 }
 
 #[test]
-fn enough_happens_in_the_worlds() {
+fn simulations_cover_enough_writes_reads_and_snapshots() {
     let (mut writes, mut reads, mut snapshots) = (0, 0, 0);
     for seed in seeds_or(100..130) {
         let mut next = draw;
@@ -190,7 +190,7 @@ impl StateMachine for Hashed {
 }
 
 #[test]
-fn a_state_with_an_order_of_its_own_is_found() {
+fn a_nondeterministic_order_in_the_state_is_detected() {
     let text = failure::<Hashed>(|random| random.below(100));
     assert!(
         text.contains("`state.0` has its keys in another order"),
@@ -250,7 +250,7 @@ impl StateMachine for Forgetful {
 }
 
 #[test]
-fn the_first_command_that_matters_is_named_with_the_difference() {
+fn the_first_diverging_command_is_reported_with_the_difference() {
     let what = r#", Some(7): `state.marks["a"][0]` is true in one, and false in the other."#;
     let difference = raftbare_service::check::<Forgetful>((0..20).map(Some), 1).unwrap_err();
     assert!(

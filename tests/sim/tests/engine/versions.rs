@@ -65,7 +65,7 @@ fn an_old_program_keeps_its_vote_and_hands_over_its_leadership() {
 }
 
 #[test]
-fn old_branches_can_go_once_a_version_is_agreed() {
+fn a_binary_can_drop_an_old_version_only_after_finalization() {
     let (mut fleet, tidy) = (
         Fleet::new([version(0); 3]),
         Binary {

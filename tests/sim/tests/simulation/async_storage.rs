@@ -49,7 +49,7 @@ fn whatever_options_each_server_has_no_guarantee_is_broken_and_every_healed_clus
 }
 
 #[test]
-fn who_reports_what_is_not_stored_is_found() {
+fn reporting_unstored_writes_as_stored_is_detected() {
     for &flaw in AsyncStorageFlaw::ALL {
         let found = (0..500).find(|&seed| random_world(seed, Some(flaw)).run(4_000).is_err());
         println!("{flaw:?}: {found:?}");

@@ -86,7 +86,7 @@ fn election_safety() {
 }
 
 #[test]
-fn a_leader_whose_term_is_not_stored_is_none_yet() {
+fn election_safety_ignores_a_leader_whose_term_is_not_stored() {
     let mut checker = Checker::default();
     let mut unstored = leader(1, 5, "0/0[]");
     unstored.disk.current_term = Term::new(4);
@@ -246,7 +246,7 @@ fn one_vote_per_term() {
 }
 
 #[test]
-fn a_second_vote_for_the_leader_of_the_term_is_none() {
+fn recording_the_leader_of_the_term_does_not_count_as_a_second_vote() {
     let mut checker = Checker::default();
     checker
         .check_server(&leader(2, 3, "0/0[]"))

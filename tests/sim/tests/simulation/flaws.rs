@@ -77,7 +77,7 @@ fn a_correct_cluster_survives_the_worlds_of_figure_8() {
 
 /// With all timers asleep there may be no event left at all.
 #[test]
-fn a_world_in_which_nothing_happens_any_more_is_not_waited_for() {
+fn a_simulation_without_further_events_terminates() {
     let flaw = Some(Flaw::FollowersSleep);
     let mut simulation = Simulation::with_flaw(7, options(7, Flaw::FollowersSleep), flaw);
     let verdict = simulation.run_and_heal(3_000);

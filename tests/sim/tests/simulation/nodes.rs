@@ -168,7 +168,7 @@ fn a_long_world_keeps_its_guarantees() {
 }
 
 #[test]
-fn a_seed_is_a_whole_run_and_a_copy_goes_on_the_same() {
+fn a_seed_determines_the_run_and_a_clone_continues_identically() {
     for seed in seeds_or(0..20) {
         let mut simulation = Simulation::with_random_faults(seed);
         simulation.run(2_000).expect("no guarantee is broken");

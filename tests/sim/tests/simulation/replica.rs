@@ -106,7 +106,7 @@ fn healed_worlds_elect_commit_and_become_equal() {
 
 /// Leaders are cut off with proposals that wait, and find a snapshot in the place of these when they are back.
 #[test]
-fn what_a_snapshot_has_swallowed_is_unknown() {
+fn a_proposal_covered_by_a_snapshot_has_an_unknown_outcome() {
     let mut unknown = 0;
     for seed in seeds_or(0..200) {
         let mut options = Options::calm(5, 5);
@@ -130,7 +130,7 @@ fn what_a_snapshot_has_swallowed_is_unknown() {
 }
 
 #[test]
-fn a_seed_is_a_whole_run() {
+fn a_seed_determines_the_run() {
     let run = |seed| {
         let mut world = world_with_random_faults::<Vec<u8>>(seed);
         let verdict = world.run(2_000);

@@ -8,14 +8,14 @@ use crate::seeds::seeds_or;
 use example::{Order, run_worlds};
 
 #[test]
-fn a_store_and_a_transport_of_ones_own_pass() {
+fn a_custom_store_and_transport_pass() {
     let done = run_worlds(Order::SyncThenSend, 1_000..1_200).unwrap_or_else(|it| panic!("{it}"));
     assert!(done.steps > 200 * 3_000, "{done}");
     assert!(done.crashes > 1_000, "{done}");
 }
 
 #[test]
-fn who_sends_before_syncing_is_caught_and_told_again_by_the_seed() {
+fn sending_before_syncing_is_detected_and_reproduced_by_the_seed() {
     let mut caught = 0;
     for seed in seeds_or(1_000..1_100) {
         let run = || run_worlds(Order::SendThenSync, seed..seed + 1);

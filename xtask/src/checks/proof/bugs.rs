@@ -161,7 +161,7 @@ mod tests {
     use crate::util::process::root;
 
     #[test]
-    fn each_bug_has_its_place_in_the_core() {
+    fn each_planted_bug_matches_the_source_of_the_core() {
         let copy = tempfile::tempdir().unwrap();
         plant(&root().join("core"), copy.path()).unwrap();
         for (bug, number) in ALL.iter().zip(1..) {

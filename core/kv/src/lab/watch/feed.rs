@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_that_opens_late_knows_how_all_nodes_are() {
+    fn a_late_subscriber_gets_the_state_of_all_nodes() {
         let feed = Feed::default();
         let state = r#"{"node":1,"did":"start","now":"1 follower"}"#;
         feed.push(1, state.to_owned());
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_knows_who_is_cut_off() {
+    fn the_feed_reports_which_nodes_are_partitioned() {
         let feed = Feed::default();
         feed.set_cut(2, true);
         let (evicted, mut live) = feed.watch();

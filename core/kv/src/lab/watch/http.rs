@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_request_is_read_in_any_two_parts_and_never_in_part() {
+    async fn a_request_split_at_any_byte_is_parsed_only_when_complete() {
         let bytes = b"POST /acts?a HTTP/1.1\r\nHOST: here\r\nContent-Length: 2\r\n\r\n{}";
         for (first, second) in (0..bytes.len()).map(|at| bytes.split_at(at)) {
             assert!(Request::read(first).await.is_err());

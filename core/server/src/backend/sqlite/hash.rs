@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn layout_and_line_endings_do_not_count() {
+    fn the_hash_ignores_layout_and_line_endings() {
         for (one, other) in [
             (" SELECT  1,\n\t'é'\n", "SELECT 1, 'é'"),
             ("SELECT 'a\r\nb' -- c\r\n, 2", "SELECT 'a\nb' -- c\n, 2"),

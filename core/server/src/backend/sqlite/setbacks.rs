@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_queue_that_keeps_growing_counts() {
+    fn only_sustained_growth_of_the_queue_is_detected() {
         assert!(grows(|second| second));
         assert!(grows(|second| second + second % 3 * 100));
         assert!(!grows(|second| 60 - second));

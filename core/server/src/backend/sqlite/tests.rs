@@ -191,7 +191,7 @@ fn repeated_commands_and_timers_keep_their_dates() {
 }
 
 #[test]
-fn results_change_at_the_upgrade() {
+fn sql_results_change_at_the_format_upgrade() {
     let cases = [
         ("SELECT floor(1.5)", "!no such function", "1.0"),
         (

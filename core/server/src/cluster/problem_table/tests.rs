@@ -16,7 +16,7 @@ const RELEASED: &str = "\
     witness_storage_slow witness_superseded witness_surplus witness_waits wrong_peer";
 
 #[test]
-fn the_released_labels_stay() {
+fn released_labels_are_unchanged() {
     for label in RELEASED.split(' ') {
         assert_eq!(Kind::of_label(label).label(), label);
     }

@@ -101,7 +101,7 @@ fn what_cannot_be_traced_hides_only_the_rest_of_a_tuple() {
 }
 
 #[test]
-fn recursive_types_end() {
+fn tracing_a_recursive_type_terminates() {
     types! {
         enum Tree<T> { Both(Box<Self>, Box<Self>), Many { all: Vec<Self> }, Leaf(T) }
         struct Endless(Box<Self>);

@@ -69,7 +69,7 @@ fn await_log(hosts: &Processes, what: &str, is_match: impl Fn(&str) -> bool) {
 }
 
 #[test]
-fn a_start_a_restart_a_replacement_and_a_removal_sound_normal() {
+fn a_start_a_restart_a_replacement_and_a_removal_are_logged_as_routine() {
     let mut hosts = Processes::new(3);
     for host in [1, 2] {
         start(&mut hosts, host);

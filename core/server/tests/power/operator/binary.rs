@@ -21,7 +21,7 @@ use crate::node::SHIM;
 use crate::notes::{Note, Notes};
 
 /// The test that calls [`run_if_child`].
-const HOST: &str = "operator::remedies_heal_the_fixed_stories";
+const HOST: &str = "operator::remedies_repair_the_cluster_in_the_scripted_incidents";
 /// A lineage begins at a bootstrap, a restore or a recovery. Its first write is its name, which is one of these numbers.
 pub(super) const LINEAGES: Range<u32> = 3_000_000..4_000_000;
 const PAUSE: Duration = Duration::from_millis(400);

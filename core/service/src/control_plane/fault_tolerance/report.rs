@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_released_bytes_stay() {
+    fn the_released_encoding_is_unchanged() {
         let report = Report {
             timestamp: 300,
             echoes: [(2, 5)].into(),

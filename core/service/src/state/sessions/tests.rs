@@ -81,7 +81,7 @@ fn a_backlog_expires_in_steps_even_if_many_sessions_have_one_time() {
 }
 
 #[test]
-fn results_and_snapshots_follow_the_plain_rule() {
+fn results_and_snapshots_match_a_reference_model() {
     for seed in 0..200 {
         let mut random = Random::new(seed);
         let mut sessions = Sessions::default();

@@ -112,7 +112,7 @@ fn the_cause_is_never_wrong_and_known_in_95_of_100_incidents() {
 }
 
 #[test]
-fn the_sentence_is_completed_when_the_former_leader_is_back() {
+fn the_cause_of_a_leader_change_is_added_when_the_former_leader_returns() {
     let mut cluster = servers(1, 3);
     let founding = "node 1 leads in term 1: the cluster is new";
     assert_eq!(cluster.host(3).leader_changes[0].to_string(), founding);

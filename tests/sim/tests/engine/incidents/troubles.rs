@@ -26,7 +26,7 @@ fn assert_reported_until_repaired(cluster: &mut Cluster, problem: Problem) {
 }
 
 #[test]
-fn a_slow_or_stalled_disk() {
+fn a_slow_or_stalled_disk_is_reported() {
     for (disk_ms, trouble) in [(700, Trouble::SLOW_DISK), (60_000, Trouble::STALLED_DISK)] {
         let mut cluster = servers(1, 3);
         cluster.host(3).config.disk_ms = disk_ms;
@@ -55,7 +55,7 @@ fn a_standstill_is_not_blamed_on_the_disk_or_a_link() {
 }
 
 #[test]
-fn a_link_that_is_lost_in_one_direction() {
+fn a_link_that_is_lost_in_one_direction_is_reported() {
     for (from, to) in [(1, 3), (3, 1), (2, 3), (3, 2)] {
         let mut cluster = servers(3, 3);
         cluster.network.cuts.insert((from, to));
@@ -67,7 +67,7 @@ fn a_link_that_is_lost_in_one_direction() {
 }
 
 #[test]
-fn a_lag_that_grows() {
+fn a_growing_lag_is_reported() {
     let mut cluster = servers(4, 3);
     cluster.network.link(1, 3).packet_ms = 300;
     work(&mut cluster, 12_000);

@@ -118,7 +118,7 @@ fn only_the_divergent_table_is_named() {
 }
 
 #[test]
-fn layouts_do_not_count() {
+fn checksums_ignore_the_physical_layout_of_tables() {
     let step = "CREATE TABLE t (a,$b); CREATE VIRTUAL TABLE four USING fts4(a);
         CREATE VIRTUAL TABLE five USING fts5(a, content='', contentless_delete=1);
         CREATE VIRTUAL TABLE tree USING rtree(id, a, b)";
