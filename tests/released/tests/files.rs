@@ -1,5 +1,8 @@
 //! Opens the files of each released version: today's code must find all that they hold, and go on with it.
 
+#[path = "files/tables.rs"]
+mod tables;
+
 use std::collections::BTreeSet;
 
 use raftbare_kit::ports::port;
@@ -12,141 +15,11 @@ use raftbare_released::{
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
-/// Stores of the key-value server, each with the number of its node.
-const SERVERS: &[(&str, u64)] = &[
-    ("0.1.0/server/alone-killed", 1),
-    ("0.1.0/server/alone-stopped", 1),
-    ("0.1.0/server/joined-and-stopped", 4),
-    ("0.1.0/server/leader-killed", 1),
-    ("0.1.0/server/member-stopped", 3),
-    ("0.1.1/server/alone-killed", 1),
-    ("0.1.1/server/alone-stopped", 1),
-    ("0.1.1/server/joined-and-stopped", 4),
-    ("0.1.1/server/leader-killed", 1),
-    ("0.1.1/server/member-stopped", 3),
-    ("0.1.2/server/alone-killed", 1),
-    ("0.1.2/server/alone-stopped", 1),
-    ("0.1.2/server/joined-and-stopped", 4),
-    ("0.1.2/server/leader-killed", 1),
-    ("0.1.2/server/many-clients", 1),
-    ("0.1.2/server/member-stopped", 3),
-];
-
-/// The same since it runs on `raftbare-server`.
-const NEW_SERVERS: &[(&str, u64)] = &[
-    ("0.1.4/server/alone-killed", 1),
-    ("0.1.4/server/alone-stopped", 1),
-    ("0.1.4/server/joined-and-stopped", 4),
-    ("0.1.4/server/leader-killed", 1),
-    ("0.1.4/server/member-stopped", 3),
-];
-
-/// Stores of `raftbare-server`.
-const SERVICES: &[&str] = &[
-    "0.1.1/service/alone",
-    "0.1.4/service/alone",
-    VERSIONED,
-    DATED,
-    SEGMENTS,
-];
-const DATED: &str = "0.1.5/service/dated";
-const SEGMENTS: &str = "0.1.5/service/segments";
-const VERSIONED: &str = "0.1.4/service/versioned";
-
-/// Data directories of services with a state in SQLite, each with the file to restore from and the other files.
-const DATABASES: &[(&str, &[&str])] = &[
-    ("0.1.4/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
-    ("0.1.4/sqlite/sealed", &["sqlite"]),
-    ("0.1.5/sqlite/imported", &["sqlite"]),
-    ("0.1.5/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
-    (MIGRATED, &["backup", "sqlite", "sqlite-wal"]),
-    ("0.1.5/sqlite/sealed", &["sqlite"]),
-];
-const MIGRATED: &str = "0.1.5/sqlite/migrated";
-
-/// The bytes that a donor has sent to a new member, and the donor's data directory.
-const TRANSFER: &str = "0.1.6/transfer/with-log";
-
-/// The store of a `Replica` after `compact_log`.
-const MARKER: &str = "0.1.7/replica/marker";
-
-/// A store with the file `commands`, and requests with its tokens.
-const TOKENS: &str = "0.1.7/json-api/tokens";
-
-/// The flash images of three boards, of which one is a replacement.
-const REPLACED: &str = "0.1.7/replaced/boards";
-
-/// The stores of three servers.
-const PEERS: &str = "0.1.5/servers/peers";
-const DIVERGED: &str = "0.1.5/servers/diverged";
-const COPIED: &str = "0.1.5/servers/copied";
-const REMOVED: &str = "0.1.5/servers/removed";
-
-/// The data directories of two servers and a witness, which has let server 1 commit alone.
-const GRANTED: &str = "0.1.4/witness/granted";
-/// Data directories of witnesses that have left their cluster.
-const DISMISSED: &[&str] = &["0.1.4/witness/dismissed", "0.1.5/witness/dismissed"];
-
-/// Flash images of applications on boards.
-const APPLICATIONS: &[&str] = &[
-    "0.1.2/applications/plain",
-    "0.1.2/applications/snapshot",
-    "0.1.4/applications/plain",
-    "0.1.4/applications/snapshot",
-];
-
-/// Flash images of witnesses.
-const WITNESS_BOARDS: &[&str] = &[
-    "0.1.4/witness-board/dismissed",
-    "0.1.4/witness-board/granted",
-    "0.1.4/witness-board/moved",
-    "0.1.4/witness-board/moved-release",
-];
-
-/// Flash images of the firmware, each with the number of its node and the bytes of a word.
-const BOARDS: &[(&str, u64, u8)] = &[
-    ("0.1.0/boards/nrf-overwritten", 1, 4),
-    ("0.1.0/boards/nrf-plain", 1, 4),
-    ("0.1.0/boards/nrf-received-snapshot", 3, 4),
-    ("0.1.0/boards/nrf-snapshot", 1, 4),
-    ("0.1.0/boards/nrf-torn-erase", 1, 4),
-    ("0.1.0/boards/nrf-torn-write", 1, 4),
-    ("0.1.0/boards/pico-overwritten", 1, 1),
-    ("0.1.0/boards/pico-plain", 1, 1),
-    ("0.1.0/boards/pico-received-snapshot", 3, 1),
-    ("0.1.0/boards/pico-snapshot", 1, 1),
-    ("0.1.0/boards/pico-torn-erase", 1, 1),
-    ("0.1.0/boards/pico-torn-write", 1, 1),
-    ("0.1.4/boards/nrf-overwritten", 1, 4),
-    ("0.1.4/boards/nrf-plain", 1, 4),
-    ("0.1.4/boards/nrf-received-snapshot", 3, 4),
-    ("0.1.4/boards/nrf-snapshot", 1, 4),
-    ("0.1.4/boards/nrf-torn-erase", 1, 4),
-    ("0.1.4/boards/nrf-torn-write", 1, 4),
-    ("0.1.4/boards/pico-overwritten", 1, 1),
-    ("0.1.4/boards/pico-plain", 1, 1),
-    ("0.1.4/boards/pico-received-snapshot", 3, 1),
-    ("0.1.4/boards/pico-snapshot", 1, 1),
-    ("0.1.4/boards/pico-torn-erase", 1, 1),
-    ("0.1.4/boards/pico-torn-write", 1, 1),
-];
-
-const SCENARIOS: &[&str] = &[
-    "0.1.0/scenarios/every-verb",
-    "0.1.0/scenarios/page",
-    "0.1.4/scenarios/every-verb",
-    "0.1.7/scenarios/campaign-delay",
-];
-
-const RECORDINGS: &[&str] = &[
-    "0.1.0/recordings/every-verb",
-    "0.1.0/recordings/page",
-    "0.1.0/recordings/server",
-    "0.1.0/recordings/wires",
-    "0.1.4/recordings/every-verb",
-    "0.1.4/recordings/server",
-    "0.1.7/recordings/campaign-delay",
-];
+use tables::{
+    APPLICATIONS, BOARDS, COPIED, DATABASES, DATED, DISMISSED, DIVERGED, GRANTED, MARKER, MIGRATED,
+    NEW_SERVERS, PEERS, RECORDINGS, REMOVED, REPLACED, SCENARIOS, SEGMENTS, SERVERS, SERVICES,
+    TOKENS, TRANSFER, VERSIONED, WITNESS_BOARDS,
+};
 
 /// Compares with an expected text, and names the first line that differs.
 #[track_caller]
