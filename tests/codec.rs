@@ -28,7 +28,7 @@ fn assert_problem<T: std::fmt::Debug>(
     problem: DecodeProblem,
 ) {
     assert_eq!(
-        result.expect_err("it is no encoding"),
+        result.expect_err("it is not a valid encoding"),
         DecodeError { offset, problem }
     );
 }

@@ -229,7 +229,7 @@ fn section_7_a_configuration_that_comes_with_a_snapshot_is_reported_with_its_pos
         events(&mut node),
         [at(1, 2), at(1, 9)].map(Event::ConfigCommitted)
     );
-    // The same configuration again is no news.
+    // The same configuration again is not reported.
     assert!(node.handle_snapshot_installed(at(1, 12), config(&[1, 2])));
     assert_eq!(events(&mut node), []);
     // To one that has just joined, everything is.

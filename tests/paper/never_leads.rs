@@ -72,7 +72,7 @@ fn a_sole_voter_leads_despite_the_option() {
     let mut node = never_leads(follower(1, 2, None, alone));
     node.handle_election_timeout();
     assert!(node.role().is_leader());
-    // In a joint configuration it is no majority of both halves.
+    // In a joint configuration it is not a majority of both halves.
     let joint = "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{1})]";
     let mut node = never_leads(follower(1, 2, None, joint));
     node.handle_election_timeout();

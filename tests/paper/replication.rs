@@ -261,7 +261,7 @@ fn section_5_3_a_follower_that_lost_its_log_is_repaired_by_the_same_leader() {
         &["SendMessage 2 1 t3 #4 AppendEntriesCall commit 5 prev 0/0[term(1) cmd*3 term(3)]"],
     );
     assert_eq!(node.commit_index(), index(5)); // what is committed stays so
-    // It counts no more for what it has lost: node 1 alone is no majority for a new entry.
+    // It counts no more for what it has lost: node 1 alone is not a majority for a new entry.
     let position = propose(&mut node);
     assert!(node.get_commit_status(position).is_in_progress());
 }

@@ -86,7 +86,7 @@ fn thesis_6_2_fresh_replies_of_a_majority_reset_the_silent_timeouts() {
         }
         assert!(node.role().is_leader());
     }
-    // The same answers again, and those of others than voters, are no news.
+    // The same answers again, and those of others than voters, do not count.
     for _ in 0..2 {
         node.handle_message(append_reply(2, 2, newest - 2, at(2, 5)));
         node.handle_message(append_reply(9, 2, newest, at(2, 5)));

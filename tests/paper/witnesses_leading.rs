@@ -255,7 +255,7 @@ fn section_8_it_confirms_a_read_without_a_position() {
 fn section_5_1_its_higher_term_ends_the_leadership_but_its_calls_are_dropped() {
     let Leader { node, witnesses } = &mut Leader::alone();
     witnesses.handle_reply(node, append_call(3, 3, 1, 0, LogEntries::new(NOTHING)));
-    witnesses.handle_reply(node, append_reply(2, 3, 0, NOTHING)); // Node 2 is no witness.
+    witnesses.handle_reply(node, append_reply(2, 3, 0, NOTHING)); // Node 2 is not a witness.
     assert_actions(node, &[]);
     witnesses.handle_reply(node, append_reply(3, 3, 0, at(2, 3)));
     assert_eq!(node.current_term(), term(3));

@@ -20,7 +20,7 @@ fn main() -> ExitCode {
     }
     for [kind, steps, seeds] in given {
         let (Ok(steps), Ok(seeds)) = (steps.parse(), seeds.parse()) else {
-            eprintln!("`{steps}` or `{seeds}` is no number");
+            eprintln!("`{steps}` or `{seeds}` is not a number");
             return ExitCode::from(2);
         };
         for seed in 0..seeds {

@@ -37,7 +37,7 @@ pub fn read(bytes: &[u8]) -> Result<String, Error> {
     Ok(lines(&text).map(|line| line.into_owned() + "\n").collect())
 }
 
-/// Decodes a file that can be cut off or damaged. Bytes that are no characters become U+FFFD.
+/// Decodes a file that can be cut off or damaged. Bytes that are not valid UTF-8 become U+FFFD.
 #[must_use]
 pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
     let whole = &bytes[..bytes.len() & !1];

@@ -7,7 +7,7 @@
 //! only the identity and the membership.
 //!
 //! It offers to remove a member only if another voter has just served a linearizable read, and a working quorum remains. It
-//! judges health as `status` does, but also counts what no single node reports, such as a listed peer that is no member.
+//! judges health as `status` does, but also counts what no single node reports, such as a listed peer that is not a member.
 
 // May import `cluster` and the modules before it in `lib.rs`.
 

@@ -94,7 +94,7 @@ pub enum Action {
     Restore,
     /// Replace the TLS file that the message names, or set the node's clock. The node reads the new file without a restart.
     RenewCertificate,
-    /// Take the address of a node that is no member off the peer lists.
+    /// Take the address of a node that is not a member off the peer lists.
     Unlist,
 }
 

@@ -114,7 +114,7 @@ impl ControlPlane {
         "leads although its connectivity check fails, and will not give way if it loses its network. Its cable or its \
          `connectivity_check` is at fault",
     );
-    /// The voters that still have a store are no majority, so the leader admits no command.
+    /// The voters that still have a store are not a majority, so the leader admits no command.
     pub const NOT_DURABLE: Trouble =
         Trouble::new("refuses commands, because too many voters have lost their stores");
 

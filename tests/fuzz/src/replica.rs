@@ -159,7 +159,7 @@ impl Bench {
         }
     }
 
-    /// The batch of another replica is no proof of anything.
+    /// The batch of another replica proves nothing.
     fn give_anothers(&mut self, tell: Tell<'_>) {
         let id = NodeId::new(9);
         let mut other = Replica::<Payload>::start(id, self.options.clone());

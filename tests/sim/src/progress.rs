@@ -12,7 +12,7 @@ use crate::random::Random;
 /// A condition under which a healthy, connected majority need not commit at each of its nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Exception {
-    /// A pending membership change has gone on, and these nodes are no majority of its voters.
+    /// A pending membership change has gone on, and these nodes are not a majority of its voters.
     MembershipChanged,
     /// A faulty node leads, because it still reaches a quorum. Nodes that it does not reach, or hardly, stay behind.
     LeaderOutsideMajority,

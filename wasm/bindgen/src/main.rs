@@ -13,7 +13,7 @@ fn main() -> Result<()> {
         bail!("usage: raftbare-bindgen MODULE.wasm DIRECTORY NAME");
     };
     let Some(name) = name.to_str() else {
-        bail!("the name is no text: {}", name.display());
+        bail!("the name is not valid UTF-8: {}", name.display());
     };
     let mut bindgen = Bindgen::new();
     bindgen

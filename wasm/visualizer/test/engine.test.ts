@@ -139,7 +139,7 @@ describe("by hand", () => {
     const before = picture(run);
     expect(() => run.act(["timeout 9"])).toThrow(/node 9 was never started/);
     expect(() => run.act(["restart 1"])).toThrow(/node 1 is not down/);
-    expect(() => run.act(["tear 1 1"])).toThrow(/is no append/);
+    expect(() => run.act(["tear 1 1"])).toThrow(/is not an append/);
     expect(picture(run)).toEqual(before);
     run.runTo(2_000_000);
     expect(run.moment.broken).toEqual([]);

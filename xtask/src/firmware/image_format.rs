@@ -26,7 +26,7 @@ impl ImageFormat {
             Self::Uf2(_) => "uf2",
         };
         let old = elf.extension().unwrap_or_default().to_string_lossy();
-        // The end of a version number is no extension: `fw-1.2` and `fw-1.3` need different images.
+        // The end of a version number is not an extension: `fw-1.2` and `fw-1.3` need different images.
         match old.starts_with(|it: char| it.is_ascii_digit()) {
             true => elf.with_extension(format!("{old}.{extension}")),
             false => elf.with_extension(extension),

@@ -21,7 +21,7 @@ async fn a_backup_is_verified_and_restored() {
     expect(&dir, "backup b", 2, "--replace");
     expect(&dir, "backup 1/store/log-9 --replace", 2, "data of a node");
     fs::write(cluster.path("notes"), "mine").unwrap();
-    expect(&dir, "backup notes --replace", 2, "no valid backup");
+    expect(&dir, "backup notes --replace", 2, "not a valid backup");
     assert_eq!(cluster[1].write(2).await, Ok(7));
     expect(&dir, "backup b --replace", 0, "Wrote");
     let empty = Cluster::<Sum>::running(1).await;
@@ -55,7 +55,7 @@ async fn a_database_is_backed_up_and_restored() {
     }
     expect(&dir, "backup b", 0, "the database of the service \"rows\"");
     expect(&dir, "backup 1/state.sqlite --replace", 2, "data of a node");
-    expect(&dir, "verify 1/state.sqlite", 3, "it is no backup");
+    expect(&dir, "verify 1/state.sqlite", 3, "it is not a backup");
     let bytes = fs::read(cluster.path("b")).unwrap();
     fs::write(cluster.path("cut"), &bytes[..bytes.len() / 2]).unwrap();
     expect(&dir, "verify cut", 3, "not complete");

@@ -75,7 +75,7 @@ fn files_without_steps_are_wrong_usage() {
     fs::write(&file, "INFO node starts").unwrap();
     let (code, report) = check(&file);
     assert!(
-        report.contains("node-1.log:1: this is no event"),
+        report.contains("node-1.log:1: this is not an event"),
         "{report}"
     );
     assert_eq!(code, Some(2));

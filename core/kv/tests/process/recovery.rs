@@ -30,7 +30,7 @@ fn recover_refuses_until_the_quorum_is_lost() {
     nodes.run(&["put", "color", "blue"]);
     assert_refused(&nodes, "2,3");
 
-    // A survivor without a majority is no obstacle.
+    // A survivor without a majority is not an obstacle.
     nodes[3].kill();
     assert_eq!(recover_first(&nodes, "2,3"), (Some(0), String::new()));
     nodes.start(1, &[]);

@@ -8,7 +8,7 @@ use raftbare::{ClusterConfig, LogEntries, LogEntry, LogIndex, LogPosition, Term}
 use crate::notation::Parser;
 use crate::positions::Positions;
 
-/// One entry that is no command, or several commands in a row.
+/// One entry that is not a command, or several commands in a row.
 #[derive(Debug, PartialEq)]
 pub(super) struct Run {
     /// The position before the run.

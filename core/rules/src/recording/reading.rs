@@ -106,12 +106,12 @@ impl<'a> Reading<'a> {
 
 fn explain(text: &str, error: &serde_json::Error) -> String {
     if !text.starts_with('{') || text == "{" {
-        return "this is no event: a recording has one JSON object in each line".into();
+        return "this is not an event: a recording has one JSON object in each line".into();
     }
     if !error.is_data() {
         return "this event is cut off or damaged".into();
     }
     let error = error.to_string();
     let what = error.split(" at line ").next().unwrap_or_default();
-    format!("this is no event of raftbare: {what}")
+    format!("this is not an event of raftbare: {what}")
 }

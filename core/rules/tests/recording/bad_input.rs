@@ -75,15 +75,15 @@ fn files_of_other_programs_are_named() {
     for (bytes, remark) in [
         (
             &b"{\"level\":\"info\",\"msg\":\"ready\"}"[..],
-            "a:1: this is no event of raftbare: missing field `node`",
+            "a:1: this is not an event of raftbare: missing field `node`",
         ),
         (
             b"INFO node starts",
-            "a:1: this is no event: a recording has one JSON object in each line",
+            "a:1: this is not an event: a recording has one JSON object in each line",
         ),
         (
             b"\x1f\x8b\x08\xff",
-            "a:1: this is no event: a recording has one JSON object in each line",
+            "a:1: this is not an event: a recording has one JSON object in each line",
         ),
         (b"", "a: the file is empty"),
     ] {
@@ -93,7 +93,7 @@ fn files_of_other_programs_are_named() {
     }
     assert_checked(
         &format!("INFO node starts\n{}", servers()),
-        "a:1: this is no event",
+        "a:1: this is not an event",
     );
 }
 

@@ -51,7 +51,7 @@ impl Log {
         let unreported = dropped.clone();
         thread::spawn(move || {
             for line in lines {
-                // A closed standard error is no reason to stop the node.
+                // A closed standard error is not a reason to stop the node.
                 let _ = output.write_all(&line.bytes);
                 if let count @ 1.. = unreported.swap(0, Relaxed) {
                     let _ = writeln!(

@@ -108,7 +108,7 @@ pub struct Serve {
     /// The third voter of two servers: an unused node ID, and a HOST:PORT or a serial device
     #[arg(long, env = "RAFTBARE_WITNESS", value_name = "ID=ENDPOINT", value_parser = parse_witness)]
     witness: Option<(u64, String)>,
-    /// The shortest election timeout, up to 4000. Across regions, choose five times the longest round trip
+    /// The shortest election timeout, from 400 to 4000. Across regions, choose five times the longest round trip, but at least 400
     #[arg(
         long,
         env = "RAFTBARE_ELECTION_TIMEOUT",

@@ -128,7 +128,7 @@ impl Nodes {
                 };
                 attempts.on_send(&request);
                 let result = if request.is_watch() {
-                    // A long poll is no failure, so its time does not count against the limit, unless an attempt has failed.
+                    // A long poll is not a failure, so its time does not count against the limit, unless an attempt has failed.
                     let sent = Instant::now();
                     let silence = match node.sends_keepalives() {
                         true => idle_timeout,

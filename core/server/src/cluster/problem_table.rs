@@ -39,8 +39,8 @@ table! {
     // A node's thread and disk.
     Hung = "hung" {
         define(HUNG) => DOCTOR,
-            "hangs: one call has blocked its thread for over 3 s. The cause can be a loop, a lock or I/O in `apply` or in a \
-             read, or a log that nobody reads. A restart applies the same command again";
+            "hangs: one call has blocked its thread for over 3 s. The cause can be a loop, a lock or I/O in `apply` or in a read, \
+             or log output to a full pipe. A restart applies the same command again";
     }
     LongWork = "long_work" {
         define(LONG_WORK) => here(Wait),
@@ -67,9 +67,9 @@ table! {
     }
     TooManySessions = "too_many_sessions" {
         define(TOO_MANY_SESSIONS) => at_node(ReduceLoad),
-            "holds over two million sessions in memory. Each retry token and each `Client` has a session for at least two \
-             hours, and for a day while a server is down. Bring back or remove a missing server, reuse clients, and take no \
-             token for a command that is safe to repeat";
+            "holds over two million sessions in memory. Each retry token and each `Client` has a session for at least two hours, \
+             and for a day while a server is down. Bring back or remove a missing server, reuse clients, and request no retry token \
+             for a command that is safe to repeat";
     }
     StoreStalled = "store_stalled" {
         problem(StoreStalled) => here(CheckDisk), "the store of this node does not finish a batch";
@@ -87,8 +87,8 @@ table! {
     }
     NotDurable = "not_durable" {
         trouble(ControlPlane::NOT_DURABLE) => DOCTOR,
-            "refuses commands, because too many voters have lost their stores, or the leader of a cluster with a witness has. \
-             Reads, backups and membership changes still work. Do not stop a node, because its memory can be the last copy";
+            "refuses commands, because too many voters have lost their stores, or the leader has lost its store in a cluster with a \
+             witness. Reads, backups and membership changes still work. Do not stop a node, because its memory can be the last copy";
     }
 
     // Elections, replication and links.
@@ -109,22 +109,22 @@ table! {
         problem(RefusedBy { .. }) => DOCTOR, "node {node} refuses the connections of this node, whose log has the reason";
     }
     LinkLost = "link_lost" {
-        problem(LinkLost { .. }) => at_receiver(CheckNetwork), "node {to} does not hear node {node}";
+        problem(LinkLost { .. }) => at_receiver(CheckNetwork), "node {to} receives no messages from node {node}";
     }
     Lagging = "lagging" {
         trouble(Trouble::LAGGING) => at_node(ReduceLoad), "is over 5 s behind the leader";
     }
     CannotCatchUp = "cannot_catch_up" {
         define(OUTRUN) => at_node(ReduceLoad),
-            "has fallen further behind than the log that the leader can keep in memory, so it needs a new copy of the state. \
-             If that repeats, its link or its disk is slower than the commands arrive, or the leader lacks free memory";
+            "needs older entries than the leader can keep in memory, so it needs a new copy of the state. If that repeats, its link \
+             or its disk cannot keep up with the commands, or the leader lacks free memory";
         define(SLOW_LINK) => at_node(ReduceLoad),
             "cannot catch up, because commands arrive faster than its link carries them";
         define(SLOW_APPLY) => at_node(ReduceLoad),
             "cannot catch up, because commands arrive faster than its disk and its processor apply them";
         define(COPY_OUTDATED) => at_node(Wait),
-            "needs another copy of the database, because it did not get the log after the last copy. The donor has gone away, \
-             or runs raftbare 0.1.5 or older. If that repeats, upgrade all servers, or reduce the writes";
+            "needs another copy of the database, because it did not get the log after the last copy. The node that sent the copy \
+             has gone away, or runs raftbare 0.1.5 or older. If that repeats, upgrade all servers, or reduce the writes";
     }
     MemberRejectsEntries = "member_rejects_entries" {
         problem(MemberTakesNothing(_)) => at_node(CorrectSettings),
@@ -163,14 +163,14 @@ table! {
             "has no data, and waits for all listed peers. A peer that does not answer may have the data, and the log of \
              this node names it";
         define(LISTS_DIFFER) => at_node(CorrectSettings),
-            "cannot bootstrap a cluster, because the peer lists differ. All nodes need the same list. Its log shows both \
-             lists, and the mistake can be in that of the other node";
+            "cannot bootstrap a cluster, because the peer lists differ. All nodes need the same list. Its log shows both lists, and \
+             the mistake can be in the other node's list";
         define(BOOTSTRAP_FORBIDDEN) => at_node(MountVolume),
             "finds no data at any listed peer, and not all nodes allow a bootstrap. Only the first start of a new cluster \
              needs `--allow-bootstrap true`, or `allow_bootstrap(true)`, on all nodes";
         define(CLAIMED) => at_node(MountVolume),
-            "has no data, but an unlisted node of an existing cluster expects a member at its address. It joins only listed \
-             peers, and bootstraps no new cluster while that node runs. The log has its address";
+            "has no data, but an unlisted node of an existing cluster expects a member at its address. It joins only listed peers, \
+             and bootstraps no new cluster while the unlisted node runs. Its log has that node's address";
         define(BOOTSTRAPPING) => here(Wait), "waits while the cluster bootstraps";
     }
     NotJoined = "not_joined" {
@@ -203,8 +203,8 @@ table! {
     }
     ListedElsewhere = "listed_elsewhere" {
         define(LISTED_ELSEWHERE) => DOCTOR,
-            "is also listed by another cluster, at the same address. Either its volume is missing, and its present data \
-             directory has the only copy of recent writes, or the other cluster is retired or has a wrong address";
+            "is also listed by another cluster, at the same address. Either it has started without its volume, so that its present \
+             data directory has the only copy of recent writes, or the other cluster is retired or has a wrong address";
     }
     NeverJoined = "never_joined" {
         define(NEVER_JOINED) => DOCTOR,
@@ -241,14 +241,14 @@ table! {
     }
     CommandUnreadable = "command_unreadable" {
         problem(CommandUnreadable { .. }) => here(CorrectBinary),
-            "this node votes, but cannot read command {index}, or write its answer. If its binary has changed a command, as with \
-             a new field, undo that, and append a variant such as `AddV2`. An answer cannot have serde's `flatten`. Otherwise \
-             its binary is too old, and it needs that of the node that has accepted the command";
+            "this node votes, but cannot read command {index}, or write its answer. If you have changed a command's type, as with a \
+             new field, undo that, and append a variant such as `AddV2`. An answer cannot have serde's `flatten`. Otherwise its \
+             binary is too old: install the binary of the node that has accepted the command";
     }
     RollbackClosing = "rollback_closing" {
         trouble(RollbackWindow::CLOSING) => DOCTOR,
-            "has filled half of the log that it keeps for a rollback, and will then take a snapshot that the old binary \
-             cannot read. If you want to roll back, do so now";
+            "has filled half of the log that it keeps for a rollback, and when that log is full, it takes a snapshot that the old \
+             binary cannot read. If you want to roll back, do so now";
     }
     RollbackClosed = "rollback_closed" {
         trouble(RollbackWindow::CLOSED) => DOCTOR,
@@ -282,8 +282,8 @@ table! {
     // The consistency check.
     StatesDiffer = "states_differ" {
         problem(StatesDiffer { .. }) => DOCTOR,
-            "node {node} and this node diverged between log indexes {after} and {at}. `apply` must be deterministic \
-             (`check` helps; use no HashMap)";
+            "node {node} and this node diverged between log indexes {after} and {at}. `apply` must be deterministic (test it with \
+             `check`, and use no HashMap)";
     }
     Diverged = "diverged" {
         trouble(ConsistencyCheck::DIVERGED) => at_node(Resync),
@@ -295,8 +295,8 @@ table! {
     }
     DivergenceUndecided = "divergence_undecided" {
         trouble(ConsistencyCheck::UNDECIDED) => DOCTOR,
-            "differs from another member, and no majority shows which state is right. A recently copied state does not \
-             count. If their backups show the right state, `resync --from` can name its node";
+            "differs from another member, and no majority shows which state is right. A recently copied state does not count. If \
+             backups of the nodes show which one is right, pass that node to `resync --from`";
     }
     KeepsState = "keeps_state" {
         trouble(ConsistencyCheck::KEEPS_STATE) => at_node(CorrectBinary),
@@ -306,15 +306,15 @@ table! {
     }
     SnapshotWithheld = "snapshot_withheld" {
         trouble(ConsistencyCheck::WITHHOLDS) => DOCTOR,
-            "has diverged, so it sends no snapshot to a member that needs one. A server of the majority must take over. \
-             Only if all those are lost for good, `resync --from` can name this node as its own source";
+            "has diverged, so it sends no snapshot to a member that needs one. A server of the majority must take over. Only if all \
+             servers of the majority are lost for good, let `resync --from` name this node as its own source";
     }
 
     // Witnesses.
     WitnessInUse = "witness_in_use" {
         problem(WitnessInUse { .. }) => DOCTOR,
-            "witness {node} stands in for a server, or has not heard that the server has caught up. This node must keep \
-             running: no other server can be elected with the witness, and new writes can lack a copy";
+            "witness {node} stands in for a server, or has not heard that the server has caught up. This node must keep running: no \
+             other server can be elected with the witness, and new writes may be stored on one server only";
     }
     WitnessAhead = "witness_ahead" {
         problem(WitnessAhead { .. }) => at_node(Start),
@@ -343,7 +343,8 @@ table! {
     }
     WitnessSurplus = "witness_surplus" {
         define(SURPLUS) => DOCTOR,
-            "is one witness too many: the servers alone are no majority, so every write needs a witness and can lack a copy";
+            "is one witness too many: the servers alone are not a majority, so every write needs a witness and may be stored on one \
+             server only";
     }
     WitnessIdUsed = "witness_id_used" {
         define(ID_USED) => here(CorrectSettings),
@@ -352,8 +353,8 @@ table! {
     }
     RecoveredElsewhere = "recovered_elsewhere" {
         define(RECOVERED_ELSEWHERE) => here(Stop),
-            "no longer votes for this server, because its cluster was recovered on another server, where the clients now \
-             belong. This server may hold the only copy of recent writes";
+            "no longer votes for this server, because its cluster was recovered on another server, which clients must now use. This \
+             server may hold the only copy of recent writes";
     }
     RecoveryUnfinished = "recovery_unfinished" {
         define(RECOVERY_UNFINISHED) => DOCTOR,
@@ -361,8 +362,8 @@ table! {
     }
     ConnectivityCheckFails = "connectivity_check_fails" {
         trouble(ControlPlane::CHECK_FAILS) => at_node(CheckNetwork),
-            "leads although its connectivity check fails, and will not give way if it loses its network. Its cable or its \
-             `connectivity_check` is at fault";
+            "leads although its connectivity check fails, and will not step down for the other server if it loses its network. Its \
+             cable or its `connectivity_check` is at fault";
     }
 
     // SQLite.
@@ -372,7 +373,8 @@ table! {
     }
     NeedsCopy = "needs_copy" {
         define(NEEDS_COPY) => at_node(RunDoctor),
-            "takes no log entries until it has a copy of the database. Its own status and log have the progress, or the obstacle";
+            "takes no log entries until it has a copy of the database. Its own status and log show the progress, or what blocks the \
+             copy";
     }
     NoRoomForCopy = "no_room_for_copy" {
         define(DONOR_LACKS_ROOM) => at_node(FreeDiskSpace),
@@ -391,9 +393,8 @@ table! {
     }
     NoDonor = "no_donor" {
         define(NO_DONOR) => DOCTOR,
-            "finds no member whose database is new enough to replace its own. Files `state.sqlite*` that were moved aside \
-             can be the last copy. To use them, stop the node, exchange all its `state.sqlite*` files for them, and start \
-             it again";
+            "finds no member whose database is new enough to replace its own. Files `state.sqlite*` that were moved aside can be \
+             the last copy. To use them, stop the node, swap them with all its current `state.sqlite*` files, and start it again";
     }
     DatabaseCorrupt = "database_corrupt" {
         define(SENT_DAMAGED) => DOCTOR,
@@ -445,11 +446,11 @@ table! {
     // Only the doctor finds these, by comparing what the nodes say.
     PeerAbsent = "peer_absent" {
         named(PEER_ABSENT) => DOCTOR,
-            "{address} is in the peer list, but is no member and does not answer: {reason}";
+            "{address} is in the peer list, but is not a member and does not answer: {reason}";
     }
     ServerMissing = "server_missing" {
         named(SERVER_MISSING) => DOCTOR,
-            "the witness has only one server, so no write has a copy until a second server joins";
+            "the witness has only one server, so each write is stored on one disk only until a second server joins";
     }
     MemberDisplaced = "member_displaced" {
         named(MEMBER_DISPLACED) => DOCTOR, "node {node} is still a member, but node {other} has taken its place at {address}";
@@ -459,7 +460,7 @@ table! {
     }
     WrongPeer = "wrong_peer" {
         named(NOT_THE_MEMBER) => DOCTOR, "{address} does not lead to node {node}: {reason}";
-        named(NOT_A_PEER) => DOCTOR, "{address} is no peer: {reason}";
+        named(NOT_A_PEER) => DOCTOR, "{address} is not a peer: {reason}";
     }
     Removed = "removed" {
         named(REMOVED) => DOCTOR,
@@ -474,7 +475,7 @@ table! {
             "node {node} has committed with the witness, so it can have the only copy of recent writes. The doctor cannot \
              know whether it is down, or cut off and still serving";
         named(NO_SOUND_SNAPSHOT) => DOCTOR,
-            "a quorum needs a member that is behind, and the only server that answers with the newer writes has diverged. The \
+            "a quorum needs a member that is behind, and the only reachable server that has the newer writes has diverged. The \
              doctor cannot know whether the missing members have those writes";
         named(NOT_SERVING) => DOCTOR, "{name} does not serve, and the doctor cannot know why. An election may be under way";
         named(NO_STATUS) => DOCTOR, "this node answers, but gives no status: {reason}";

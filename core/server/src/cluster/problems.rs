@@ -76,7 +76,7 @@ pub(crate) fn admission(status: &Status) -> Admission {
     }
 }
 
-/// Returns whether the members that accept this voter are no majority.
+/// Returns whether the members that accept this voter are not a majority.
 fn is_refused(status: &Status) -> bool {
     let problems = status.problems.iter();
     let refusals = problems.filter(|it| matches!(it, Problem::RefusedBy { .. }));

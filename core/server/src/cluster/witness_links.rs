@@ -198,7 +198,7 @@ pub(crate) fn dismissal(by: u64, own: u64) -> Trouble {
     }
 }
 
-/// Reports the last of several witnesses, if the servers alone are no majority.
+/// Reports the last of several witnesses, if the servers alone are not a majority.
 fn add_surplus<P: Payload>(replica: &Replica<P>, problems: &mut Vec<Problem>) {
     let voters = &replica.node().config().voters;
     let witnesses = || voters.iter().copied().filter(|id| replica.is_witness(*id));

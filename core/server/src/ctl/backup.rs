@@ -114,7 +114,7 @@ impl Backup {
                 old.service
             )),
             Err(stop) => refuse(&format!(
-                "is not replaced, because it is no valid backup ({stop}): choose another name"
+                "is not replaced, because it is not a valid backup ({stop}): choose another name"
             )),
         }
     }

@@ -150,7 +150,7 @@ impl KeyValue<'_> {
         best.map_or(&[], |it| &it.members)
     }
 
-    /// A witness of another cluster is no member, so its step has a node ID but no address.
+    /// A witness of another cluster is not a member, so its step has a node ID but no address.
     fn is_witness(&self, step: &Step) -> bool {
         let is_node = |id| step.remedy.node == Some(id);
         let mut members = self.views(|_| true).flat_map(|it| &it.members);

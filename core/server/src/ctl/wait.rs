@@ -98,7 +98,7 @@ impl Wait {
                 print(format_args!("Fault tolerance: {tolerance}."));
                 (last, since) = (Some(tolerance), Instant::now());
             } else if tolerance.survives_any_loss() && since.elapsed() >= HOLD {
-                // This is no failure, because the script can be the rollback.
+                // This is not a failure, because the script can be the rollback.
                 for problem in problems
                     .iter()
                     .filter(|it| FAULTY_BINARY.contains(&it.known_kind()))

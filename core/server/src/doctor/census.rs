@@ -23,7 +23,7 @@ pub(super) const BAD_DISK: &[Kind] = &[
     Kind::StalledDisk,
     Kind::WitnessStorageFailed,
 ];
-/// The node's data directory is no complete copy.
+/// The node's data directory is not a complete copy.
 pub(super) const BAD_COPY: &[Kind] = &[Kind::StoreMissing, Kind::DatabaseCorrupt, Kind::NoDonor];
 pub(super) const DIVERGED: &[Kind] = &[Kind::Diverged];
 
@@ -198,7 +198,7 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Returns whether a member can take part in a commit now. A member without its store still can, although it is no copy.
+    /// Returns whether a member can take part in a commit now. A member without its store still can, although it is not a copy.
     fn can_commit(&self, member: &MemberView) -> bool {
         let others = [
             Kind::MemberSilent,

@@ -210,7 +210,7 @@ fn displaced(
     }
 }
 
-/// Returns the address of a listed peer that is no member, and has no data.
+/// Returns the address of a listed peer that is not a member, and has no data.
 fn vacant_address<'a>(census: &Census<'a>) -> Option<&'a String> {
     census.reference.view.peers.iter().find(|address| {
         census.members().all(|it| it.address != **address)

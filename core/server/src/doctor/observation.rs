@@ -35,7 +35,7 @@ pub struct Observation {
 pub enum Answer {
     /// Nothing responds, for this reason.
     Silent(String),
-    /// Something responds that is no server of this service.
+    /// Something responds that is not a server of this service.
     Stranger(String),
     /// A server responds. It can belong to any cluster, or to none.
     Server(View),

@@ -29,7 +29,7 @@ fn explain(error: &serde_json::Error) -> String {
         }
         _ => "send one JSON value, and check that your shell keeps its double quotes",
     };
-    format!("the body is no command ({error}): {remedy}")
+    format!("the body is not a command ({error}): {remedy}")
 }
 
 /// The [`WriteAnswer`] of `M`.

@@ -291,7 +291,7 @@ impl Connections {
                     // The peer learns the reason from its next handshake.
                     info!(
                         id = peer.id,
-                        "closing the connection of a node that is no member"
+                        "closing the connection of a node that is not a member"
                     );
                     return Ok(());
                 }

@@ -19,7 +19,7 @@ use crate::{Stop, StopKind};
 
 const FILE: &str = "commands";
 
-/// The name and the aliases of each top-level variant, by index. It is empty if the command is no enum.
+/// The name and the aliases of each top-level variant, by index. It is empty if the command is not an enum.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct CommandOrder {

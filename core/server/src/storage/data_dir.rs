@@ -187,7 +187,7 @@ mod tests {
         }
     }
 
-    /// On every Linux `/dev` is in memory; `/proc` is no tmpfs.
+    /// On every Linux `/dev` is in memory; `/proc` is not a tmpfs.
     #[cfg(target_os = "linux")]
     #[test]
     fn a_tmpfs_is_recognised() {

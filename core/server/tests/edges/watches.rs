@@ -55,7 +55,7 @@ async fn a_client_tells_a_quiet_state_from_a_lost_link() {
     let mut local = cluster[1].watch_query(Query::Highest);
     tokio::try_join!(remote.next(), local.next()).unwrap();
     let cut = async {
-        // A slow call that blocks the node is no quorum loss either.
+        // A slow call that blocks the node is not a quorum loss either.
         let block = cluster[1].peek(|_| std::thread::sleep(Duration::from_secs(2)));
         let (quiet, _) = tokio::join!(timeout(Duration::from_secs(3), local.next()), block);
         assert!(quiet.is_err(), "{quiet:?}");

@@ -1,4 +1,4 @@
-//! Programs that are no nodes.
+//! Programs that are not nodes.
 
 use std::sync::Arc;
 

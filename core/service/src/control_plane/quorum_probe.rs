@@ -1,6 +1,6 @@
 //! [`QuorumProbe`]: repeats a linearizable read, as evidence that this node is in contact with a quorum.
 //!
-//! The role is no such evidence, because a partitioned leader keeps its role and its followers for seconds.
+//! The role does not prove that, because a partitioned leader keeps its role and its followers for seconds.
 
 use raftbare::replica::Payload;
 

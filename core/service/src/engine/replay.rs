@@ -25,10 +25,10 @@ pub struct Replay<P> {
 #[derive(Debug, Serialize, Deserialize)]
 struct Record<'a> {
     index: u64,
-    /// The number of entries directly before `index` that have no record, because they are no commands.
+    /// The number of entries directly before `index` that have no record, because they are not commands.
     omitted: u64,
     is_skipped: bool,
-    /// Empty if the entry is no command.
+    /// Empty if the entry is not a command.
     #[serde(serialize_with = "format::at_once")]
     command: &'a [u8],
 }
@@ -114,7 +114,7 @@ impl<P: Payload> Replay<P> {
         let commands =
             commands.map(|(index, payload, is_skipped)| (*index, payload.as_ref(), *is_skipped));
         let mut previous = self.after;
-        // The last record carries the state past entries that are no commands.
+        // The last record carries the state past entries that are not commands.
         for (index, command, is_skipped) in commands.chain([(self.end, &[][..], false)]) {
             if let Some(omitted) = index.checked_sub(previous.saturating_add(1)) {
                 let record = Record {

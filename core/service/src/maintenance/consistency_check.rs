@@ -22,7 +22,7 @@
 //!
 //! - It keeps its vote and its log, continues to apply commands, and by default still serves clients.
 //! - The servers [report](ConsistencyCheck::verdicts) it. Its runtime stores the verdict, which so survives a restart.
-//! - Its state does not spread: it is no donor, and [sends no snapshot](containment). If it leads when a member needs a
+//! - Its state does not spread: it is not a donor, and [sends no snapshot](containment). If it leads when a member needs a
 //!   snapshot, it transfers the leadership.
 //! - With the optional [quarantine](ConsistencyCheck::set_quarantine), it also refuses writes, linearizable reads and backups,
 //!   gives no results to the nodes that forward writes, and transfers any leadership that it wins.

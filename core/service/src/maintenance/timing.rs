@@ -79,7 +79,7 @@ impl Timing {
         replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
     }
 
-    /// Adapts the thresholds that are no options to the engine's election timeout. Call this once, before the first turn.
+    /// Adapts the thresholds that are not options to the engine's election timeout. Call this once, before the first turn.
     pub fn adapt<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>) {
         let this = Self::of(engine);
         let retry_ms = engine.retry_ms_mut();

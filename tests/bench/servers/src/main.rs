@@ -72,7 +72,7 @@ impl Program {
             .lines()
             .find_map(|it| it.strip_prefix("etcd Version: "));
         let version =
-            version.with_context(|| format!("{shown} is no etcd server: correct --etcd"))?;
+            version.with_context(|| format!("{shown} is not an etcd server: correct --etcd"))?;
         Ok(Self {
             kind: Kind::Etcd,
             name: format!("etcd {version}"),

@@ -52,7 +52,7 @@ enum Task {
 async fn main() -> Result<()> {
     let Options { task, dir, ports } = Options::parse();
     let dir = dir.unwrap_or_else(std::env::temp_dir);
-    ensure!(dir.is_dir(), "{} is no directory", dir.display());
+    ensure!(dir.is_dir(), "{} is not a directory", dir.display());
     tracing_subscriber::fmt()
         .with_writer(std::io::stderr)
         .init();

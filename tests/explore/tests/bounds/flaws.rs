@@ -55,7 +55,7 @@ fn bounds(flaw: Flaw) -> Result<Bounds, &'static str> {
             cuts: 1,
             ..base
         },
-        // Half of four voters is no majority.
+        // Half of four voters is not a majority.
         Flaw::OneVoteShort => Bounds {
             disks: from("restart 1,2,3,4 t0 vote - snapshot {1,2,3,4} log 0/0[]"),
             max_term: 1,

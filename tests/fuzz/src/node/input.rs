@@ -109,7 +109,7 @@ impl Input {
         }
     }
 
-    /// Gives the input to the node; what is no input of the node's is left to the caller.
+    /// Gives the input to the node; what is not an input for the node is left to the caller.
     pub fn apply(&self, node: &mut Node) -> Answer {
         let (mut read, mut event) = (None, None);
         let is_accepted = match self {

@@ -67,7 +67,7 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
     nodes.start(4, &[]);
     client.add_node(4, &nodes.processes.addresses[&4]).await?;
     client.remove_node(2).await?;
-    // Node 5 does not run, and so is no voter in the end.
+    // Node 5 does not run, and so is not a voter in the end.
     let mut hasty = Client::new(
         nodes.processes.addresses.clone(),
         Duration::from_millis(200),

@@ -111,7 +111,7 @@ fn next_record(file: &[u8]) -> Option<(&[u8], usize)> {
     is_whole.then_some((record, 16 + record.len()))
 }
 
-/// Never 0, not even for no bytes: a hole in a file is no record.
+/// Never 0, not even for no bytes: a hole in a file is not a record.
 fn checksum(bytes: &[u8]) -> u64 {
     bytes
         .iter()

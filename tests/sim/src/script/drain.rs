@@ -139,7 +139,7 @@ impl World {
             return self.crash(id);
         }
         let Some(Action::AppendLogEntries(entries)) = server.next_action() else {
-            return refuse(format!("the next action of node {id} is no append"));
+            return refuse(format!("the next action of node {id} is not an append"));
         };
         if let Err(what) = server.tear_append(&entries, count) {
             return Err(Violation {

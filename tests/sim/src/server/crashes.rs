@@ -55,7 +55,7 @@ impl Server {
     /// If that write is not an append, or does not match the stored data.
     pub fn tear_write(&mut self, keep: usize) -> Result<(), &'static str> {
         let Some(Write::Append(entries, commands)) = self.writes.queue.front() else {
-            return Err("the write that waits first is no append");
+            return Err("the write that waits first is not an append");
         };
         let mut entries = entries.clone();
         let commands = commands.clone();

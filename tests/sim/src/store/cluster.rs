@@ -36,7 +36,7 @@ pub(super) enum Restarts {
     AtRandom(Random),
 }
 
-/// The tested node can restart at any write. So a step such as an election can miss its goal, which is no error: the
+/// The tested node can restart at any write. So a step such as an election can miss its goal, which is not an error: the
 /// runs with a later restart reach it.
 pub(super) struct Cluster<'c, 'a, 'f, S, P, E> {
     subject: &'c mut StoreUnderTest<'a, 'f, S, P, E>,

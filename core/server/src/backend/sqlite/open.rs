@@ -179,7 +179,7 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
     }
 }
 
-/// Logs a schema that was edited in a backup. All members have the same edit, so it is no reason to stop.
+/// Logs a schema that was edited in a backup. All members have the same edit, so it is not a reason to stop.
 fn warn_of_edits(schema: Schema, connection: &Connection) -> Result<()> {
     if let Some(steps) = schema.steps.get(..schema::version(connection)? as usize)
         && let Ok(Some(difference)) = validation::difference(Schema { steps, ..schema }, connection)

@@ -18,7 +18,7 @@ const INTRODUCTION: &str = "\
 Look up the `kind` of a problem here. You find that label in a server's `/status`, in the metric `raftbare_problems_by_kind`, and in
 the JSON of `raftbare-ctl`. Labels never change, so alerts and scripts can rely on them. The wording can change.
 
-Each entry has the messages of one kind, and remedies that are safe whatever the other nodes hold. \"This node\" is the node that
+Each entry has the messages of one kind, and remedies that are safe whatever data the other nodes have. \"This node\" is the node that
 reports the problem, and `N` is the node ID in the message. **If a message has no remedy here, keep all data directories, and run
 [the doctor](../guides/administration.md#the-doctor) at a running node,** because the right step depends on the other nodes:
 
@@ -28,6 +28,9 @@ raftbare-ctl doctor --data-dir DIR
 
 A start or a restart causes problems such as [`no_leader`](#no_leader) and [`member_silent`](#member_silent), which end by themselves.
 The times in the messages hold for the [default settings](settings.md).
+
+A *step of SCHEMA* is a migration of a [SQLite database](../guides/sqlite.md), and a *rehearsal* is a trial run of new steps. A node
+*holds* an upgrade when it keeps the cluster from finalizing the new version. The [glossary](glossary.md) explains other terms.
 ";
 
 fn page() -> String {
@@ -59,7 +62,7 @@ fn entry(rows: &[&Row]) -> String {
         }
     }
     if is_of_tool {
-        text += "\nNo metric has this kind.\n";
+        text += "\nOnly the doctor reports this kind, so it appears in no metric.\n";
     } else if is_shared && has_remedy(rows[0]) {
         text += &format!("\n**Remedy:** {first_remedy}.\n");
     }

@@ -176,7 +176,7 @@ mod tests {
             (Problem::NotUpgraded { node: two, version: 7 }, "not_upgraded", Some(2),
                 Action::InstallVersion { version: 7 }.at(2), "version 7 waits for node 2"),
             (Problem::LinkLost { from: two, to: three }, "link_lost", Some(2),
-                Action::CheckNetwork.at(3), "node 3 does not hear node 2"),
+                Action::CheckNetwork.at(3), "node 3 receives no messages from node 2"),
             (Problem::BeingRemoved, "no_leader", None, Action::RunDoctor.here(), "no leader is known, and this node is being"),
             (troubled(two, Trouble::SLOW_DISK), "slow_disk", Some(2), Action::CheckDisk.at(2), "node 2 needs"),
             (troubled(three, ID_USED), "witness_id_used", Some(3), Action::CorrectSettings.here(), "node 3 is"),

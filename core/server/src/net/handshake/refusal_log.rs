@@ -24,7 +24,7 @@ impl RefusalLog {
     /// The length at which a reason is truncated, because it can quote the other end.
     const MAX_CHARS: usize = 400;
 
-    /// Logs the refusal of a handshake. Peers that have yet to learn of a membership change are no fault, and the peer itself
+    /// Logs the refusal of a handshake. Peers that have yet to learn of a membership change are not at fault, and the peer itself
     /// reports it if its address is wrong or it was removed.
     pub(crate) fn log_handshake(&self, from: IpAddr, refusal: &Refusal) {
         match refusal {

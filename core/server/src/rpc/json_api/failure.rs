@@ -15,7 +15,7 @@ pub(super) const UNAVAILABLE: StatusCode = StatusCode::SERVICE_UNAVAILABLE;
 const UNDECIDED: StatusCode = StatusCode::GATEWAY_TIMEOUT;
 /// The outcome is unknown, and the same request would fail again.
 pub(super) const UNKNOWABLE: StatusCode = StatusCode::CONFLICT;
-/// The command was applied. This is no 5xx code, which clients and proxies would retry.
+/// The command was applied. This is not a 5xx code, which clients and proxies would retry.
 const APPLIED: StatusCode = StatusCode::GONE;
 
 /// Why a request has no answer. The outcome follows from the status code, so the two cannot disagree.

@@ -1,6 +1,6 @@
 //! Skips a database command that is still running.
 //!
-//! An interrupt is no result: the node rolls back, and halts before the command as after a panic. Only a log entry skips the
+//! An interrupt is not a result: the node rolls back, and halts before the command as after a panic. Only a log entry skips the
 //! command, and that entry is requested when every server has promised not to complete it. The request for that promise
 //! uses the admin protocol, because the threads of the other nodes are blocked too.
 

@@ -330,7 +330,7 @@ fn resolve(path: &Path) -> Option<PathBuf> {
     path.canonicalize().ok().or_else(in_parent)
 }
 
-/// Removes a database and its journals. Missing files are no error.
+/// Removes a database and its journals. Missing files are not an error.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
     for path in SUFFIXES.map(|it| with_suffix(path, it)) {
         // The blocks are freed on the last close, which can be slow. Keep the file open to close it on another thread.

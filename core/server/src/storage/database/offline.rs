@@ -92,7 +92,7 @@ pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64, u32)> {
     if files::is_unsealed(path)? {
         return Err(DatabaseError::new(
             StopKind::WrongData,
-            "it is no backup, but the database of a node that is running or was not shut down, so it may lack acknowledged \
+            "it is not a backup, but the database of a node that is running or was not shut down, so it may lack acknowledged \
              writes: start that node in its own data directory (after `recover`, if the other members are lost), and take \
              a backup. If no node has made the file, use `import`",
         ));

@@ -19,7 +19,7 @@
 //! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.
 //!
 //! If it is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices the
-//! missing directory within two seconds, and reports it. While the voters that still have a store are no majority, commands
+//! missing directory within two seconds, and reports it. While the voters that still have a store are not a majority, commands
 //! fail with `Error::Excluded`. A witness counts only if the leader has its store. Reads, backups and membership changes
 //! continue.
 

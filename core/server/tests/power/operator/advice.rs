@@ -152,7 +152,7 @@ impl Advice {
 }
 
 impl Step {
-    /// Returns the host to act on. A witness that is no member yet is named only by the node ID in the servers' flags.
+    /// Returns the host to act on. A witness that is not a member yet is named only by the node ID in the servers' flags.
     pub(super) fn host(&self, site: &Site) -> Option<u64> {
         let witness = (self.remedy.node == Some(site.witness_id)).then_some(WITNESS);
         site.host_at(&self.address).or(witness)

@@ -76,7 +76,7 @@ pub(super) fn check_clusters(
         return Err("the doctor takes one cluster for two".into());
     }
     let is_split = *before == lineages(site) && BTreeSet::from_iter(before.values()).len() > 1;
-    // What `recover` leaves behind is no cluster if it lacks a quorum.
+    // What `recover` leaves behind is not a cluster if it lacks a quorum.
     let is_reported = ["two_clusters", "removed", "recovered_elsewhere"]
         .iter()
         .any(|it| advice.names(it));

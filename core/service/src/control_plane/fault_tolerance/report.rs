@@ -38,7 +38,7 @@ pub enum Admission {
     /// Nothing is known to prevent that.
     #[default]
     Accepted,
-    /// The members that accept the server are no majority.
+    /// The members that accept the server are not a majority.
     Refused,
     /// The server has found a defect in its own TLS files.
     InvalidTlsFiles,

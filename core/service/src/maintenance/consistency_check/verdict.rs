@@ -32,7 +32,7 @@ pub(super) struct Verdict {
     pub(super) differs: bool,
     /// Whether the server has announced that it has diverged.
     pub(super) is_admitted: bool,
-    /// Whether the server's checksums are no evidence.
+    /// Whether the server's checksums do not count as evidence.
     pub(super) is_unstable: bool,
 }
 
@@ -57,7 +57,7 @@ pub(super) fn voting_servers<P: Payload>(replica: &Replica<P>) -> impl Iterator<
     servers.filter(|id| config.voters.contains(id) || config.new_voters.contains(id))
 }
 
-/// Returns whether this many equal states are a majority. One state alone is no evidence.
+/// Returns whether this many equal states are a majority. One state alone is not evidence.
 pub(super) fn is_majority<P: Payload>(replica: &Replica<P>, count: usize) -> bool {
     count > (voting_servers(replica).count() / 2).max(1)
 }

@@ -124,7 +124,7 @@ impl World {
         let others =
             Vec::from_iter(others.map(|id| (id, membership.get(id).map_or(0, |it| it.store))));
         if !replica.node().config().contains(NodeId::new(id)) || others.is_empty() {
-            return Err("it is no member, or the only one");
+            return Err("it is not a member, or is the only one");
         }
         if self
             .servers()

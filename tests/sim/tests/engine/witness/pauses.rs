@@ -217,7 +217,7 @@ fn an_outage_of_any_length_takes_eight_records_and_writes_do_not_wait_for_the_fl
     assert_eq!(site.board.writes, writes + 8);
 }
 
-/// The position in the record is no protection here: the server that returns passes it, and still lacks writes.
+/// The position in the record gives no protection here: the server that returns passes it, and still lacks writes.
 #[test]
 fn a_server_that_has_not_caught_up_with_a_lone_leader_is_not_elected() {
     let mut site = Site::pair(13);

@@ -138,7 +138,7 @@ fn only_the_first_server_that_dismisses_a_witness_is_stored() {
         engine.receive(read(&Frame::dismissal(SEAT.store, server)).remove(0), 0)
     };
     let (seated, _) = voted();
-    // Its vote for server 1 is no dismissal.
+    // Its vote for server 1 is not a dismissal.
     let (mut removed, _) = voted();
     let left = give(&mut removed, &Frame::Leave, SEAT.store, 0).record;
     assert_eq!(left.map(|it| it.dismissed_by()), Some(None));
