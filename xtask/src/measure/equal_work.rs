@@ -22,7 +22,7 @@ const LIMITS: [Limit; 5] = [
     Limit { workload: "write 100 B",              replica: 15_600, engine: 27_300 },
     Limit { workload: "write 100 B, batch of 64", replica: 3_550,  engine: 9_500 },
     Limit { workload: "read",                     replica: 12_000, engine: 14_000 },
-    Limit { workload: "read, batch of 64",        replica: 920,    engine: 380 },
+    Limit { workload: "read, 64 with tickets",    replica: 920,    engine: 380 },
     Limit { workload: "round of heartbeats",      replica: 11_000, engine: 12_900 },
 ];
 
@@ -112,6 +112,7 @@ fn print_table(cases: &[Case]) {
         print!("| {workload:<25} |");
         for library in &libraries {
             let count = match best(cases, library, workload).round() as u64 {
+                u64::MAX => String::new(), // The library has not run this workload.
                 count @ ..1_000 => count.to_string(),
                 count => format!("{},{:03}", count / 1_000, count % 1_000),
             };

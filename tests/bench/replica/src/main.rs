@@ -14,36 +14,43 @@ mod replica;
 mod workload;
 
 use cluster::Cluster;
-use workload::{REQUESTS, WORKLOADS, Workload};
+use workload::{REQUESTS, Request, WORKLOADS, Workload};
 
 /// One way to use a library. If a library has several, its cheapest one counts for each workload.
 struct Contender {
     library: &'static str,
+    /// Whether the library can track many reads that share one round of messages.
+    tracks_reads: bool,
     start: fn(&Workload) -> Box<dyn Cluster>,
 }
 
 const CONTENDERS: &[Contender] = &[
     Contender {
         library: "Replica",
+        tracks_reads: true,
         start: |_| replica::start(),
     },
     Contender {
         library: "Engine",
+        tracks_reads: true,
         start: |_| engine::start(),
     },
     #[cfg(feature = "peers")]
     Contender {
         library: "raft-rs 0.7.0",
+        tracks_reads: false,
         start: |_| raft_rs::start(raft_rs::Decoding::Copy),
     },
     #[cfg(feature = "peers")]
     Contender {
         library: "raft-rs 0.7.0",
+        tracks_reads: false,
         start: |_| raft_rs::start(raft_rs::Decoding::ZeroCopy),
     },
     #[cfg(feature = "peers")]
     Contender {
         library: "OmniPaxos 0.2.4",
+        tracks_reads: false,
         start: omni_paxos::start,
     },
 ];
@@ -53,7 +60,8 @@ fn main() {
     for workload in &WORKLOADS {
         for contender in CONTENDERS {
             let line = format!("{}\t{}\t{REQUESTS}", contender.library, workload.name);
-            if line.contains(&filter) {
+            let is_supported = contender.tracks_reads || workload.request != Request::TrackedRead;
+            if is_supported && line.contains(&filter) {
                 println!("{line}");
                 workload.run((contender.start)(workload).as_mut());
             }

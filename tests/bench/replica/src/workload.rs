@@ -9,8 +9,13 @@ pub(crate) const REQUESTS: u64 = LOG_LEN;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Request {
-    Write { len: usize },
+    Write {
+        len: usize,
+    },
+    /// The application shares one read of the library among the batch.
     Read,
+    /// The library tracks each read of the batch.
+    TrackedRead,
     Heartbeat,
 }
 
@@ -22,13 +27,14 @@ pub(crate) struct Workload {
 }
 
 #[rustfmt::skip]
-pub(crate) const WORKLOADS: [Workload; 7] = [
+pub(crate) const WORKLOADS: [Workload; 8] = [
     Workload { name: "write 100 B",               request: Request::Write { len: 100 },    batch: 1 },
     Workload { name: "write 100 B, batch of 64",  request: Request::Write { len: 100 },    batch: 64 },
     Workload { name: "write 10 KiB",              request: Request::Write { len: 10_240 }, batch: 1 },
     Workload { name: "write 10 KiB, batch of 64", request: Request::Write { len: 10_240 }, batch: 64 },
     Workload { name: "read",                      request: Request::Read,                  batch: 1 },
     Workload { name: "read, batch of 64",         request: Request::Read,                  batch: 64 },
+    Workload { name: "read, 64 with tickets",     request: Request::TrackedRead,           batch: 64 },
     Workload { name: "round of heartbeats",       request: Request::Heartbeat,             batch: 1 },
 ];
 
@@ -37,7 +43,7 @@ impl Workload {
     pub(crate) fn run(&self, cluster: &mut dyn Cluster) {
         let mut commands = Commands::new(match self.request {
             Request::Write { len } => len,
-            Request::Read | Request::Heartbeat => 0,
+            Request::Read | Request::TrackedRead | Request::Heartbeat => 0,
         });
         self.pass(cluster, &mut commands);
         self.pass(cluster, &mut commands);
@@ -66,14 +72,18 @@ impl Workload {
         for _ in 0..rounds {
             match self.request {
                 Request::Write { .. } => cluster.write(commands, self.batch),
-                Request::Read => cluster.read(self.batch),
+                Request::Read => cluster.read(1),
+                Request::TrackedRead => cluster.read(self.batch),
                 Request::Heartbeat => cluster.heartbeat(),
             }
         }
         let after = cluster.counts();
-        if self.request != Request::Heartbeat {
-            assert_eq!(after.responses - before.responses, REQUESTS, "responses");
-        }
+        let responses = match self.request {
+            Request::Write { .. } | Request::TrackedRead => REQUESTS,
+            Request::Read => rounds,
+            Request::Heartbeat => 0,
+        };
+        assert_eq!(after.responses - before.responses, responses, "responses");
         let round_trips = (after.messages - before.messages) / 2;
         assert!(
             round_trips >= rounds as usize * (NODES - 1),
