@@ -17,7 +17,9 @@ const NO_SNAPSHOTS: &str = "this example cannot store, send or load snapshots";
 
 fn main() {
     let sockets = [1, 2, 3].map(|_| UdpSocket::bind("127.0.0.1:0").expect("a free port"));
-    let peers = sockets.each_ref().map(|it| it.local_addr().unwrap());
+    let peers = sockets
+        .each_ref()
+        .map(|socket| socket.local_addr().unwrap());
     let run = |(id, socket)| std::thread::spawn(move || run(id, &socket, &peers).unwrap());
     let nodes: Vec<_> = (1..).zip(sockets).map(run).collect();
     nodes.into_iter().for_each(|node| node.join().unwrap());
@@ -32,7 +34,9 @@ fn run(id: u64, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
     if id == 1 {
         replica.create_cluster(&[1, 2, 3].map(NodeId::new)); // Does nothing the second time.
     }
-    let (start, mut deadline, mut count) = (Instant::now(), Instant::now(), 0);
+    let start = Instant::now();
+    let mut deadline = Instant::now();
+    let mut count = 0;
     while start.elapsed() < Duration::from_secs(3) {
         while let Some(batch) = replica.next_batch() {
             save(&database, &batch)?;

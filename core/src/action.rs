@@ -162,7 +162,10 @@ impl Actions {
         to: NodeId,
         config: &'a ClusterConfig,
     ) -> impl Iterator<Item = (NodeId, &'a Message)> {
-        let others = self.send_messages.iter().map(|(&id, it)| (id, it));
+        let others = self
+            .send_messages
+            .iter()
+            .map(|(&id, message)| (id, message));
         others.filter(move |&(id, _)| id != to && !config.contains(id))
     }
 

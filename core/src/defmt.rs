@@ -116,11 +116,13 @@ impl Format for Message {
     fn format(&self, f: Formatter<'_>) {
         match self {
             Self::RequestVoteCall { last_position, .. } => {
-                let (header, name) = (self.short_header(), self.name_of_vote());
+                let header = self.short_header();
+                let name = self.name_of_vote();
                 write!(f, "{} {=str}Call last {}", header, name, last_position);
             }
             Self::RequestVoteReply { vote_granted, .. } => {
-                let (header, name) = (self.short_header(), self.name_of_vote());
+                let header = self.short_header();
+                let name = self.name_of_vote();
                 match vote_granted {
                     true => write!(f, "{} {=str}Reply granted", header, name),
                     false => write!(f, "{} {=str}Reply refused", header, name),
@@ -360,7 +362,8 @@ impl Format for NodeOptions {
 
 impl Format for Record {
     fn format(&self, f: Formatter<'_>) {
-        let (term, position) = (self.current_term, self.last_position);
+        let term = self.current_term;
+        let position = self.last_position;
         match self.voted_for {
             Some(id) => write!(f, "t{} vote {} at {}", term, id, position),
             None => write!(f, "t{} vote - at {}", term, position),

@@ -147,11 +147,13 @@ impl Display for Message {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
             Self::RequestVoteCall { last_position, .. } => {
-                let (header, name) = (self.short_header(), self.name_of_vote());
+                let header = self.short_header();
+                let name = self.name_of_vote();
                 write!(f, "{header} {name}Call last {last_position}")
             }
             Self::RequestVoteReply { vote_granted, .. } => {
-                let (header, name) = (self.short_header(), self.name_of_vote());
+                let header = self.short_header();
+                let name = self.name_of_vote();
                 let answer = if *vote_granted { "granted" } else { "refused" };
                 write!(f, "{header} {name}Reply {answer}")
             }

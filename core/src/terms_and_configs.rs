@@ -1,4 +1,4 @@
-//! [`TermsAndConfigs`]: which entries of a stretch of the log are no commands.
+//! [`TermsAndConfigs`]: which entries of a stretch of the log are not commands.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;

@@ -172,7 +172,11 @@ impl UnstoredWrites {
         let Err(newest) = self.acknowledgements.push((seqno, position)) else {
             return;
         };
-        if let Some(last) = self.acknowledgements.last_mut().filter(|it| it.0 <= seqno) {
+        if let Some(last) = self
+            .acknowledgements
+            .last_mut()
+            .filter(|(last_seqno, _)| *last_seqno <= seqno)
+        {
             *last = newest;
         }
     }

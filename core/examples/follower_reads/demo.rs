@@ -76,7 +76,7 @@ pub(crate) fn run() -> Result<()> {
 
     cluster.faults = Faults::isolating(follower);
     cluster.node(leader).counter.replica.propose([])?;
-    cluster.run_until(|it| it.node(leader).counter.acknowledged == 1)?;
+    cluster.run_until(|cluster| cluster.node(leader).counter.acknowledged == 1)?;
     let stale = cluster.node(follower).counter.value;
     println!("The leader has counted to 1. Node {follower} is partitioned, and still has {stale}.");
 
@@ -87,7 +87,7 @@ pub(crate) fn run() -> Result<()> {
     println!("A read at node {follower} waits.");
 
     cluster.faults = Faults::default();
-    let ms = cluster.run_until(|it| it.node(follower).answers == [1])?;
+    let ms = cluster.run_until(|cluster| cluster.node(follower).answers == [1])?;
     println!("{ms} ms after the partition has healed, the read returns 1.");
     Ok(())
 }

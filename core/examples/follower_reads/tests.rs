@@ -45,10 +45,10 @@ fn every_read_is_answered_and_none_is_stale() -> Result<()> {
             })?;
         }
         cluster.faults = Faults::default();
-        cluster.run_until(|it| {
+        cluster.run_until(|cluster| {
             VOTERS
                 .iter()
-                .all(|id| it.nodes[id].answers.len() == waiting[id])
+                .all(|id| cluster.nodes[id].answers.len() == waiting[id])
         })?;
         assert!(seen > 100, "only {seen} writes");
     }
@@ -67,7 +67,7 @@ fn a_full_queue_refuses_reads_and_needs_one_request() -> Result<()> {
     cluster.run_with(1_000, |cluster| {
         let sent = cluster.sent.iter();
         messages += sent
-            .filter(|it| matches!(it.message, Message::Read(_)))
+            .filter(|packet| matches!(packet.message, Message::Read(_)))
             .count();
     })?;
     assert_eq!(cluster.node(VOTERS[1]).answers.len(), 4_096);

@@ -43,19 +43,19 @@ impl Hosts {
     pub(super) fn settle(&mut self) -> Result<()> {
         let cluster = &mut self.cluster;
         cluster.run(2_000)?; // For the failure detectors, and for delayed messages.
-        cluster.run_until(|it| it.nodes.values().all(|host| host.awake.is_empty()))?;
+        cluster.run_until(|cluster| cluster.nodes.values().all(|host| host.awake.is_empty()))?;
         for _ in 0..500 {
             cluster.step()?;
             assert!(
                 cluster
                     .sent
                     .iter()
-                    .all(|it| matches!(it.message, Frame::Ping))
+                    .all(|packet| matches!(packet.message, Frame::Ping))
             );
         }
         for group in 0..self.groups {
             assert_eq!(leaders(cluster, group), 1, "leaders of group {group}");
-            let counts = || cluster.nodes.values().map(|it| it.groups[group].count);
+            let counts = || cluster.nodes.values().map(|host| host.groups[group].count);
             assert_eq!(counts().min(), counts().max(), "counts of group {group}");
         }
         Ok(())
@@ -80,8 +80,13 @@ pub(super) fn write(cluster: &mut Cluster<Host>, group: GroupId) -> bool {
 }
 
 fn leaders(cluster: &Cluster<Host>, group: GroupId) -> usize {
-    let replicas = cluster.nodes.values().map(|it| &it.groups[group].replica);
-    replicas.filter(|it| it.node().role().is_leader()).count()
+    let replicas = cluster
+        .nodes
+        .values()
+        .map(|host| &host.groups[group].replica);
+    replicas
+        .filter(|replica| replica.node().role().is_leader())
+        .count()
 }
 
 pub(crate) fn run() -> Result<()> {
@@ -100,7 +105,7 @@ pub(super) fn run_with(groups: usize) -> Result<Hosts> {
     let id = VOTERS[0];
     hosts.disks[&id].cut_power();
     hosts.cluster.crash(id);
-    let have_leaders = |it: &mut _| (0..groups).all(|group| leaders(it, group) == 1);
+    let have_leaders = |cluster: &mut _| (0..groups).all(|group| leaders(cluster, group) == 1);
     let ms = hosts.cluster.run_until(have_leaders)?;
     println!("Host {id} dies. After {ms} ms, each group has a leader again.");
     hosts.write_to_all()?;
@@ -109,7 +114,9 @@ pub(super) fn run_with(groups: usize) -> Result<Hosts> {
 
     hosts.restart(id)?;
     let has_both = |host: &Host| host.groups.iter().all(|group| group.count == 2);
-    let ms = hosts.cluster.run_until(|it| has_both(it.node(id)))?;
+    let ms = hosts
+        .cluster
+        .run_until(|cluster| has_both(cluster.node(id)))?;
     hosts.settle()?;
     println!("Host {id} replays its journal, and catches up in {ms} ms. All groups sleep again.");
     Ok(hosts)

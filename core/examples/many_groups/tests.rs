@@ -9,7 +9,11 @@ use crate::{is_long, seeds};
 
 /// The size of the largest replica, with its heap.
 fn largest_replica(hosts: Hosts) -> usize {
-    let groups = hosts.cluster.nodes.into_values().flat_map(|it| it.groups);
+    let groups = hosts
+        .cluster
+        .nodes
+        .into_values()
+        .flat_map(|host| host.groups);
     let freed = groups.map(|group| -allocation_counter::measure(|| drop(group)).bytes_current);
     size_of::<Group>() + freed.max().expect("a group") as usize
 }
@@ -60,7 +64,7 @@ fn a_partitioned_host_gets_the_writes_that_it_has_slept_through() -> Result<()> 
     hosts.write_to_all()?;
     hosts
         .cluster
-        .run_until(|it| it.node(VOTERS[0]).awake.is_empty())?;
+        .run_until(|cluster| cluster.node(VOTERS[0]).awake.is_empty())?;
     hosts.cluster.faults = Faults::default();
     hosts.settle()?;
     let groups = &hosts.cluster.node(VOTERS[2]).groups;

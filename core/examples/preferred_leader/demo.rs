@@ -48,29 +48,29 @@ impl Process for Server {
 /// Proposes a write, and returns the node that has accepted it.
 pub(super) fn write(cluster: &mut Cluster<Server>) -> Option<NodeId> {
     let mut nodes = cluster.nodes.iter_mut();
-    nodes.find_map(|(&id, it)| it.counter.replica.propose([]).is_ok().then_some(id))
+    nodes.find_map(|(&id, server)| server.counter.replica.propose([]).is_ok().then_some(id))
 }
 
 /// Number of transfers that the running nodes have begun.
 pub(super) fn transfers(cluster: &Cluster<Server>) -> u32 {
-    cluster.nodes.values().map(|it| it.transfers).sum()
+    cluster.nodes.values().map(|server| server.transfers).sum()
 }
 
 pub(crate) fn run() -> Result<()> {
     let mut cluster = Cluster::new(1, |id| Server::start(id, BTreeMap::new()))?;
-    let ms = cluster.run_until(|it| write(it) == Some(PREFERRED))?;
+    let ms = cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
     println!("Node 1 creates the cluster. Node {PREFERRED} is preferred, and leads after {ms} ms.");
     cluster.run(120_000)?;
 
     let table = cluster.crash(PREFERRED).counter.table;
-    let ms = cluster.run_until(|it| write(it).is_some())?;
+    let ms = cluster.run_until(|cluster| write(cluster).is_some())?;
     println!("Node {PREFERRED} crashes. Another node leads after {ms} ms.");
     cluster.run(10_000)?;
 
     cluster
         .nodes
         .insert(PREFERRED, Server::start(PREFERRED, table)?);
-    let ms = cluster.run_until(|it| write(it) == Some(PREFERRED))?;
+    let ms = cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
     println!("Node {PREFERRED} restarts, and leads again after {ms} ms.");
     println!("That took {} transfers in all.", transfers(&cluster));
     Ok(())

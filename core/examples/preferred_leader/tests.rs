@@ -31,15 +31,15 @@ fn the_preferred_node_leads_after_faults_and_stays() -> Result<()> {
         for _ in 0..10 {
             cluster.randomize_faults();
             let ms = cluster.random.u64(100..4_000);
-            cluster.run_with(ms, |it| _ = write(it))?;
+            cluster.run_with(ms, |cluster| _ = write(cluster))?;
             let id = cluster.random_node();
             let table = cluster.crash(id).counter.table;
             cluster.nodes.insert(id, Server::start(id, table)?);
         }
         cluster.faults = Faults::default();
         cluster.run(2_000)?;
-        cluster.run_until(|it| write(it) == Some(PREFERRED))?;
-        cluster.run_with(5_000, |it| assert_eq!(write(it), Some(PREFERRED)))?;
+        cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
+        cluster.run_with(5_000, |cluster| assert_eq!(write(cluster), Some(PREFERRED)))?;
     }
     Ok(())
 }
@@ -64,7 +64,7 @@ fn no_transfer_goes_to_a_node_that_does_not_answer() -> Result<()> {
 #[test]
 fn no_transfer_goes_to_a_node_that_answers_but_is_behind() -> Result<()> {
     let mut cluster = start(0, |options| options.max_log = 20)?;
-    cluster.run_with(10_000, |it| _ = write(it))?;
+    cluster.run_with(10_000, |cluster| _ = write(cluster))?;
     assert_eq!(transfers(&cluster), 0);
     Ok(())
 }
@@ -83,7 +83,7 @@ fn failed_transfers_back_off_until_the_node_has_led_for_a_while() -> Result<()> 
     cluster.run(140_000)?;
     let replica = &mut cluster.node(PREFERRED).counter.replica;
     replica.transfer_leadership(VOTERS[0])?;
-    let ms = cluster.run_until(|it| write(it) == Some(PREFERRED))?;
+    let ms = cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
     assert!((1_500..2_500).contains(&ms), "{ms} ms");
     Ok(())
 }

@@ -94,7 +94,7 @@ impl<P: Process> Cluster<P> {
                 now: self.now,
                 id,
                 random: self.random.fork(),
-                inbox: arrived.extract_if(.., |it| it.to == id).collect(),
+                inbox: arrived.extract_if(.., |packet| packet.to == id).collect(),
                 outbox: Vec::new(),
             };
             match node.turn(&mut io) {

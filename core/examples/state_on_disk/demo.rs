@@ -53,8 +53,8 @@ fn start_in(directory: &Path, id: NodeId) -> Result<Server> {
 }
 
 pub(super) fn leader(cluster: &mut Cluster<Server>) -> Option<&mut Replica<Vec<u8>>> {
-    let mut replicas = cluster.nodes.values_mut().map(|it| &mut it.replica);
-    replicas.find(|it| it.node().role().is_leader())
+    let mut replicas = cluster.nodes.values_mut().map(|server| &mut server.replica);
+    replicas.find(|replica| replica.node().role().is_leader())
 }
 
 pub(super) fn has_joined(cluster: &mut Cluster<Server>) -> bool {
@@ -66,7 +66,7 @@ pub(crate) fn run() -> Result<()> {
     let directory = tempfile::tempdir()?;
     let mut cluster = Cluster::new(1, |id| start_in(directory.path(), id))?;
     println!("Three nodes begin with {ROWS} rows of {ROW_BYTES} bytes.");
-    cluster.run_until(|it| leader(it).is_some())?;
+    cluster.run_until(|cluster| leader(cluster).is_some())?;
     let id = leader(&mut cluster).ok_or("no leader")?.node().id();
     let mut writes = 0;
     let mut write = |cluster: &mut Cluster<Server>| {
@@ -87,9 +87,9 @@ pub(crate) fn run() -> Result<()> {
     cluster
         .nodes
         .insert(NEW_NODE, start_in(directory.path(), NEW_NODE)?);
-    let ms = cluster.run_until(|it| {
-        write(it);
-        has_joined(it)
+    let ms = cluster.run_until(|cluster| {
+        write(cluster);
+        has_joined(cluster)
     })?;
     println!("Node {NEW_NODE} gets a copy under writes, and is a voter after {ms} ms.");
 

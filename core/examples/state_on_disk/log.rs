@@ -130,11 +130,11 @@ impl Read for BlockReader {
         let Self { index, offset, .. } = *self;
         let missing = || io::Error::other(format!("snapshot {index} lacks byte {offset}"));
         let blocks = self.blocks.range((index, 0)..=(index, offset));
-        let last = blocks.and_then(|mut it| it.next_back().transpose());
+        let last = blocks.and_then(|mut blocks| blocks.next_back().transpose());
         let (key, block) = last.map_err(io::Error::other)?.ok_or_else(missing)?;
         let (_, start) = key.value();
         let rest = block.value().get((offset - start) as usize..);
-        let mut rest = rest.filter(|it| !it.is_empty()).ok_or_else(missing)?;
+        let mut rest = rest.filter(|rest| !rest.is_empty()).ok_or_else(missing)?;
         let len = rest.read(buffer)?;
         self.offset += len as u64;
         Ok(len)

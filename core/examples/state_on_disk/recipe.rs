@@ -86,7 +86,9 @@ impl Server {
                         io.send(to, bytes);
                     }
                     // This follower is silent while it loads. The leader waits within `catch_up_bytes`.
-                    Output::LoadSnapshot(it) => update.replace(self.log.read_snapshot(&it, 0)?)?,
+                    Output::LoadSnapshot(snapshot) => {
+                        update.replace(self.log.read_snapshot(&snapshot, 0)?)?
+                    }
                     Output::Apply {
                         payload, ticket, ..
                     } => {

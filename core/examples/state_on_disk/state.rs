@@ -138,10 +138,12 @@ impl Checkpoint {
 }
 
 fn applied_in(table: &impl ReadableTable<(), u64>) -> Result<LogIndex> {
-    Ok(LogIndex::new(table.get(())?.map_or(0, |it| it.value())))
+    Ok(LogIndex::new(
+        table.get(())?.map_or(0, |index| index.value()),
+    ))
 }
 
 fn row_in(table: &impl ReadableTable<u64, &'static [u8]>, key: u64) -> Result<Vec<u8>> {
     let row = table.get(key)?;
-    Ok(row.map_or_else(Vec::new, |it| it.value().to_vec()))
+    Ok(row.map_or_else(Vec::new, |row| row.value().to_vec()))
 }

@@ -59,7 +59,10 @@ fn each_acknowledged_write_is_applied_once_despite_power_failures() -> Result<()
         let mut proposed = BTreeMap::new();
         let mut acknowledged = BTreeSet::new();
         let mut client = |cluster: &mut Cluster<Server>| {
-            let tickets = cluster.nodes.values().flat_map(|it| &it.acknowledged);
+            let tickets = cluster
+                .nodes
+                .values()
+                .flat_map(|server| &server.acknowledged);
             acknowledged.extend(tickets.map(|ticket| proposed[ticket]));
             let write = cluster.now.to_le_bytes();
             if cluster.random.u8(0..4) == 0
@@ -89,15 +92,16 @@ fn each_acknowledged_write_is_applied_once_despite_power_failures() -> Result<()
         }
         cluster.faults = Faults::default();
         cluster.run_with(2_000, &mut client)?;
-        cluster.run_until(|it| {
-            client(it);
-            has_joined(it)
+        cluster.run_until(|cluster| {
+            client(cluster);
+            has_joined(cluster)
         })?;
-        cluster.run_until(|it| {
-            let last = leader(it).map(|it| it.node().log().last_position().index);
-            it.nodes
+        cluster.run_until(|cluster| {
+            let last = leader(cluster).map(|replica| replica.node().log().last_position().index);
+            cluster
+                .nodes
                 .values()
-                .all(|it| Some(it.replica.applied()) == last)
+                .all(|server| Some(server.replica.applied()) == last)
         })?;
 
         let row = cluster.node(NEW_NODE).state.get(rows)?;
@@ -120,13 +124,22 @@ fn each_acknowledged_write_is_applied_once_despite_power_failures() -> Result<()
 fn a_copy_takes_several_turns_and_is_deleted_after_the_next_compaction() -> Result<()> {
     let mut cluster = joining(200)?;
     let id = leader(&mut cluster).ok_or("no leader")?.node().id();
-    cluster.run_until(|it| it.node(id).replica.snapshot_progress(NEW_NODE).is_some())?;
-    let snapshot = |it: &mut Cluster<Server>| it.node(id).replica.snapshot().cloned().unwrap();
-    let ms = cluster.run_until(|it| !snapshot(it).is_marker())?;
+    cluster.run_until(|cluster| {
+        cluster
+            .node(id)
+            .replica
+            .snapshot_progress(NEW_NODE)
+            .is_some()
+    })?;
+    let snapshot =
+        |cluster: &mut Cluster<Server>| cluster.node(id).replica.snapshot().cloned().unwrap();
+    let ms = cluster.run_until(|cluster| !snapshot(cluster).is_marker())?;
     assert!(ms >= 100, "{ms} ms");
     let copy = snapshot(&mut cluster);
     cluster.run_until(has_joined)?;
-    cluster.run_with(300, |it| _ = it.node(id).replica.propose(append(0, b"x")))?;
+    cluster.run_with(300, |cluster| {
+        _ = cluster.node(id).replica.propose(append(0, b"x"))
+    })?;
     for server in cluster.nodes.values() {
         assert!(server.log.read_snapshot(&copy, 0)?.fill_buf().is_err());
     }
@@ -137,20 +150,26 @@ fn a_copy_takes_several_turns_and_is_deleted_after_the_next_compaction() -> Resu
 fn a_leader_that_is_replaced_during_its_copy_can_receive_a_snapshot() -> Result<()> {
     let mut cluster = joining(200)?;
     let old = leader(&mut cluster).ok_or("no leader")?.node().id();
-    cluster.run_until(|it| it.node(old).replica.snapshot_progress(NEW_NODE).is_some())?;
+    cluster.run_until(|cluster| {
+        cluster
+            .node(old)
+            .replica
+            .snapshot_progress(NEW_NODE)
+            .is_some()
+    })?;
     let new = VOTERS.into_iter().find(|&id| id != old).unwrap();
     cluster.node(old).replica.transfer_leadership(new)?;
-    cluster.run_until(|it| it.node(new).replica.add_member(NEW_NODE).is_ok())?;
+    cluster.run_until(|cluster| cluster.node(new).replica.add_member(NEW_NODE).is_ok())?;
     assert!(cluster.node(old).replica.snapshot().unwrap().is_marker());
 
     // After so long a silence, the new leader keeps no entries for the old one.
     cluster.faults = Faults::isolating(old);
     cluster.run(6_000)?;
-    cluster.run_with(300, |it| {
-        _ = it.node(new).replica.propose(append(200, b"x"));
+    cluster.run_with(300, |cluster| {
+        _ = cluster.node(new).replica.propose(append(200, b"x"));
     })?;
     cluster.faults = Faults::default();
-    cluster.run_until(|it| it.node(old).state.get(200).unwrap().len() == 30)?;
+    cluster.run_until(|cluster| cluster.node(old).state.get(200).unwrap().len() == 30)?;
     Ok(())
 }
 
@@ -167,6 +186,8 @@ fn joining(rows: u64) -> Result<Cluster<Server>> {
     let boot = |id| Disks::default().boot(id, rows);
     let mut cluster = Cluster::new(0, boot)?;
     cluster.nodes.insert(NEW_NODE, boot(NEW_NODE)?);
-    cluster.run_until(|it| leader(it).is_some_and(|it| it.add_member(NEW_NODE).is_ok()))?;
+    cluster.run_until(|cluster| {
+        leader(cluster).is_some_and(|replica| replica.add_member(NEW_NODE).is_ok())
+    })?;
     Ok(cluster)
 }

@@ -61,7 +61,9 @@ impl Format for ChunkToStore {
 
 impl Format for Snapshot {
     fn format(&self, f: Formatter<'_>) {
-        let (position, config, len) = (self.position(), self.config(), self.len());
+        let position = self.position();
+        let config = self.config();
+        let len = self.len();
         match self.is_marker() {
             true => write!(f, "marker {} {}", position, config),
             false => write!(f, "snapshot {} {} of {=u64} bytes", position, config, len),

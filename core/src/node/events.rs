@@ -53,7 +53,9 @@ impl Node {
             return Some(event);
         }
         let configs = self.log.entries().configs_after(events.emitted_configs);
-        let &(index, _) = configs.first().filter(|it| it.0 <= commit_index)?;
+        let &(index, _) = configs
+            .first()
+            .filter(|(index, _)| *index <= commit_index)?;
         events.emitted_configs = index;
         let position = self.log.entries().position_at(index)?;
         Some(Event::ConfigCommitted(position))
@@ -77,8 +79,8 @@ impl Node {
         };
         let entries = self.log.entries();
         let later = entries.configs_after(events.emitted_configs).iter();
-        let committed = later.take_while(|it| it.0 <= end);
-        for position in committed.filter_map(|it| entries.position_at(it.0)) {
+        let committed = later.take_while(|(index, _)| *index <= end);
+        for position in committed.filter_map(|(index, _)| entries.position_at(*index)) {
             events.push(Event::ConfigCommitted(position));
         }
         // If the log contains the snapshot, the configuration there is that of the log.

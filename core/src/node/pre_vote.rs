@@ -61,7 +61,9 @@ impl Node {
     /// Queues a reply, unless another message of this term to the same node is pending: that one contains more.
     fn send_pre_vote_reply(&mut self, to: NodeId, term: Term, seqno: MessageSeqNo, granted: bool) {
         let pending = self.actions.send_messages.get(&to);
-        if pending.is_some_and(|it| it.term() == self.current_term && !it.kind().is_pre_vote()) {
+        if pending.is_some_and(|message| {
+            message.term() == self.current_term && !message.kind().is_pre_vote()
+        }) {
             return;
         }
         let header = MessageHeader {

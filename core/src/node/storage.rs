@@ -27,7 +27,8 @@ impl Node {
     /// let mut node = Node::start(NodeId::new(1));
     /// node.set_options(options);
     /// node.create_cluster(&[NodeId::new(1)]);
-    /// let (term, vote) = (node.current_term(), node.voted_for());
+    /// let term = node.current_term();
+    /// let vote = node.voted_for();
     /// let mut end = LogPosition::ZERO;
     /// while let Some(action) = node.actions_mut().next() {
     ///     if let Action::AppendLogEntries(entries) = &action {
@@ -153,19 +154,23 @@ impl Node {
     /// Returns whether the term or the vote is not stored yet.
     pub(super) fn waits_for_hard_state(&self) -> bool {
         let unstored = self.unstored.as_ref();
-        unstored.is_some_and(|it| !it.has_stored_vote(self.current_term, self.voted_for))
+        unstored.is_some_and(|writes| !writes.has_stored_vote(self.current_term, self.voted_for))
     }
 
     /// Returns whether the storage of this node has stalled. Then it starts no election: it could not promise anything,
     /// and after a restart it would return with a term that no other node knows.
     pub(super) fn waits_for_storage(&self) -> bool {
-        self.waits_for_hard_state() || self.unstored.as_ref().is_some_and(|it| it.is_stalled())
+        self.waits_for_hard_state()
+            || self
+                .unstored
+                .as_ref()
+                .is_some_and(|writes| writes.is_stalled())
     }
 
     /// Records a timeout of a node that is not the leader. Returns whether it may start an election.
     pub(super) fn has_storage_to_campaign(&mut self) -> bool {
         let waits = self.waits_for_storage();
-        self.unstored.as_mut().map(|it| it.take_stall());
+        self.unstored.as_mut().map(|writes| writes.take_stall());
         !waits
     }
 
@@ -218,7 +223,7 @@ impl Node {
 
     fn release_vote(&mut self) {
         let unstored = self.unstored.as_mut();
-        let released = unstored.and_then(|it| it.take_vote(self.current_term));
+        let released = unstored.and_then(|writes| writes.take_vote(self.current_term));
         if let Some((candidate, seqno)) = released {
             self.send_vote(candidate, seqno);
         }

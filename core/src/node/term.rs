@@ -29,10 +29,10 @@ impl Node {
     #[cold]
     fn refuse_older_term(&mut self, msg: &Message) {
         let unstored = self.unstored.as_ref();
-        if unstored.is_some_and(|it| !it.has_stored_term(self.current_term)) {
+        if unstored.is_some_and(|writes| !writes.has_stored_term(self.current_term)) {
             return; // It asks again.
         }
-        let stored_index = unstored.map_or(self.commit_index, |it| it.durable_index());
+        let stored_index = unstored.map_or(self.commit_index, |writes| writes.durable_index());
         let has_current_term = |pending: &Message| pending.term() == self.current_term;
         if self
             .actions

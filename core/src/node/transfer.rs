@@ -123,7 +123,7 @@ impl Node {
         let messages = &mut self.actions.send_messages;
         if messages
             .get(&target)
-            .is_some_and(|it| it.kind() == MessageKind::CampaignNow)
+            .is_some_and(|message| message.kind() == MessageKind::CampaignNow)
         {
             messages.remove(&target);
         }

@@ -100,7 +100,7 @@ impl<P> Batch<P> {
     /// replaces them.
     #[must_use]
     pub fn drop_through(&self) -> Option<LogIndex> {
-        self.snapshot().map(|it| it.position().index)
+        self.snapshot().map(|snapshot| snapshot.position().index)
     }
 
     /// The index from which on you must remove stored records, before you write the new ones.

@@ -44,7 +44,7 @@ impl ChunkToSend {
 
     /// Leaves out the bytes that are too many for one chunk or one envelope, but for the first one.
     pub(crate) fn cut(&mut self, options: &ReplicaOptions) {
-        let overhead = codec::len_of(|it| self.with(&[]).write(it));
+        let overhead = codec::len_of(|writer| self.with(&[]).write(writer));
         let room = options.max_envelope_bytes().saturating_sub(overhead);
         self.len = self.len.min(options.chunk_bytes.min(room).max(1));
     }
@@ -166,7 +166,7 @@ impl Incoming {
 
     /// Takes a chunk if it is the next one. At most `max_unsaved` bytes wait for a batch, or one chunk.
     ///
-    /// A chunk of another snapshot is taken only if that is no older one, or comes from a newer leader, which has no
+    /// A chunk of another snapshot is taken only if that snapshot is not older, or comes from a newer leader, which has no
     /// other.
     pub(crate) fn take(&mut self, chunk: &Chunk<'_>, max_unsaved: usize) -> Reception {
         if !self.snapshot.is_same_as(&chunk.snapshot) {

@@ -52,7 +52,7 @@ impl<P: Payload> Replica<P> {
     ///     assert!(replica.finish_snapshot(snapshot));
     /// }
     /// let batch = replica.next_batch().expect("the log must be compacted");
-    /// assert_eq!(batch.snapshot().map(|it| it.len()), Some(16));
+    /// assert_eq!(batch.snapshot().map(|snapshot| snapshot.len()), Some(16));
     /// ```
     pub fn begin_snapshot(&mut self) -> Option<NewSnapshot> {
         // A copy must not wait for a new entry, whose commit can depend on the follower that needs the copy.
@@ -175,7 +175,8 @@ impl<P: Payload> Replica<P> {
 
     /// §7: records how much of the snapshot a follower has stored. Entries follow when it has all of it.
     pub(super) fn receive_chunk_reply(&mut self, reply: ChunkReply) {
-        let (is_leader, output) = (self.node.role().is_leader(), &mut self.output);
+        let is_leader = self.node.role().is_leader();
+        let output = &mut self.output;
         let index = reply.position.index;
         if let Some(catch_up) = output.flows.catch_up_mut(reply.from) {
             catch_up.record_chunk_reply(index);
@@ -236,7 +237,7 @@ impl<P: Payload> Replica<P> {
         let Some(chunk) = incoming.and_then(Incoming::take_unsaved) else {
             return (None, None);
         };
-        let complete = self.incoming.take_if(|it| it.is_complete());
+        let complete = self.incoming.take_if(|incoming| incoming.is_complete());
         let Some(incoming) = complete else {
             return (Some(chunk), None);
         };
@@ -255,7 +256,8 @@ impl<P: Payload> Replica<P> {
 
     /// §7: installs a received snapshot. Returns whether the node accepts it.
     pub(crate) fn install(&mut self, snapshot: Snapshot) -> bool {
-        let (position, config) = (snapshot.position(), snapshot.config().clone());
+        let position = snapshot.position();
+        let config = snapshot.config().clone();
         if !self.install_and_keep(position, config) {
             return false;
         }

@@ -186,7 +186,7 @@ impl Size {
     #[inline]
     fn add_command(&mut self, payload: &[u8]) {
         let len = payload.len();
-        let prefix = codec::len_of(|it| it.number(u64::try_from(len).unwrap_or(u64::MAX)));
+        let prefix = codec::len_of(|writer| writer.number(u64::try_from(len).unwrap_or(u64::MAX)));
         self.payload_bytes = self.payload_bytes.saturating_add(len);
         // Commands in a row are one number, which never takes more bytes than there are commands.
         self.add(len.saturating_add(prefix).saturating_add(1));
@@ -238,7 +238,7 @@ pub(crate) fn fitting_entries<P: Payload>(
         entries: LogEntries::new(entries.prev_position()),
     };
     let mut size = Size {
-        bytes: codec::len_of(|it| it.message(&empty)),
+        bytes: codec::len_of(|writer| writer.message(&empty)),
         ..Size::default()
     };
     let mut walk = entries.walk();
@@ -247,10 +247,10 @@ pub(crate) fn fitting_entries<P: Payload>(
         match entry {
             EntryRef::Command => size.add_command(payloads.get(position)?.as_ref()),
             EntryRef::Term(term) => {
-                size.add_term_or_config(codec::len_of(|it| it.number(term.get())));
+                size.add_term_or_config(codec::len_of(|writer| writer.number(term.get())));
             }
             EntryRef::ClusterConfig(config) => {
-                size.add_term_or_config(codec::len_of(|it| it.config(config)));
+                size.add_term_or_config(codec::len_of(|writer| writer.config(config)));
             }
         }
         if !size.fits(options) {

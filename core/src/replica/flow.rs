@@ -288,7 +288,7 @@ impl Flow {
             }
         };
         let in_flight = self.in_flight.len();
-        let is_in_window = u64::try_from(in_flight).is_ok_and(|it| it <= self.window.size());
+        let is_in_window = u64::try_from(in_flight).is_ok_and(|calls| calls <= self.window.size());
         is_advancing
             && is_in_window
             && in_flight < max_in_flight.clamp(1, self.in_flight.capacity())

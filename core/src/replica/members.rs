@@ -98,7 +98,12 @@ impl<P: Payload> Replica<P> {
             true => present.to_joint_consensus(&[], &[id]),
             false => without_non_voter(present, id),
         };
-        if is_voter && config.new_voters.iter().all(|&it| self.is_witness(it)) {
+        if is_voter
+            && config
+                .new_voters
+                .iter()
+                .all(|&voter| self.is_witness(voter))
+        {
             return Err(Refusal::Config);
         }
         self.check_majority(&config)?;

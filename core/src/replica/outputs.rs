@@ -307,7 +307,9 @@ impl OutputState {
     pub(crate) fn acknowledged_index(&self, node: &Node, id: NodeId) -> LogIndex {
         let match_index = node.match_index(id).unwrap_or(LogIndex::ZERO);
         let catch_up = self.flows.catch_up(id);
-        catch_up.map_or(match_index, |it| it.acknowledged.max(match_index))
+        catch_up.map_or(match_index, |catch_up| {
+            catch_up.acknowledged.max(match_index)
+        })
     }
 
     /// Records that another snapshot is the stored one. Followers that were getting the one before need all of it.
@@ -353,7 +355,10 @@ impl OutputState {
             return None;
         }
         let (to, offset) = self.sending.due(&self.options)?;
-        let snapshot = self.snapshot.as_ref().filter(|it| !it.is_marker())?;
+        let snapshot = self
+            .snapshot
+            .as_ref()
+            .filter(|snapshot| !snapshot.is_marker())?;
         let rest = snapshot.len().saturating_sub(offset);
         let mut chunk = ChunkToSend {
             from: node.id(),
@@ -399,14 +404,16 @@ impl OutputState {
             }
         }
         let change = self.change.as_mut();
-        is_answered || self.proposals.remove(ticket) || change.is_some_and(|it| it.forget(ticket))
+        is_answered
+            || self.proposals.remove(ticket)
+            || change.is_some_and(|change| change.forget(ticket))
     }
 
     /// §6: this configuration is committed; returns the ticket of the change that ends with it.
     pub(super) fn end_change(&mut self, index: LogIndex, config: &ClusterConfig) -> Option<Ticket> {
         let change = &mut self.change;
         change
-            .take_if(|it| it.ends_with(index, config))?
+            .take_if(|change| change.ends_with(index, config))?
             .into_ticket()
     }
 

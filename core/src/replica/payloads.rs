@@ -35,7 +35,7 @@ type Slot<P> = (Term, Option<P>);
 
 /// Returns the number of bytes that a slot takes.
 fn cost_of<P: AsRef<[u8]>>((_, payload): &Slot<P>) -> usize {
-    let len = payload.as_ref().map_or(0, |it| it.as_ref().len());
+    let len = payload.as_ref().map_or(0, |payload| payload.as_ref().len());
     size_of::<Slot<P>>().saturating_add(len)
 }
 
@@ -88,7 +88,8 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     ) {
         let entries = log.entries();
         self.start = start;
-        let (last, term) = (entries.last_position(), self.slots.back().map(|it| it.0));
+        let last = entries.last_position();
+        let term = self.slots.back().map(|&(term, _)| term);
         // Most inputs leave the log as it is.
         if self.prev < start || self.last_index() != last.index || term != Some(last.term) {
             self.follow_change(entries, extra, payload_of);

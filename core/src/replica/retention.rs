@@ -60,7 +60,8 @@ impl<P: Payload> Replica<P> {
         let len = self.log_len();
         let is_overdue = len >= options.snapshot_after.saturating_mul(2)
             || self.output.applied_bytes >= options.snapshot_after_bytes.saturating_mul(2);
-        let (cost, sending) = (self.payloads.cost(), &self.output.sending);
+        let cost = self.payloads.cost();
+        let sending = &self.output.sending;
         let is_short = !is_overdue || cost <= options.keep_bytes.saturating_mul(2);
         let waits = match self.max_log_during_transfer {
             Some(max_bytes) => cost <= max_bytes && sending.is_under_way(),
@@ -94,7 +95,7 @@ impl<P: Payload> Replica<P> {
         let options = &self.output.options;
         let acknowledged = self.output.acknowledged_index(&self.node, id);
         let catch_up = self.output.flows.catch_up(id);
-        let sent = catch_up.map_or(LogIndex::ZERO, |it| it.sent_snapshot);
+        let sent = catch_up.map_or(LogIndex::ZERO, |catch_up| catch_up.sent_snapshot);
         let is_loading = sent > LogIndex::ZERO && sent >= acknowledged;
         if is_loading && options.catch_up_bytes > 0 && sent >= self.node.log_start().index {
             return Some(sent);

@@ -37,7 +37,8 @@ impl<P: Payload> Replica<P> {
     /// has just failed, the removal of another voter can stop the cluster. To rule that out, wait for this check first.
     #[must_use]
     pub fn has_quorum_without(&self, id: NodeId, check: QuorumCheck) -> bool {
-        let (node, LogPosition { term, index }) = (&self.node, check.last_position);
+        let node = &self.node;
+        let LogPosition { term, index } = check.last_position;
         let has_log = |id| node.match_index(id) >= Some(index);
         let works =
             |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));

@@ -113,8 +113,8 @@ impl Sending {
             return false;
         }
         self.0
-            .retain(|it| it.to != reply.from || reply.next_offset < it.len);
-        if let Some(transfer) = self.0.iter_mut().find(|it| it.to == reply.from) {
+            .retain(|transfer| transfer.to != reply.from || reply.next_offset < transfer.len);
+        if let Some(transfer) = self.0.iter_mut().find(|transfer| transfer.to == reply.from) {
             transfer.record_reply(reply.next_offset, bytes(options.chunk_bytes));
         }
         reply.next_offset >= snapshot.len()
@@ -130,7 +130,9 @@ impl Sending {
 
     /// Returns whether the snapshot has arrived at this follower with a wrong checksum.
     pub(crate) fn was_damaged(&self, to: NodeId) -> bool {
-        self.0.iter().any(|it| it.to == to && it.was_damaged)
+        self.0
+            .iter()
+            .any(|transfer| transfer.to == to && transfer.was_damaged)
     }
 
     /// Returns whether a chunk can be sent now.
@@ -161,7 +163,7 @@ impl Sending {
     pub(crate) fn is_under_way(&self) -> bool {
         self.0
             .iter()
-            .any(|it| it.acknowledged > 0 || it.timer.is_steady())
+            .any(|transfer| transfer.acknowledged > 0 || transfer.timer.is_steady())
     }
 
     /// Returns whether a transfer can still succeed, as far as the leader knows.

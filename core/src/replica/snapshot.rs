@@ -41,7 +41,8 @@ impl Snapshot {
     /// use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
     /// use raftbare::{LogIndex, LogPosition, NodeId, Term};
     ///
-    /// let (term, index) = (Term::new(2), LogIndex::new(9));
+    /// let term = Term::new(2);
+    /// let index = LogIndex::new(9);
     /// let mut stored = Stored::<Vec<u8>>::default();
     /// stored.current_term = term;
     /// let snapshot = Snapshot::for_new_cluster(LogPosition { term, index }, NodeId::new(7), b"state");
@@ -142,7 +143,9 @@ impl Snapshot {
 
 impl fmt::Display for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (position, config, len) = (self.position, &self.config, self.len);
+        let position = self.position;
+        let config = &self.config;
+        let len = self.len;
         match self.is_marker() {
             true => write!(f, "marker {position} {config}"),
             false => write!(f, "snapshot {position} {config} of {len} bytes"),
@@ -205,7 +208,8 @@ impl NewSnapshot {
     ///
     /// Use this if you have the checksum already, or can compute it faster: many processors have instructions for it.
     pub fn set_checksum(&mut self, len: u64, checksum: u32) {
-        (self.len, self.crc) = (len, Crc32::with_value(checksum));
+        self.len = len;
+        self.crc = Crc32::with_value(checksum);
     }
 
     /// A marker in place of this snapshot.
@@ -277,7 +281,7 @@ impl Crc32 {
     fn update_by_tables<'a>(&mut self, bytes: &'a [u8]) -> &'a [u8] {
         let (blocks, rest) = bytes.as_chunks::<8>();
         let [t0, t1, t2, t3, t4, t5, t6, t7] = &TABLES;
-        let at = |table: &[u32; 256], byte| table.get(usize::from(byte)).map_or(0, |&it| it);
+        let at = |table: &[u32; 256], byte| table.get(usize::from(byte)).map_or(0, |&crc| crc);
         for &[a, b, c, d, e, f, g, h] in blocks {
             let first = self.0 ^ u32::from_le_bytes([a, b, c, d]);
             let [a, b, c, d] = first.to_le_bytes();
@@ -358,7 +362,8 @@ mod tests {
         for start in 0..9 {
             for end in start..bytes.len() {
                 let part = bytes.get(start..end).unwrap_or_default();
-                let (mut whole, mut single) = (Crc32::new(), Crc32::new());
+                let mut whole = Crc32::new();
+                let mut single = Crc32::new();
                 whole.update(part);
                 part.iter().for_each(|&byte| single.update(&[byte]));
                 assert_eq!(whole, single, "{start}..{end}");

@@ -48,7 +48,8 @@ impl<P: Payload> Replica<P> {
         options: ReplicaOptions,
         stored: Stored<P>,
     ) -> Result<Self, StoredError> {
-        let (current_term, voted_for) = (stored.current_term, stored.voted_for);
+        let current_term = stored.current_term;
+        let voted_for = stored.voted_for;
         let applied = stored.applied;
         let parts = stored.into_parts()?;
         let mut node = Node::restart(id, current_term, voted_for, parts.log);

@@ -42,7 +42,7 @@ impl<P: Payload> Replica<P> {
             true => self.take_rare_parts(),
             false => None,
         };
-        let store = rare.as_ref().map_or(Store::Writing, |it| it.store);
+        let store = rare.as_ref().map_or(Store::Writing, |rare| rare.store);
         let append = self.take_append(store != Store::Installing);
         if !self.is_asynchronous() {
             self.output.outbox.chunk_reply = None;
@@ -89,7 +89,7 @@ impl<P: Payload> Replica<P> {
             self.report_stored(&mut batch);
             self.spare_payloads = batch.payloads;
             self.spare_payloads.clear();
-            if let Some(reply) = batch.rare.and_then(|it| it.chunk_reply) {
+            if let Some(reply) = batch.rare.and_then(|rare| rare.chunk_reply) {
                 self.output.outbox.chunk_reply = Some(reply);
             }
             self.release();
@@ -235,7 +235,8 @@ impl<P: Payload> Replica<P> {
     /// messages that are still there are lost.
     fn take_messages(&mut self) {
         self.continue_repairs();
-        let (actions, outbox) = (self.node.actions_mut(), &mut self.output.outbox);
+        let actions = self.node.actions_mut();
+        let outbox = &mut self.output.outbox;
         outbox.set_timer |= core::mem::take(&mut actions.set_election_timeout);
         outbox.broadcast = actions.broadcast_message.take();
         // Unlike `clear`, this keeps the memory of the map, which the node gets in exchange.
@@ -263,7 +264,7 @@ impl<P: Payload> Replica<P> {
         if let Some(append) = &batch.append {
             self.node.handle_log_persisted(append.last_position());
         }
-        if let Some(snapshot) = batch.rare.as_mut().and_then(|it| it.snapshot.take()) {
+        if let Some(snapshot) = batch.rare.as_mut().and_then(|rare| rare.snapshot.take()) {
             // Only another node could have brought one that does not fit: nothing that is stored can be trusted then.
             if store != Store::Installing {
                 self.output.replace_snapshot(snapshot);
@@ -317,7 +318,7 @@ impl<P: Payload> Replica<P> {
             let config = self.node.config();
             let own = self.node.id();
             let repair_start = |id| {
-                // The calls to a witness are no repairs, and bypass flow control.
+                // The calls to a witness are not repairs, and bypass flow control.
                 if self.output.witnesses.contains(id) {
                     return None;
                 }

@@ -146,7 +146,10 @@ impl<P: Payload> Stored<P> {
     pub fn last_position(&self) -> LogPosition {
         let base = self.base();
         // Entries that do not continue the snapshot are dropped at a restart.
-        let entries = self.entries.as_ref().filter(|it| it.contains(base));
+        let entries = self
+            .entries
+            .as_ref()
+            .filter(|entries| entries.contains(base));
         entries.map_or(base, LogEntries::last_position)
     }
 

@@ -14,7 +14,10 @@ pub(crate) struct Window {
 impl Window {
     /// Returns the acknowledged amount.
     pub(crate) fn size(&self) -> u64 {
-        self.acknowledged.iter().map(|&it| u64::from(it)).sum()
+        self.acknowledged
+            .iter()
+            .map(|&amount| u64::from(amount))
+            .sum()
     }
 
     /// Records an acknowledgement.

@@ -23,7 +23,8 @@ impl<P: Payload> Replica<P> {
     /// assert!(replica.servers().eq([two]));
     /// ```
     pub fn set_witnesses(&mut self, ids: impl IntoIterator<Item = NodeId>) {
-        let (own, output) = (self.node.id(), &mut self.output);
+        let own = self.node.id();
+        let output = &mut self.output;
         output
             .witnesses
             .set(ids.into_iter().filter(|&id| id != own));

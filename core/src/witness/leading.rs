@@ -113,7 +113,7 @@ impl Witnesses {
     /// Returns whether this node is a witness.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {
-        self.ids().any(|it| it == id)
+        self.ids().any(|witness| witness == id)
     }
 
     /// Returns whether a witness gets this message of the node. Only vote requests are sent as they are.
@@ -309,7 +309,7 @@ impl Witnesses {
         };
         let position = node.log().entries().position_at(index);
         position
-            .filter(|it| it.term == node.current_term())
+            .filter(|position| position.term == node.current_term())
             .unwrap_or(LogPosition::ZERO)
     }
 

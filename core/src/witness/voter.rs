@@ -106,7 +106,7 @@ impl Witness {
             _ => {}
         }
         let mut answer = Answer {
-            record: Some(self.record()).filter(|it| *it != before),
+            record: Some(self.record()).filter(|record| *record != before),
             ..Answer::default()
         };
         for action in self.node.actions_mut() {
