@@ -29,6 +29,9 @@ use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 ///
 /// Any of these parts can come together. Each append has step 4, which usually finds nothing to drop.
 ///
+/// The drops of step 3 may be lazy, because [`Stored`](super::Stored) ignores the records up to the snapshot's index. If there can be
+/// many, drop a few at a time, or a leader stands still and loses its leadership. Step 4 must never wait.
+///
 /// A batch belongs to its replica and cannot be created or copied. If you drop it, the replica produces no more output,
 /// because it cannot know whether the batch was stored.
 #[derive(Debug)]

@@ -34,7 +34,8 @@ impl<P: Payload> Replica<P> {
     ///
     /// Returns `None` if nothing was applied since the last snapshot, or while another snapshot is being received or
     /// stored. Also returns `None` while a snapshot is being sent, because followers would need to start again with the
-    /// new one. This ends when a follower stops answering, or when the log has become too long. A
+    /// new one. This ends when the log has become too long or, without
+    /// [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), when the follower stops answering. A
     /// [marker](Snapshot::is_marker) can be replaced without a new entry.
     ///
     /// ```
@@ -81,7 +82,7 @@ impl<P: Payload> Replica<P> {
         self.install_own(new.finish())
     }
 
-    /// Call this if a snapshot could not be stored.
+    /// Call this if a snapshot could not be stored, or if the writes have [outpaced](super::Problem::MemberOutpaced) a copy.
     pub fn abandon_snapshot(&mut self, new: NewSnapshot) {
         if self.own_snapshot == OwnSnapshot::Begun(new.position()) {
             self.own_snapshot = OwnSnapshot::None;
@@ -149,7 +150,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Returns whether the log can be compacted now: there is something new, and no transfer needs the present snapshot.
-    fn may_compact(&self) -> bool {
+    pub(super) fn may_compact(&self) -> bool {
         self.is_store_free()
             && self.output.applied > self.node.log().snapshot_position().index
             && !self.waits_for_transfer()
@@ -167,6 +168,10 @@ impl<P: Payload> Replica<P> {
     fn install_own(&mut self, snapshot: Snapshot) -> bool {
         let is_installed = self.install_and_keep(snapshot.position(), snapshot.config().clone());
         if is_installed {
+            let is_awaited_copy = self.output.has_marker() && !snapshot.is_marker();
+            if !is_awaited_copy {
+                self.end_silent_transfers();
+            }
             self.own_snapshot = OwnSnapshot::Finished(snapshot);
             self.recount_applied_bytes();
         }

@@ -181,14 +181,16 @@ impl<P: Payload> Replica<P> {
         );
         self.node.handle_election_timeout();
         self.output.witnesses.note_timeout(&self.node);
+        self.enforce_budget();
         self.follow_log(|_| None);
         match self.node.role().is_leader() {
             true => {
-                let max = self.output.options.transfer_timeouts;
                 let has_answered = |id| self.contacts.has_answered(&self.node, id, 0);
                 // A follower that waits for a copy of the state has no chunk to answer.
                 if !self.output.has_marker() {
-                    self.output.sending.on_timeout(max, has_answered);
+                    self.output
+                        .sending
+                        .on_timeout(&self.output.options, has_answered);
                 }
                 self.output.flows.on_timeout(self.node.commit_index());
                 self.on_timeout_of_change();

@@ -134,7 +134,7 @@ impl<P: Payload> Replica<P> {
         let Some((member, goal)) = change.goal() else {
             return;
         };
-        if self.continues_after(member).is_none() {
+        if self.is_joiner_lost(member) {
             self.give_up_adding(member);
         } else if self.node.match_index(member) >= Some(goal)
             || (self.is_witness(member) && self.is_present(member))

@@ -58,11 +58,17 @@ pub struct ReplicaOptions {
     ///
     /// Should be at least your write rate multiplied by the longest downtime after which a follower still gets entries:
     /// 16 MiB last for 16 seconds at 1 MB/s. 0 keeps nothing. The entries are not stored, so they are lost in a
-    /// restart. Default 16 MiB.
+    /// restart. Each node holds them at all times; [`catch_up_bytes`](Self::catch_up_bytes) takes memory only at the leader, and
+    /// only when needed. Default 16 MiB.
     pub keep_bytes: usize,
     /// Number of bytes of log that a leader may hold in memory so that followers can catch up under steady writes. Within this
-    /// budget, compaction waits for a follower that receives the snapshot, and then keeps the entries that a follower lacks.
-    /// The log grows by at most this number, however many followers are behind. The next snapshot frees it again.
+    /// budget, the leader keeps the entries that a follower lacks, even if the follower is down. Compaction also waits for a
+    /// follower that receives the snapshot, even through an outage. The leader gives up a follower's entries once they exceed
+    /// the budget.
+    ///
+    /// The log grows by at most this number, however many followers are behind, **except while you take a snapshot**: nothing is
+    /// compacted until you finish or abandon it. So abandon a copy when the leader reports
+    /// [`Problem::MemberOutpaced`](super::Problem::MemberOutpaced).
     ///
     /// Set it to more than your write rate multiplied by the time to take, send and load a snapshot, plus
     /// [`snapshot_after_bytes`](Self::snapshot_after_bytes) and [`keep_bytes`](Self::keep_bytes).
@@ -80,6 +86,9 @@ pub struct ReplicaOptions {
     /// Number of heartbeats without an answer after which a leader stops sending a snapshot. It starts again when the
     /// follower answers a heartbeat. Also the time after which [`add_member`](super::Replica::add_member) gives up on a
     /// silent node. Transfers of leadership have their own limit, [`NodeOptions::transfer_timeouts`]. Default 100.
+    ///
+    /// With [`catch_up_bytes`](Self::catch_up_bytes), a transfer to a silent follower waits as long as the budget lasts, and
+    /// `add_member` waits ten times this number during a transfer.
     pub transfer_timeouts: u32,
     /// Options of the node. By default stable leadership is on, so a flapping node cannot force elections, and a leader
     /// that loses contact with the majority steps down. Also by default, a follower that has lost acknowledged entries

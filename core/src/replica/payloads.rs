@@ -56,6 +56,12 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         self.cost
     }
 
+    /// Returns the number of bytes that so many entries take beside their payloads.
+    pub(crate) fn overhead(entries: u64) -> usize {
+        let entries = usize::try_from(entries).unwrap_or(usize::MAX);
+        entries.saturating_mul(size_of::<Slot<P>>())
+    }
+
     /// The payload of the command at this position.
     pub(crate) fn get(&self, position: LogPosition) -> Option<&P> {
         let (found, payload) = self.command_at(position.index)?;
@@ -171,6 +177,9 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
 
     /// Returns the lowest index for which the entries after it, up to `end`, cost at most `max_bytes`.
     pub(crate) fn start_within(&self, end: LogIndex, max_bytes: usize) -> LogIndex {
+        if self.cost <= max_bytes {
+            return self.start;
+        }
         let len = usize::try_from(end.distance_from(self.prev)).unwrap_or(usize::MAX);
         let mut room = max_bytes;
         let mut start = end;

@@ -54,6 +54,10 @@ pub enum Problem {
     /// The member needs its third snapshot in a row, because the leader compacts its log before the member has caught up.
     /// Raise [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes). No budget helps if the member's link or disk is slower
     /// than the writes.
+    ///
+    /// While a leader with a budget takes a [copy](super::Replica::wants_copy), this problem means instead that the log has outgrown
+    /// the budget or `max_log`, so the copy would come too late. Call [`abandon_snapshot`](super::Replica::abandon_snapshot), and
+    /// then [`compact_log`](super::Replica::compact_log).
     MemberOutpaced(NodeId),
     /// The member has waited for a snapshot for [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, and
     /// the leader's runtime has not begun one: see [`wants_copy`](super::Replica::wants_copy).
@@ -244,7 +248,7 @@ impl fmt::Display for Problem {
             ),
             Self::MemberOutpaced(id) => write!(
                 f,
-                "node {id} needs one snapshot after another: raise `catch_up_bytes`, and `max_log` if set"
+                "node {id} cannot catch up with the writes: write less, or raise `catch_up_bytes`, and `max_log` if set"
             ),
             Self::MemberNeedsCopy(id) => write!(
                 f,

@@ -119,8 +119,12 @@ impl<P: Payload> Replica<P> {
     /// Returns what is wrong with another member, if this node leads.
     fn problem_of(&self, id: NodeId) -> Option<Problem> {
         let options = &self.output.options;
+        // A runtime abandons its copy at `MemberOutpaced`. So silence must not hide that, and earlier attempts must not count.
+        let is_copy_limited = self.has_budget() && self.is_copying();
         if !self.node.role().is_leader() {
             None
+        } else if is_copy_limited && self.snapshot_progress(id).is_some() && self.may_compact() {
+            Some(Problem::MemberOutpaced(id))
         } else if self.node.has_lost_tail(id) {
             Some(Problem::MemberLostData(id))
         } else if self.contacts.silent_timeouts(id) >= options.silent_timeouts() {
@@ -134,7 +138,7 @@ impl<P: Payload> Replica<P> {
                 true => Some(Problem::MemberNeedsCopy(id)),
                 false => Some(Problem::MemberTakesNothing(id)),
             }
-        } else if self.output.flows.catch_up(id)?.is_outpaced() {
+        } else if !is_copy_limited && self.output.flows.catch_up(id)?.is_outpaced() {
             Some(Problem::MemberOutpaced(id))
         } else {
             None

@@ -4,8 +4,12 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use super::Replica;
-use super::payloads::Payload;
+use super::payloads::{Payload, PayloadLog};
 use crate::{LogIndex, LogPosition, NodeId};
+
+/// With a budget, a new member may be silent this many times as long during its transfer. The budget alone would be no limit in an
+/// idle cluster, and the pending change blocks all others.
+const PATIENCE_DURING_TRANSFER: u32 = 10;
 
 /// # Memory
 impl<P: Payload> Replica<P> {
@@ -14,7 +18,7 @@ impl<P: Payload> Replica<P> {
     ///
     /// Entries after the snapshot stay, so first take a snapshot or call [`compact_log`](Self::compact_log). The call is safe at any
     /// time. But the next writes allocate again, and a follower that lacks freed entries needs the snapshot. Entries stay for a
-    /// follower that is catching up within [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes).
+    /// follower that is behind or down, within [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes).
     ///
     /// ```
     /// # use raftbare::replica::{Replica, ReplicaOptions};
@@ -54,7 +58,8 @@ impl<P: Payload> Replica<P> {
 
     /// Returns whether a new snapshot should wait until a follower has the present one.
     ///
-    /// It waits only for followers that keep answering, and never until proposals are refused because the log is full.
+    /// Beyond the budget, it waits only for followers that keep answering. It never waits until proposals are refused because the
+    /// log is full.
     pub(super) fn waits_for_transfer(&self) -> bool {
         let options = &self.output.options;
         let len = self.log_len();
@@ -67,42 +72,92 @@ impl<P: Payload> Replica<P> {
             Some(max_bytes) => cost <= max_bytes && sending.is_under_way(),
             None => is_short && sending.makes_progress(),
         };
-        let is_in_budget = cost <= options.catch_up_bytes && sending.has_undamaged();
+        let is_in_budget = self.has_budget()
+            && sending.has_undamaged()
+            && self.cost_after_snapshot() <= options.catch_up_bytes;
         let has_room = len < options.max_log.saturating_sub(options.max_uncommitted);
         (waits || is_in_budget) && has_room
     }
 
-    /// Lowers the `start` of the entries that are kept before a snapshot at `end`, for each follower whose missing entries fit into
-    /// the budget. A part of them would not save it the snapshot.
-    pub(super) fn extend_for_followers(&self, mut start: LogIndex, end: LogIndex) -> LogIndex {
+    pub(super) fn has_budget(&self) -> bool {
+        self.output.options.catch_up_bytes > 0
+    }
+
+    /// Returns the cost of the entries that the receiver of the snapshot needs next. Visits only those that are not applied.
+    fn cost_after_snapshot(&self) -> usize {
+        let applied = self.output.applied;
+        let count = applied.distance_from(self.node.log().snapshot_position().index);
+        PayloadLog::<P>::overhead(count)
+            .saturating_add(self.output.applied_bytes)
+            .saturating_add(self.payloads.cost_after(applied))
+    }
+
+    /// §7: gives up the kept entries of followers that exceed the budget, while a transfer delays the compaction that would do so.
+    pub(super) fn enforce_budget(&mut self) {
+        let options = &self.output.options;
+        let end = self.node.log().snapshot_position().index;
+        let is_exceeded = self.has_budget() && self.payloads.cost() > options.catch_up_bytes;
+        if is_exceeded && !self.output.sending.is_empty() {
+            let start = self.payloads.start_within(end, options.keep_bytes);
+            let last = self.node.log().last_position().index;
+            self.node.keep_after(self.extend_for_followers(start, last));
+        }
+    }
+
+    /// Lowers the `start` of the kept entries, for each follower whose missing entries up to `end` fit into the budget. A part of
+    /// them would not save it the snapshot.
+    pub(super) fn extend_for_followers(&self, start: LogIndex, end: LogIndex) -> LogIndex {
         if !self.node.role().is_leader() {
             return start;
         }
         let budget = self.output.options.catch_up_bytes;
         let lowest = self.payloads.start_within(end, budget);
-        for id in self.servers() {
-            if let Some(index) = self.continues_after(id).filter(|&index| index >= lowest) {
-                start = start.min(index);
-            }
-        }
-        start
+        let needs = self.servers().map(|id| self.continues_after(id));
+        needs
+            .filter(|&index| index >= lowest)
+            .fold(start, LogIndex::min)
     }
 
-    /// Returns the index after which a follower needs this leader's entries. `None` if it has been silent for too long.
-    ///
-    /// Loading a snapshot can take any time. So silence after the last chunk does not count while the budget keeps the next entries.
-    pub(super) fn continues_after(&self, id: NodeId) -> Option<LogIndex> {
-        let options = &self.output.options;
+    /// Returns the index after which a follower needs this leader's entries, whether or not it is up.
+    fn continues_after(&self, id: NodeId) -> LogIndex {
         let acknowledged = self.output.acknowledged_index(&self.node, id);
-        let catch_up = self.output.flows.catch_up(id);
-        let sent = catch_up.map_or(LogIndex::ZERO, |catch_up| catch_up.sent_snapshot);
-        let is_loading = sent > LogIndex::ZERO && sent >= acknowledged;
-        if is_loading && options.catch_up_bytes > 0 && sent >= self.node.log_start().index {
-            return Some(sent);
+        let start = self.node.log_start();
+        // A follower that has been down since the election, such as the former leader, can need any entry from before this term.
+        let is_unknown = acknowledged == LogIndex::ZERO && self.snapshot_progress(id).is_none();
+        match self.snapshot_being_loaded(id) {
+            Some(index) => index,
+            None if is_unknown && start.term < self.node.current_term() => start.index,
+            None => acknowledged,
         }
-        let is_up = self.contacts.silent_timeouts(id) < options.transfer_timeouts.max(1)
-            || self.contacts.has_answered(&self.node, id, 0);
-        is_up.then_some(acknowledged)
+    }
+
+    /// Returns the index of a snapshot whose last chunk was sent to this follower, while the budget keeps the entries after it.
+    fn snapshot_being_loaded(&self, id: NodeId) -> Option<LogIndex> {
+        let sent = self.output.flows.catch_up(id)?.sent_snapshot;
+        let is_loading =
+            sent > LogIndex::ZERO && sent >= self.output.acknowledged_index(&self.node, id);
+        (is_loading && self.has_budget() && sent >= self.node.log_start().index).then_some(sent)
+    }
+
+    /// Returns whether a new member has been silent for too long. Loading a snapshot can take any time.
+    pub(super) fn is_joiner_lost(&self, id: NodeId) -> bool {
+        let mut limit = self.output.options.transfer_timeouts.max(1);
+        if self.has_budget() && self.snapshot_progress(id).is_some() {
+            limit = limit.saturating_mul(PATIENCE_DURING_TRANSFER);
+        }
+        self.contacts.silent_timeouts(id) >= limit
+            && !self.contacts.has_answered(&self.node, id, 0)
+            && self.snapshot_being_loaded(id).is_none()
+    }
+
+    /// §7: ends the transfers that the budget has kept for followers that are down. Otherwise, each would hold back the next
+    /// snapshot too, and ask for a copy of it.
+    pub(super) fn end_silent_transfers(&mut self) {
+        if self.has_budget() {
+            let limit = self.output.options.silent_timeouts();
+            let is_up = |id| self.contacts.silent_timeouts(id) < limit;
+            self.output.sending.retain(is_up);
+        }
     }
 
     /// §7: records the position in a follower's reply. A follower that can go on with entries needs no snapshot.

@@ -92,14 +92,24 @@ impl Sending {
         self.0.retain(|transfer| is_kept(transfer.to));
     }
 
-    /// Records a timeout of the leader. Ends transfers whose followers did not answer for more than
-    /// `max_timeouts`. `has_answered` returns whether a follower has answered a call since the last timeout.
-    pub(crate) fn on_timeout(&mut self, max_timeouts: u32, has_answered: impl Fn(NodeId) -> bool) {
+    /// Records a timeout of the leader. Ends transfers whose followers have answered no chunk for too long. `has_answered`
+    /// returns whether a follower has answered a call since the last timeout.
+    pub(crate) fn on_timeout(
+        &mut self,
+        options: &ReplicaOptions,
+        has_answered: impl Fn(NodeId) -> bool,
+    ) {
         for transfer in &mut self.0 {
-            transfer.on_timeout(has_answered(transfer.to));
+            transfer.window.on_timeout();
+            let has_answered = has_answered(transfer.to);
+            // With a budget, an outage only pauses the transfer. Compaction ends it when the budget is used up.
+            let is_paused = !has_answered && options.catch_up_bytes > 0;
+            if !is_paused && transfer.timer.on_timeout(has_answered) {
+                transfer.rewind(transfer.acknowledged);
+            }
         }
         self.0
-            .retain(|transfer| transfer.timer.since_reply <= max_timeouts);
+            .retain(|transfer| transfer.timer.since_reply <= options.transfer_timeouts);
     }
 
     /// Records how much a follower has stored. Returns whether that is the whole snapshot.
@@ -199,13 +209,6 @@ impl Transfer {
         let has_room = in_flight <= self.window.size()
             && with_next <= bytes(options.max_snapshot_bytes_in_flight);
         self.next < self.len.max(1) && (in_flight == 0 || has_room)
-    }
-
-    fn on_timeout(&mut self, has_answered: bool) {
-        self.window.on_timeout();
-        if self.timer.on_timeout(has_answered) {
-            self.rewind(self.acknowledged);
-        }
     }
 
     fn record_reply(&mut self, offset: u64, chunk_bytes: u64) {

@@ -250,7 +250,8 @@ pub enum Refusal {
     /// The change needs a majority of the old voters and of the new voters, and one of them has not answered recently. So the
     /// change could be neither committed nor undone. Start the missing voters, or remove them first.
     NoMajority,
-    /// Another change of the members is in progress, or this leader has just been removed: try again later.
+    /// Another change of the members is in progress, or this leader has just been removed: try again later. If the change
+    /// waits for a new member that is down, removing that member ends the change.
     ChangeInProgress,
 }
 
@@ -316,7 +317,7 @@ impl fmt::Display for Refusal {
                 "too few voters answer for a majority before and after this change: start the missing voters, or remove them first",
             ),
             Self::ChangeInProgress => {
-                f.write_str("another change of the members is in progress: try again later")
+                f.write_str("another change of the members is in progress: try again later, or remove a new member that is down")
             }
         }
     }
