@@ -90,6 +90,7 @@ mod removal_check;
 mod replay;
 pub(crate) mod reports;
 mod requests;
+mod reservations;
 mod retry;
 mod rollback;
 mod submit;

@@ -6,6 +6,7 @@ use raftbare::replica::{Payload, ReadTicket, Replica, Ticket};
 use raftbare::{NodeId, Term};
 
 use super::requests::LeaderRequest;
+use super::reservations::{Reservations, free_slots};
 use super::retry::SMALL_COMMAND_BYTES;
 use super::write_index::WriteKey;
 use super::write_origins::WriteOrigins;
@@ -15,6 +16,7 @@ use crate::state::entry::Entry;
 #[derive(Debug)]
 pub(super) struct LeaderState {
     pub(super) write_origins: WriteOrigins,
+    pub(super) reservations: Reservations,
     /// The large writes that are in the log and not applied yet, each with its term, session and sequence number. Their
     /// retries are not proposed again.
     large_writes: Vec<(Ticket, (Term, u64, u64))>,
@@ -38,6 +40,7 @@ impl LeaderState {
     pub(super) fn new(max_writes: usize) -> Self {
         Self {
             write_origins: WriteOrigins::new(max_writes),
+            reservations: Reservations::default(),
             large_writes: Vec::new(),
             reads: Vec::new(),
             wake: None,
@@ -62,6 +65,11 @@ impl LeaderState {
                 first_unacked,
                 command,
             } => {
+                let origin = from.unwrap_or(replica.node().id());
+                if self.reservations.excludes(origin, replica) {
+                    self.reservations.on_dropped(origin, replica, time_ms);
+                    return false;
+                }
                 let entry = Entry::Write {
                     session,
                     seq,
@@ -73,6 +81,11 @@ impl LeaderState {
                     true => self.propose_once(replica, &entry, date, session, seq),
                     false => entry.propose_at(date, replica).is_some(),
                 };
+                if is_accepted {
+                    self.reservations.on_accepted(origin, replica);
+                } else if free_slots(replica) == 0 {
+                    self.reservations.on_dropped(origin, replica, time_ms);
+                }
                 if is_accepted && let Some(from) = from {
                     self.write_origins.insert(WriteKey { session, seq }, from);
                 }

@@ -73,6 +73,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if let Some(write) = admission::check(admission, (replica, state), &request, time_ms) {
             return self.send(from, &refusal(write.session, write.seq, write.error));
         }
+        self.leader_state
+            .reservations
+            .expire(time_ms, self.requests.retry_ms);
         // If this node is not the leader, or its log is full, the sender retries.
         let _ = self
             .leader_state

@@ -173,6 +173,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let takes_commands = self.takes_commands() && admission.is_open();
         let (replica, state) = self.driver.parts();
         let leader_state = &mut self.leader_state;
+        leader_state
+            .reservations
+            .expire(time_ms, self.requests.retry_ms);
         let frames = &mut self.frames;
         // `send_due` borrows the requests, so rejected writes fail afterwards.
         let mut rejected = Vec::new();
