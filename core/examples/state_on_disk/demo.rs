@@ -94,6 +94,7 @@ pub(crate) fn run() -> Result<()> {
     println!("Node {NEW_NODE} gets a copy under writes, and is a voter after {ms} ms.");
 
     cluster.run(200)?;
+    cluster.run_until(|cluster| !cluster.nodes.values().any(Server::is_busy))?;
     drop(cluster.crash(NEW_NODE));
     let file = |name| file(directory.path(), name, NEW_NODE);
     let state = restart(NEW_NODE, file("log")?, file("state")?)?.state;

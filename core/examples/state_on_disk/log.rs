@@ -6,6 +6,7 @@ use raftbare::LogIndex;
 use raftbare::replica::{Batch, Change, ChunkToSend, Snapshot, Stored};
 use redb::{Database, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition};
 
+use super::delete::delete_some;
 use crate::simulation::Result;
 
 const RECORDS: TableDefinition<u64, &[u8]> = TableDefinition::new("records");
@@ -13,7 +14,6 @@ const RECORDS: TableDefinition<u64, &[u8]> = TableDefinition::new("records");
 const BLOCKS: TableDefinition<(u64, u64), &[u8]> = TableDefinition::new("blocks");
 /// With its key, a block fits a page of 16 KiB.
 const BLOCK_BYTES: usize = 16_000;
-const PRUNE_STEP_BLOCKS: usize = 64;
 
 pub(crate) struct Log {
     database: Database,
@@ -61,6 +61,8 @@ impl Log {
         let mut records = transaction.open_table(RECORDS)?;
         for change in batch.changes() {
             match change {
+                // Compaction can drop any number of records, so `prune_before` deletes those in steps.
+                Change::Remove(keys) if *keys.end() < u64::MAX => {}
                 Change::Remove(keys) => records.retain_in(keys, |_, _| false)?,
                 Change::Put(key, value) => {
                     let mut bytes = Vec::new();
@@ -73,12 +75,13 @@ impl Log {
         Ok(transaction.commit()?)
     }
 
-    /// Appends to the snapshot at this index. Offset 0 discards an earlier attempt.
+    /// Appends to the snapshot at this index. The bytes replace those of an earlier attempt.
     pub(crate) fn write_snapshot(&self, index: LogIndex, offset: u64, bytes: &[u8]) -> Result<()> {
         let index = index.get();
         let transaction = self.database.begin_write()?;
         let mut blocks = transaction.open_table(BLOCKS)?;
-        blocks.retain_in((index, offset)..=(index, u64::MAX), |_, _| false)?;
+        let end = offset + bytes.len() as u64;
+        blocks.retain_in((index, offset)..(index, end), |_, _| false)?;
         let offsets = (offset..).step_by(BLOCK_BYTES);
         for (offset, block) in offsets.zip(bytes.chunks(BLOCK_BYTES)) {
             blocks.insert((index, offset), block)?;
@@ -87,7 +90,11 @@ impl Log {
         Ok(transaction.commit()?)
     }
 
-    pub(crate) fn read_snapshot(&self, snapshot: &Snapshot, offset: u64) -> Result<impl BufRead> {
+    pub(crate) fn read_snapshot(
+        &self,
+        snapshot: &Snapshot,
+        offset: u64,
+    ) -> Result<impl BufRead + use<>> {
         let reader = BlockReader {
             blocks: self.database.begin_read()?.open_table(BLOCKS)?,
             index: snapshot.position().index.get(),
@@ -103,19 +110,23 @@ impl Log {
         Ok(bytes)
     }
 
-    /// Deletes a few blocks of snapshots that are older than the stored one. Deleting all at once would stall a leader.
-    pub(crate) fn prune_before(&self, current: &Snapshot) -> Result<()> {
-        let older = ..(current.position().index.get(), 0);
-        let blocks = self.database.begin_read()?.open_table(BLOCKS)?;
-        let Some(last) = blocks.range(older)?.take(PRUNE_STEP_BLOCKS).last() else {
-            return Ok(());
-        };
-        let (key, _) = last?;
+    /// Deletes about so many bytes of the records, and of the blocks, that the stored snapshot has replaced. Returns whether there
+    /// were any.
+    pub(crate) fn prune_before(&self, stored: &Snapshot, bytes: usize) -> Result<bool> {
+        let index = stored.position().index.get();
         let transaction = self.database.begin_write()?;
-        transaction
-            .open_table(BLOCKS)?
-            .retain_in(..=key.value(), |_, _| false)?;
-        Ok(transaction.commit()?)
+        let had_records = delete_some(&mut transaction.open_table(RECORDS)?, 1..index + 1, bytes)?;
+        let had_blocks = delete_some(
+            &mut transaction.open_table(BLOCKS)?,
+            (0, 0)..(index, 0),
+            bytes,
+        )?;
+        let has_deleted = had_records || had_blocks;
+        match has_deleted {
+            true => transaction.commit()?,
+            false => transaction.abort()?,
+        }
+        Ok(has_deleted)
     }
 }
 

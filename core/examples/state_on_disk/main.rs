@@ -4,6 +4,7 @@
 //!
 //! Start with `recipe.rs`. `demo.rs` runs it on a simulated network.
 
+mod delete;
 mod demo;
 mod log;
 mod recipe;

@@ -2,24 +2,25 @@
 //!
 //! - Commands are applied without a sync, in one transaction with the applied index. The log replays what a crash loses.
 //! - Log compaction syncs the state, and copies nothing.
-//! - The leader copies the state only when a follower needs it, one step per turn, so heartbeats and writes go on.
+//! - The leader copies the state only when a follower needs it.
+//! - Copying, loading and deleting take one step per turn, so no turn grows with the state or with the log.
 
-use raftbare::replica::{NewSnapshot, Output, Replica, ReplicaOptions, Ticket};
+use raftbare::replica::{NewSnapshot, Output, Problem, Replica, ReplicaOptions, Ticket};
 use raftbare::{LogIndex, LogPosition, NodeId};
 
+use super::delete::ROW_COST;
 use super::log::Log;
-use super::state::{Checkpoint, State};
+use super::state::{Checkpoint, Load, State};
 use crate::simulation::Result;
 use crate::simulation::io::{Io, Process};
-
-/// Copying this much must take far less than an election timeout. With one step per turn, it also sets the speed of a copy.
-const COPY_STEP_BYTES: usize = 64 << 10;
 
 pub(crate) fn options() -> ReplicaOptions {
     let mut options = ReplicaOptions::default();
     // More than the writes that arrive while the state is copied, sent and loaded. Otherwise, compaction drops the entries
     // that the follower needs next, and the follower starts over.
     options.catch_up_bytes = 1 << 30;
+    // A follower gets eight calls for each round trip, which includes a turn at both nodes.
+    options.max_call_bytes = 256 << 10;
     options
 }
 
@@ -30,6 +31,11 @@ pub(crate) struct Server {
     /// The proposals that the last turn has applied. Answer their clients.
     pub(crate) acknowledged: Vec<Ticket>,
     copy: Option<StateCopy>,
+    load: Option<Load>,
+    /// Whether the log can have records or blocks that a snapshot has replaced.
+    has_garbage: bool,
+    /// The cost of the commands that were applied since the last sync of the state.
+    unsynced_bytes: usize,
     deadline: u64,
 }
 
@@ -64,14 +70,19 @@ impl Server {
             state,
             acknowledged: Vec::new(),
             copy: None,
+            load: None,
+            has_garbage: true,
+            unsynced_bytes: 0,
             deadline: u64::MAX,
         })
     }
 
-    /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::applied`].
+    /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::applied`], or a load has
+    /// begun.
     fn execute(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
         while let Some(batch) = self.replica.next_batch() {
             self.log.save(&batch)?;
+            self.has_garbage |= batch.snapshot().is_some();
             let update = self.state.begin_update()?;
             for output in self.replica.persisted(batch) {
                 let mut bytes = Vec::new();
@@ -85,14 +96,17 @@ impl Server {
                         chunk.encode(&self.log.read_chunk(&chunk)?, &mut bytes)?;
                         io.send(to, bytes);
                     }
-                    // This follower is silent while it loads. The leader waits within `catch_up_bytes`.
+                    // No command precedes this output, and the replica returns the later ones again after the load.
                     Output::LoadSnapshot(snapshot) => {
-                        update.replace(self.log.read_snapshot(&snapshot, 0)?)?
+                        let reader = self.log.read_snapshot(&snapshot, 0)?;
+                        self.load = Some(Load::new(reader, snapshot.position().index));
+                        return Ok(());
                     }
                     Output::Apply {
                         payload, ticket, ..
                     } => {
                         update.apply(payload)?;
+                        self.unsynced_bytes += ROW_COST + payload.len();
                         self.acknowledged.extend(ticket);
                     }
                     // These answer clients, and nobody waits here.
@@ -106,8 +120,29 @@ impl Server {
         Ok(())
     }
 
-    /// Takes one step of a copy or a compaction, if one is due.
+    /// Returns whether the next turn has work without any input. Then do not sleep, so that a copy runs as fast as the disk allows.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.copy.is_some() || self.load.is_some() || self.has_garbage
+    }
+
+    /// A step is as large as the chunks that a follower stores in one turn. It must take far less than an election timeout.
+    fn step_bytes(&self) -> usize {
+        self.replica.options().max_snapshot_bytes_in_flight
+    }
+
+    /// Takes one step of each background task that is due.
     fn maintain(&mut self) -> Result<()> {
+        if self.has_garbage
+            && let Some(stored) = self.replica.snapshot()
+        {
+            // The step includes the recent writes, so that it deletes more than they add.
+            let bytes = self.step_bytes() + self.unsynced_bytes;
+            self.has_garbage = self.log.prune_before(stored, bytes)?;
+        }
+        // Compaction can wait for a long time, and its sync would then have to write all changes of that time.
+        if self.unsynced_bytes >= self.step_bytes() {
+            self.sync_state()?;
+        }
         if let Some(copy) = self.copy.take() {
             self.continue_copy(copy)?;
         } else if self.replica.wants_copy()
@@ -119,22 +154,47 @@ impl Server {
                 offset: 0,
             });
         } else if self.replica.wants_snapshot() {
-            // The log is about to lose the commands that would restore an unsynced state.
-            self.state.sync()?;
-            self.replica.compact_log(self.replica.applied());
-        } else if let Some(current) = self.replica.snapshot() {
-            self.log.prune_before(current)?;
+            self.compact()?;
         }
         Ok(())
     }
 
-    fn continue_copy(&mut self, mut copy: StateCopy) -> Result<()> {
-        // An unfinished copy would keep this node from receiving the next leader's snapshot.
-        if !self.replica.node().role().is_leader() {
-            self.replica.abandon_snapshot(copy.snapshot);
-            return Ok(());
+    fn sync_state(&mut self) -> Result<()> {
+        self.unsynced_bytes = 0;
+        self.state.sync()
+    }
+
+    fn compact(&mut self) -> Result<()> {
+        // The log is about to lose the commands that would restore an unsynced state.
+        self.sync_state()?;
+        self.replica.compact_log(self.replica.applied());
+        Ok(())
+    }
+
+    /// Returns whether a follower still waits for the copy, and can catch up from it.
+    fn is_copy_useful(&self) -> bool {
+        let replica = &self.replica;
+        let is_outpaced = |problem: &Problem| matches!(problem, Problem::MemberOutpaced(_));
+        // Without a budget, this problem is about earlier copies.
+        if replica.options().catch_up_bytes > 0
+            && let Some(problem) = replica.problems().find(is_outpaced)
+        {
+            eprintln!("{problem}");
+            return false;
         }
-        let bytes = copy.checkpoint.read(COPY_STEP_BYTES)?;
+        replica
+            .node()
+            .peers()
+            .any(|id| replica.snapshot_progress(id).is_some())
+    }
+
+    fn continue_copy(&mut self, mut copy: StateCopy) -> Result<()> {
+        // An unfinished copy prevents compaction, and keeps this node from receiving another leader's snapshot.
+        if !self.is_copy_useful() {
+            self.replica.abandon_snapshot(copy.snapshot);
+            return self.compact();
+        }
+        let bytes = copy.checkpoint.read(self.step_bytes())?;
         if bytes.is_empty() {
             self.replica.finish_snapshot(copy.snapshot);
             return Ok(());
@@ -153,10 +213,22 @@ impl Process for Server {
 
     fn turn(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
         self.acknowledged.clear();
-        for packet in io.receive() {
+        let packets = io.receive();
+        // This follower is silent while it loads, and its packets count as lost. The leader waits within `catch_up_bytes`.
+        if let Some(mut load) = self.load.take() {
+            if !load.step(&self.state, self.step_bytes())? {
+                self.load = Some(load);
+                return Ok(());
+            }
+            self.deadline = io.deadline(self.replica.node().role());
+        }
+        for packet in packets {
             let _ = self.replica.receive(&packet.message); // An invalid envelope counts as lost.
         }
         self.execute(io)?;
+        if self.load.is_some() {
+            return Ok(());
+        }
         self.maintain()?;
         if io.now >= self.deadline {
             self.replica.handle_timeout();

@@ -8,6 +8,7 @@ use redb::{
     WriteTransaction,
 };
 
+use super::delete::{ROW_COST, delete_some};
 use crate::simulation::Result;
 
 const ROWS: TableDefinition<u64, &[u8]> = TableDefinition::new("rows");
@@ -18,7 +19,8 @@ pub(crate) fn append(key: u64, bytes: &[u8]) -> Vec<u8> {
     [&key.to_le_bytes(), bytes].concat()
 }
 
-/// The rows and the applied index always change in one transaction, so no command is applied twice.
+/// The rows and the applied index always change in one transaction, so no command is applied twice. While that index is
+/// zero, the rows can be a part of a [`Load`], so serve no reads.
 pub(crate) struct State {
     database: Database,
 }
@@ -91,24 +93,14 @@ impl Update {
         Ok(())
     }
 
-    /// Replaces all rows by those of a [`Checkpoint`].
-    pub(crate) fn replace(&self, mut snapshot: impl BufRead) -> Result<()> {
-        self.transaction.delete_table(ROWS)?;
-        self.transaction.open_table(ROWS)?;
-        while !snapshot.fill_buf()?.is_empty() {
-            let mut len = [0; 4];
-            snapshot.read_exact(&mut len)?;
-            let mut command = vec![0; u32::from_le_bytes(len) as usize];
-            snapshot.read_exact(&mut command)?;
-            self.apply(&command)?;
-        }
-        Ok(())
-    }
-
     pub(crate) fn commit(self, applied: LogIndex) -> Result<()> {
         if applied_in(&self.transaction.open_table(APPLIED)?)? == applied {
             return Ok(self.transaction.abort()?);
         }
+        self.commit_at(applied)
+    }
+
+    fn commit_at(self, applied: LogIndex) -> Result<()> {
         self.transaction
             .open_table(APPLIED)?
             .insert((), applied.get())?;
@@ -134,6 +126,60 @@ impl Checkpoint {
             bytes.extend(command);
         }
         Ok(bytes)
+    }
+}
+
+/// Replaces all rows by those of a [`Checkpoint`], in steps.
+///
+/// The applied index is zero until the last step. So after a crash, the replica asks for the whole load again.
+pub(crate) struct Load {
+    snapshot: Box<dyn BufRead>,
+    index: LogIndex,
+    has_old_rows: bool,
+}
+
+impl Load {
+    pub(crate) fn new(snapshot: impl BufRead + 'static, index: LogIndex) -> Self {
+        Self {
+            snapshot: Box::new(snapshot),
+            index,
+            has_old_rows: true,
+        }
+    }
+
+    /// Deletes or inserts about so many bytes. Returns whether the state is complete.
+    pub(crate) fn step(&mut self, state: &State, bytes: usize) -> Result<bool> {
+        // Each step is synced, or one later sync would have to write the whole state.
+        let update = Update {
+            transaction: state.database.begin_write()?,
+        };
+        if self.has_old_rows {
+            self.has_old_rows = delete_some(&mut update.transaction.open_table(ROWS)?, .., bytes)?;
+        }
+        let is_complete = !self.has_old_rows && self.insert_some(&update, bytes)?;
+        update.commit_at(if is_complete {
+            self.index
+        } else {
+            LogIndex::ZERO
+        })?;
+        Ok(is_complete)
+    }
+
+    /// Returns whether the snapshot has ended.
+    fn insert_some(&mut self, update: &Update, bytes: usize) -> Result<bool> {
+        let mut cost = 0;
+        while cost < bytes {
+            if self.snapshot.fill_buf()?.is_empty() {
+                return Ok(true);
+            }
+            let mut len = [0; 4];
+            self.snapshot.read_exact(&mut len)?;
+            let mut command = vec![0; u32::from_le_bytes(len) as usize];
+            self.snapshot.read_exact(&mut command)?;
+            update.apply(&command)?;
+            cost += ROW_COST + command.len();
+        }
+        Ok(false)
     }
 }
 

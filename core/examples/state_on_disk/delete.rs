@@ -1,0 +1,35 @@
+//! Deletes a large range of a table in steps.
+
+use std::ops::RangeBounds;
+
+use redb::{Key, ReadableTable, Table};
+
+use crate::simulation::Result;
+
+/// Even an empty row takes time, so a step counts each row with this many bytes more.
+pub(super) const ROW_COST: usize = 256;
+
+/// Deletes about so many bytes at the start of the range. Returns whether the range had any rows.
+pub(super) fn delete_some<K>(
+    table: &mut Table<K, &[u8]>,
+    keys: impl RangeBounds<K>,
+    bytes: usize,
+) -> Result<bool>
+where
+    K: Copy + for<'a> Key<SelfType<'a> = K> + 'static,
+{
+    let mut chosen = Vec::new();
+    let mut cost = 0;
+    for row in table.range(keys)? {
+        let (key, value) = row?;
+        chosen.push(key.value());
+        cost += ROW_COST + value.value().len();
+        if cost >= bytes {
+            break;
+        }
+    }
+    if let (Some(&first), Some(&last)) = (chosen.first(), chosen.last()) {
+        table.retain_in(first..=last, |_, _| false)?;
+    }
+    Ok(!chosen.is_empty())
+}
