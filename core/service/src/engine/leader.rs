@@ -6,7 +6,7 @@ use raftbare::replica::{Payload, ReadTicket, Replica, Ticket};
 use raftbare::{NodeId, Term};
 
 use super::requests::LeaderRequest;
-use super::reservations::{Reservations, free_slots};
+use super::reservations::Reservations;
 use super::retry::SMALL_COMMAND_BYTES;
 use super::write_index::WriteKey;
 use super::write_origins::WriteOrigins;
@@ -66,8 +66,7 @@ impl LeaderState {
                 command,
             } => {
                 let origin = from.unwrap_or(replica.node().id());
-                if self.reservations.excludes(origin, replica) {
-                    self.reservations.on_dropped(origin, replica, time_ms);
+                if !self.reservations.admit(origin, replica, time_ms) {
                     return false;
                 }
                 let entry = Entry::Write {
@@ -81,11 +80,8 @@ impl LeaderState {
                     true => self.propose_once(replica, &entry, date, session, seq),
                     false => entry.propose_at(date, replica).is_some(),
                 };
-                if is_accepted {
-                    self.reservations.on_accepted(origin, replica);
-                } else if free_slots(replica) == 0 {
-                    self.reservations.on_dropped(origin, replica, time_ms);
-                }
+                self.reservations
+                    .record(origin, is_accepted, replica, time_ms);
                 if is_accepted && let Some(from) = from {
                     self.write_origins.insert(WriteKey { session, seq }, from);
                 }

@@ -47,7 +47,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 first_unacked,
                 command: [],
             } => {
-                return self.acknowledge(session, first_unacked, now_ms);
+                return self.acknowledge_for(from, session, first_unacked, now_ms);
             }
             Frame::Write {
                 session,

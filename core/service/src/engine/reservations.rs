@@ -30,9 +30,39 @@ struct Reservation {
 }
 
 impl Reservations {
-    /// Returns whether a write of this node must leave all free slots to other nodes.
+    /// Returns whether this node may propose a write. If so, [`record`](Self::record) the outcome.
     #[inline]
-    pub(super) fn excludes<P: Payload>(&mut self, node: NodeId, replica: &Replica<P>) -> bool {
+    pub(super) fn admit<P: Payload>(
+        &mut self,
+        node: NodeId,
+        replica: &Replica<P>,
+        time_ms: u64,
+    ) -> bool {
+        let is_excluded = !self.by_node.is_empty() && self.excludes(node, replica);
+        if is_excluded {
+            self.on_dropped(node, replica, time_ms);
+        }
+        !is_excluded
+    }
+
+    /// Records whether the replica has accepted a write of this node.
+    #[inline]
+    pub(super) fn record<P: Payload>(
+        &mut self,
+        node: NodeId,
+        is_accepted: bool,
+        replica: &Replica<P>,
+        time_ms: u64,
+    ) {
+        if is_accepted {
+            self.on_accepted(node, replica);
+        } else if free_slots(replica) == 0 {
+            self.on_dropped(node, replica, time_ms);
+        }
+    }
+
+    /// Returns whether a write of this node must leave all free slots to other nodes.
+    fn excludes<P: Payload>(&mut self, node: NodeId, replica: &Replica<P>) -> bool {
         let mut reserved: usize = 0;
         for reservation in &mut self.by_node {
             let occupied = &mut reservation.occupied;
@@ -51,8 +81,7 @@ impl Reservations {
     }
 
     /// Records that the last entry of the log is a write of this node.
-    #[inline]
-    pub(super) fn on_accepted<P: Payload>(&mut self, node: NodeId, replica: &Replica<P>) {
+    fn on_accepted<P: Payload>(&mut self, node: NodeId, replica: &Replica<P>) {
         if let Some(reservation) = self.of(node)
             && reservation.occupied.len() < reservation.slots
         {
@@ -63,12 +92,7 @@ impl Reservations {
     }
 
     /// Reserves a slot for the retry of a write.
-    pub(super) fn on_dropped<P: Payload>(
-        &mut self,
-        node: NodeId,
-        replica: &Replica<P>,
-        time_ms: u64,
-    ) {
+    fn on_dropped<P: Payload>(&mut self, node: NodeId, replica: &Replica<P>, time_ms: u64) {
         let window = window(replica);
         let nodes = replica.servers().count().saturating_add(1);
         let share = window.checked_div(nodes).unwrap_or(0).max(1);
@@ -115,7 +139,7 @@ fn window<P: Payload>(replica: &Replica<P>) -> usize {
     options.max_waiting.min(max_uncommitted)
 }
 
-pub(super) fn free_slots<P: Payload>(replica: &Replica<P>) -> usize {
+fn free_slots<P: Payload>(replica: &Replica<P>) -> usize {
     let last = replica.node().log().last_position().index;
     let waiting = last.get().saturating_sub(replica.applied().get());
     window(replica).saturating_sub(usize::try_from(waiting).unwrap_or(usize::MAX))

@@ -27,6 +27,17 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Acknowledges the responses of a session below `first_unacked`, so that the cluster can drop them. This is best
     /// effort: there are no retries.
     pub fn acknowledge(&mut self, session: u64, first_unacked: u64, now_ms: u64) {
+        self.acknowledge_for(self.replica().node().id(), session, first_unacked, now_ms);
+    }
+
+    /// Handles an acknowledgement of the node `origin`. Its entry takes a slot of the leader's window, as a write does.
+    pub(super) fn acknowledge_for(
+        &mut self,
+        origin: NodeId,
+        session: u64,
+        first_unacked: u64,
+        now_ms: u64,
+    ) {
         let time_ms = self.time_ms(now_ms);
         let Some(leader) = self.replica().node().leader_id() else {
             return;
@@ -50,7 +61,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 time_ms,
                 command: &[],
             };
-            entry.propose(self.replica_mut());
+            let replica = self.driver.replica_mut();
+            let reservations = &mut self.leader_state.reservations;
+            reservations.expire(time_ms, self.requests.retry_ms);
+            if reservations.admit(origin, replica, time_ms) {
+                let is_accepted = entry.propose(replica).is_some();
+                reservations.record(origin, is_accepted, replica, time_ms);
+            }
         }
     }
 
