@@ -162,6 +162,7 @@ fn a_link_that_is_barely_faster_than_the_writes_is_enough() {
 }
 
 #[test]
+#[allow(deprecated, reason = "`operator_problems` must keep its result")]
 fn an_outpaced_node_is_reported_until_it_has_caught_up() {
     for (state_bytes, load_ms) in [(3_000_000, 0), (100_000, 3_000)] {
         let mut race = Race::new(state_bytes, 0);

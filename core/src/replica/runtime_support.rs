@@ -46,8 +46,8 @@ impl<P: Payload> Replica<P> {
             && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
     }
 
-    /// The [problems](Self::problems) without [`Problem::MemberOutpaced`], for a runtime whose operators cannot set the option that
-    /// it names.
+    /// The [problems](Self::problems) without [`Problem::MemberOutpaced`].
+    #[deprecated(note = "this hides a member that cannot catch up: use `problems`")]
     pub fn operator_problems(&self) -> impl Iterator<Item = Problem> {
         self.problems()
             .filter(|problem| !matches!(problem, Problem::MemberOutpaced(_)))

@@ -22,6 +22,9 @@ pub enum BackgroundError {
     /// A snapshot of the state could not be decoded, so the log is not compacted. Writes time out once the log is full. A
     /// firmware with a corrected type replays the log, and loses nothing.
     StateUnreadable,
+    /// The member with this node ID needs one snapshot after another, because the leader compacts its log before a snapshot has
+    /// arrived. The member catches up when the writes slow down.
+    MemberOutpaced(u8),
 }
 
 impl<M> Service<M> {
@@ -54,6 +57,7 @@ impl fmt::Display for BackgroundError {
                 f.write_str("cannot compact the log, so writes will stop: the state cannot be decoded")?;
                 f.write_str(JSON_ATTRIBUTES)
             }
+            Self::MemberOutpaced(id) => write!(f, "node {id} cannot catch up: write less for a while"),
             Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),
         }
     }

@@ -31,6 +31,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
         let is_current = self.freshness.is_current(now_ms);
         let liveness = self.liveness(now_ms);
+        self.report_outpaced_member();
         let members = self.track_members(liveness, now_ms);
         let engine = &self.engine;
         let service = self.io.service;
@@ -89,6 +90,16 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
     }
 
+    fn report_outpaced_member(&self) {
+        let service = self.io.service;
+        for problem in self.engine.replica().problems() {
+            if let Problem::MemberOutpaced(id) = problem {
+                return service.raise_error(BackgroundError::MemberOutpaced(address(id)));
+            }
+        }
+        service.clear_error(|error| matches!(error, BackgroundError::MemberOutpaced(_)));
+    }
+
     fn light(&self) -> Light {
         match self.engine.replica().node().role() {
             _ if self.is_removed => Light::Stopped,
@@ -104,7 +115,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     fn liveness(&mut self, now_ms: u64) -> Option<Liveness> {
         let replica = self.engine.replica();
         let mut liveness = self.detector.liveness(replica.node(), now_ms)?;
-        for problem in self.engine.problems().chain(replica.operator_problems()) {
+        for problem in self.engine.problems().chain(replica.problems()) {
             if let Problem::MemberStalled { node } | Problem::MemberLostData(node) = problem {
                 liveness.absent |= bit(address(node))?;
             }

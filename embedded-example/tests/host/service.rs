@@ -13,6 +13,7 @@ mod limits;
 #[path = "../../examples/locks/locks.rs"]
 mod locks;
 mod operator;
+mod outpaced;
 #[path = "../../examples/pump/pump.rs"]
 mod pump;
 mod pumps;

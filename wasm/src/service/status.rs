@@ -43,6 +43,7 @@ pub enum ProblemCode {
     MemberStalled = 14,
     /// A problem that only other runtimes should have.
     Unknown = 15,
+    MemberOutpaced = 16,
 }
 
 impl ProblemCode {
@@ -75,12 +76,7 @@ impl Member {
 
         let mut problems = self.bootstrap_problems(now_ms);
         if problems.is_empty() {
-            problems = self
-                .engine
-                .replica()
-                .operator_problems()
-                .map(problem_code)
-                .collect();
+            problems = self.engine.replica().problems().map(problem_code).collect();
         }
         if self.is_dynamic {
             problems.retain(|(code, _)| !code.is_reported_by_javascript());
@@ -126,12 +122,12 @@ fn problem_code(problem: Problem) -> (ProblemCode, u64) {
         Problem::SnapshotDamaged => (ProblemCode::SnapshotDamaged, 0),
         Problem::MemberRejectsSnapshot(id) => (ProblemCode::MemberRejectsSnapshot, id.get()),
         Problem::MemberTakesNothing(id) => (ProblemCode::MemberTakesNothing, id.get()),
+        Problem::MemberOutpaced(id) => (ProblemCode::MemberOutpaced, id.get()),
         Problem::NotUpgraded { node, .. } => (ProblemCode::NotUpgraded, node.get()),
         Problem::Outdated { version } => (ProblemCode::Outdated, version.into()),
         Problem::CommandUnreadable { index } => (ProblemCode::CommandUnreadable, index),
         Problem::MemberStalled { node } => (ProblemCode::MemberStalled, node.get()),
         Problem::WitnessInUse { .. }
-        | Problem::MemberOutpaced(_)
         | Problem::MemberNeedsCopy(_)
         | Problem::Unreachable { .. }
         | Problem::RefusedBy { .. }

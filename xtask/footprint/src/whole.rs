@@ -108,6 +108,7 @@ calls! {
     drain(Replica::servers(any()));
     Replica::begin_quorum_check(any());
     Replica::has_quorum_without(any(), any(), any());
+    #[allow(deprecated, reason = "it must not panic either")]
     drain(Replica::operator_problems(any()));
     Replica::restore_commit_index(any(), any());
     Replica::snapshot_in(any(), any());

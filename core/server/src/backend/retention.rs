@@ -83,7 +83,12 @@ impl Retention {
 
     pub(super) fn add_problems(&self, problems: &mut Vec<Problem>) {
         let trouble = OUTRUN;
-        let outrun = self.outrun.keys();
-        problems.extend(outrun.map(|&node| Problem::Troubled { node, trouble }));
+        for &node in self.outrun.keys() {
+            let problem = Problem::Troubled { node, trouble };
+            // The replica can have noticed it too.
+            if !problems.contains(&problem) {
+                problems.push(problem);
+            }
+        }
     }
 }

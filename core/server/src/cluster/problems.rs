@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{Level, info, warn};
 
-use crate::cluster::problem_table::Kind;
+use crate::cluster::problem_table::{Kind, OUTRUN};
 use crate::cluster::routine::{ROUTINE_LIMIT, is_routine, summary};
 use crate::cluster::status::problem_kind::{kind_of, shown};
 use crate::net::handshake::verify_peer::Identity;
@@ -23,7 +23,7 @@ pub(crate) fn of<P: Payload>(
     is_initial_member: bool,
     discovered: &[Problem],
 ) -> Vec<Problem> {
-    let mut problems: Vec<_> = replica.operator_problems().collect();
+    let mut problems: Vec<_> = replica.problems().map(for_operators).collect();
     let node = replica.node();
     if is_initial_member && node.config().voters.is_empty() {
         // Members of the initial cluster normally start a few seconds apart, so this waits for discovery's grace period.
@@ -40,6 +40,17 @@ pub(crate) fn of<P: Payload>(
         _ => true,
     }));
     problems
+}
+
+/// Replaces the problem whose remedy is an option that servers do not have.
+fn for_operators(problem: Problem) -> Problem {
+    match problem {
+        Problem::MemberOutpaced(node) => Problem::Troubled {
+            node,
+            trouble: OUTRUN,
+        },
+        _ => problem,
+    }
 }
 
 /// Returns the problem that keeps this node out of its cluster, even if all other nodes are up.

@@ -46,6 +46,7 @@ const PROBLEMS: Record<ProblemCode, (argument: number) => string> = {
   outdated: (version) => `this node votes, but its state needs version ${version}: ${RELOAD}`,
   commandUnreadable: (index) => `this node votes, but cannot read log entry ${index}: ${RELOAD}`,
   memberStalled: (id) => `node ${id} is outdated: open it with the new program`,
+  memberOutpaced: (id) => `node ${id} cannot catch up with the writes: write less, or give it a faster connection`,
   unknown: () => "this node has a problem that raftbare cannot describe: keep its store, and report this as a bug",
 };
 
