@@ -1,7 +1,7 @@
 //! The JSON API: its routes, tokens, failures and limits.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftbare_kit::http::{Connection, get, path_with_token, post};
 use raftbare_kit::{Cluster, ports, wait};
@@ -292,4 +292,32 @@ async fn a_stopping_node_finishes_accepted_requests_and_turns_later_ones_away() 
         post(&apis[leader as usize % 3], "/read", "").await.ok(),
         "2"
     );
+}
+
+/// Each attempt appends an entry, which the stopped follower lacks.
+#[tokio::test]
+async fn a_token_that_waits_for_a_quorum_backs_off() {
+    let (mut cluster, apis) = running::<2>().await;
+    let leader = cluster.leader().await;
+    let api = &apis[leader as usize - 1];
+    assert_eq!(post(api, "/write", COUNT).await.ok(), FIRST);
+    cluster.kill(3 - leader).await;
+    let mut lags = Vec::new();
+    let watch = async {
+        while let status = cluster[leader].status()
+            && status.leader == Some(leader)
+        {
+            lags.extend(status.members.iter().filter_map(|member| member.lag).max());
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    let began = Instant::now();
+    tokio::select! {
+        () = watch => {}
+        _ = post(api, "/token", COUNT) => {}
+    }
+    let allowed = 1 + (began.elapsed().as_millis() / 500 + 1).ilog2();
+    let attempts = lags.last().unwrap() - lags[0];
+    // One more entry can be the leader's own.
+    assert!(attempts <= u64::from(allowed) + 1, "{attempts} attempts");
 }
