@@ -28,6 +28,8 @@ struct Race {
     copy_ms: u64,
     copy: Option<NewSnapshot>,
     copied_at_us: u64,
+    /// Number of copies that the leader has begun.
+    copies: usize,
     problems: HashSet<Problem>,
     peak_bytes: usize,
 }
@@ -49,6 +51,7 @@ impl Race {
             copy_ms: 0,
             copy: None,
             copied_at_us: 0,
+            copies: 0,
             problems: HashSet::new(),
             peak_bytes: 0,
         }
@@ -77,10 +80,17 @@ impl Race {
             self.timed.paused.insert(NEW);
             self.loaded_at_us = now + self.load_ms * 1_000;
         }
-        if now >= self.loaded_at_us {
+        if now == self.loaded_at_us {
             self.timed.paused.remove(&NEW);
         }
-        if self.timed.replica(1).wants_copy() {
+        let leader = self.timed.replica(1);
+        let is_outpaced = |problem| matches!(problem, Problem::MemberOutpaced(_));
+        if let Some(copy) = self.copy.take_if(|_| leader.problems().any(is_outpaced)) {
+            leader.abandon_snapshot(copy);
+            assert!(leader.compact_log(leader.applied()));
+        }
+        if leader.wants_copy() {
+            self.copies += 1;
             self.copy = self.timed.replica(1).begin_snapshot();
             self.copied_at_us = now + self.copy_ms * 1_000;
         }
@@ -88,6 +98,21 @@ impl Race {
             copy.write(&self.timed.state);
             assert!(self.timed.replica(1).finish_snapshot(copy));
         }
+    }
+
+    fn write_until_progress(&mut self, node: u64, bytes: u64) {
+        let is_reached = (0..2_000).any(|_| {
+            self.write(10);
+            self.timed.replica(1).snapshot_progress(id(node)) >= Some(bytes)
+        });
+        assert!(is_reached);
+    }
+
+    /// Cuts a node off for this long, under writes.
+    fn outage(&mut self, node: u64, ms: u64) {
+        self.timed.paused.insert(node);
+        self.write(ms);
+        self.timed.paused.remove(&node);
     }
 
     fn loads(&self) -> usize {
@@ -220,12 +245,113 @@ fn a_node_that_dies_while_it_loads_is_given_up_at_the_end_of_the_budget() {
 }
 
 #[test]
-fn a_follower_that_is_down_holds_no_memory_for_long() {
-    let mut race = Race::new(100, BUDGET);
-    race.write(2_000);
+fn a_follower_that_is_down_gets_entries_until_they_exceed_the_budget() {
+    for (budget, down_ms, loads) in [(1_000_000, 7_000, 0), (1_000_000, 15_000, 1), (0, 7_000, 1)] {
+        let mut race = Race::new(100, budget);
+        race.write(2_000);
+        race.outage(3, down_ms);
+        assert_eq!(race.log_bytes() > USUAL_BYTES, loads == 0);
+        race.write(3_000);
+        assert_eq!(race.timed.member(3).loads, loads);
+        assert!(race.peak_bytes <= budget + USUAL_BYTES);
+        assert!(race.log_bytes() <= USUAL_BYTES);
+    }
+}
+
+#[test]
+fn the_budget_covers_a_former_leader_that_has_never_answered_the_new_one() {
+    for (down_ms, loads) in [(7_000, 0), (15_000, 1)] {
+        let mut race = Race::new(100, 1_000_000);
+        race.write(3_000);
+        race.timed.replica(1).transfer_leadership(id(2)).unwrap();
+        race.timed.advance(500);
+        race.timed.replica(2).transfer_leadership(id(1)).unwrap();
+        while race.timed.replica(1).node().role().is_follower() {
+            race.timed.advance(1);
+        }
+        race.timed.switch_off(2);
+        race.timed.advance(500);
+        race.write(down_ms);
+        assert_eq!(race.log_bytes() > USUAL_BYTES, loads == 0);
+        let options = race.timed.replica(1).options().clone();
+        race.timed.switch_on(2, &options);
+        race.write(3_000);
+        assert_eq!(race.timed.chunks.min(1), loads);
+    }
+}
+
+#[test]
+fn a_transfer_resumes_after_an_outage() {
+    let mut race = Race::new(3_000_000, BUDGET);
+    race.timed.is_on_disk = true;
+    race.add(LINK);
+    race.write_until_progress(NEW, 2_000_000);
+    race.outage(NEW, 7_000);
+    race.write(6_000);
+    race.assert_caught_up();
+    assert_eq!(race.copies, 1);
+    assert!(race.timed.chunk_bytes < 4_000_000);
+}
+
+#[test]
+fn an_idle_cluster_gives_up_a_new_node_that_dies_during_its_transfer() {
+    let mut race = Race::new(3_000_000, BUDGET);
+    race.add(LINK);
+    race.write_until_progress(NEW, 1);
+    race.timed.switch_off(NEW);
+    for is_member in [true, false] {
+        race.timed.advance(30_000);
+        assert_eq!(race.timed.config(1).contains(id(NEW)), is_member);
+    }
+}
+
+#[test]
+fn a_voter_that_dies_during_its_copy_or_transfer_costs_the_budget_once() {
+    for (copy_ms, progress) in [(0, 1), (60_000, 0)] {
+        let mut race = Race::new(3_000_000, 1_000_000);
+        race.timed.is_on_disk = true;
+        race.copy_ms = copy_ms;
+        race.outage(3, 12_000);
+        race.write_until_progress(3, progress);
+        race.outage(3, 15_000);
+        assert_eq!(race.copies, 1);
+        assert!(race.peak_bytes <= 1_000_000 + USUAL_BYTES);
+        assert!(race.log_bytes() <= USUAL_BYTES);
+    }
+}
+
+#[test]
+fn the_entries_of_a_dead_voter_do_not_take_the_budget_of_its_replacement() {
+    let mut race = Race::new(3_000_000, 1_000_000);
+    race.timed.is_on_disk = true;
+    race.copy_ms = 3_000;
+    race.write(4_000);
     race.timed.switch_off(3);
-    race.write(8_000);
-    assert!(race.log_bytes() <= USUAL_BYTES);
+    race.write(5_000);
+    race.add(LINK);
+    race.write(10_000);
+    race.assert_caught_up();
+    assert_eq!(race.copies, 1);
+    assert!(race.peak_bytes <= 1_000_000 + USUAL_BYTES);
+}
+
+/// The earlier attempts must not make the runtime abandon the copy that can succeed.
+#[test]
+fn an_outpaced_copy_stays_within_the_budget_and_succeeds_when_the_writes_end() {
+    for copy_ms in [4_000, 10_000] {
+        let mut race = Race::new(3_000_000, 600_000);
+        race.timed.is_on_disk = true;
+        race.copy_ms = copy_ms;
+        race.add(Site {
+            bytes_per_ms: 500,
+            ..LINK
+        });
+        race.write(25_000);
+        assert!(race.copies > 3);
+        assert!(race.peak_bytes <= 600_000 + USUAL_BYTES);
+        (0..20_000).for_each(|_| race.step());
+        assert!(race.has_joined());
+    }
 }
 
 #[test]
