@@ -22,7 +22,8 @@ impl<P: Payload> Replica<P> {
     /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. **You get that output for a failed
     /// addition too, so check that its `config` contains the node.** If the node does not answer for
     /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, the leader removes it
-    /// again, unless it may be loading a snapshot within [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes).
+    /// again. With [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), the leader waits ten times as long during the transfer of a
+    /// snapshot, and as long as the budget lasts while the node may be loading it.
     /// If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
     /// ask the new leader for the same change, and it continues from there.
     ///
