@@ -20,7 +20,8 @@ pub enum Exception {
     DisruptiveNode,
     /// The other nodes commit, and compact the log faster than a follower receives a snapshot.
     WritesOutpaceSnapshot,
-    /// The leader gets more writes than it can commit, and does not take them from the nodes in turn.
+    #[doc(hidden)]
+    #[deprecated(note = "an overloaded leader is not an exception, so no check returns this")]
     LeaderOverloaded,
     /// Each voter with the newest log of the majority has `never_leads`.
     WinnerNeverLeads,

@@ -20,7 +20,7 @@ pub(super) struct Majority {
     ids: BTreeSet<NodeId>,
     /// The faults that remain on the links of all other servers.
     frozen: Options,
-    /// Whether another server has led in the second half of the allowed time.
+    /// Whether another server, which has a fault, has led in the second half of the allowed time.
     was_led_from_outside: bool,
     /// The commit index at the beginning of that half.
     half_time_commit: Option<LogIndex>,
@@ -195,9 +195,23 @@ impl<I: Integration> Simulation<I> {
         leaders.max_by_key(|node| node.current_term())
     }
 
+    /// Returns whether a server is slow, keeps restarting, or lacks a link to or from a healed server.
+    fn has_fault(&self, id: NodeId) -> bool {
+        let machine = &self.machines[Self::index_of(id)];
+        let is_cut = |peer| !self.network.connects(id, peer) || !self.network.connects(peer, id);
+        let mut healed = self
+            .ids()
+            .into_iter()
+            .filter(|&peer| !self.is_outside(peer));
+        machine.slow_disk_until > self.now || machine.resets_until > self.now || healed.any(is_cut)
+    }
+
     fn watch_second_half(&mut self) {
         let follows_outsider = |node: &Node| {
-            !self.is_outside(node.id()) && node.leader_id().is_some_and(|id| self.is_outside(id))
+            !self.is_outside(node.id())
+                && node
+                    .leader_id()
+                    .is_some_and(|id| self.is_outside(id) && self.has_fault(id))
         };
         let is_led = self.nodes().any(follows_outsider);
         if let Some(majority) = &mut self.majority {

@@ -6,5 +6,6 @@ mod ending;
 mod engines;
 mod faults;
 mod nodes;
+mod overload;
 mod search;
 mod site;

@@ -8,10 +8,10 @@ use raftbare::{ClusterConfig, LogEntry, Message, Node, NodeId};
 use raftbare_sim::progress::{
     Exception, bare_majority, configs_after, is_majority, open_configs, with_newest_log,
 };
-use raftbare_sim::service::cluster::WITNESS;
+use raftbare_sim::service::cluster::{Thread, WITNESS};
 
 use super::search::Outcome;
-use super::site::Site;
+use super::site::{MAX_HEALTHY_DISK_MS, Site};
 
 /// Election timeouts can have doubled three times, and a stale leader of servers steps down only after 3 s.
 const LIMIT_MS: u64 = 30_000;
@@ -41,8 +41,7 @@ impl Site {
         if self.writes_at(majority) {
             return Ok(None);
         }
-        let exception = self.find_exception(majority);
-        match exception.or_else(|| self.is_overloaded().then_some(Exception::LeaderOverloaded)) {
+        match self.find_exception(majority) {
             Some(
                 exception @ (Exception::LeaderOutsideMajority | Exception::WritesOutpaceSnapshot),
             ) => {
@@ -59,16 +58,6 @@ impl Site {
                 is_cured
                     .then_some(Some(exception))
                     .ok_or_else(|| self.describe(&all))
-            }
-            Some(exception @ Exception::LeaderOverloaded) => {
-                self.switch_off_others(majority);
-                let is_cured = majority.iter().all(|&id| {
-                    self.only_writer = Some(id);
-                    self.writes_at(&[id])
-                });
-                is_cured
-                    .then_some(Some(exception))
-                    .ok_or_else(|| self.describe(majority))
             }
             Some(exception) => Ok(Some(exception)),
             None => Err(self.describe(majority)),
@@ -131,7 +120,9 @@ impl Site {
                     .iter()
                     .any(|node| node.leader_id() == Some(NodeId::new(leader)))
         };
-        if leader.is_some_and(|id| !majority.contains(&id) && is_followed(id)) {
+        if leader.is_some_and(|id| {
+            !majority.contains(&id) && is_followed(id) && self.has_fault(id, majority)
+        }) {
             return Some(Exception::LeaderOutsideMajority);
         }
         if self.do_writes_outpace_snapshot(majority, &healed) {
@@ -169,20 +160,14 @@ impl Site {
         running.any(|id| !majority.contains(&id)) && healed.iter().any(is_outpaced)
     }
 
-    /// Watches whether the leader commits, and yet reaches `max_uncommitted`.
-    fn is_overloaded(&mut self) -> bool {
-        let old_commit = self.commit_index;
-        self.pass_until(500, |site| {
-            let leader = site
-                .cluster
-                .leader()
-                .and_then(|id| site.cluster.running(id));
-            leader.is_some_and(|leader| {
-                let (replica, commit) = (leader.engine.replica(), site.commit_index);
-                let end = replica.node().log().last_position().index.get();
-                commit > old_commit && end >= commit.get() + replica.options().max_uncommitted
-            })
-        })
+    /// Returns whether a node is slow, or lacks a link to or from a node of the majority.
+    fn has_fault(&self, id: u64, majority: &[u64]) -> bool {
+        let cuts = &self.cluster.network.cuts;
+        let is_cut = |&peer: &u64| cuts.contains(&(id, peer)) || cuts.contains(&(peer, id));
+        let process = self.cluster.running(id);
+        majority.iter().any(is_cut)
+            || self.cluster.hosts[&id].config.disk_ms > MAX_HEALTHY_DISK_MS
+            || process.is_some_and(|process| !matches!(process.thread, Thread::Runs))
     }
 
     fn is_log_above_limit(&self, node: &Node) -> bool {

@@ -154,3 +154,19 @@ fn a_lowered_max_log_stops_the_cluster_until_it_is_undone() {
         assert_eq!(site.check(&[1, 2]), Ok(outcome));
     }
 }
+
+#[test]
+fn a_healthy_leader_is_not_blamed_for_an_outpaced_follower() {
+    let mut site = idle_boards();
+    site.write_every_ms = 4;
+    for (id, disk_ms) in [(1, 1), (2, 1), (3, 10)] {
+        site.cluster.host(id).config.disk_ms = disk_ms;
+    }
+    site.isolate(3);
+    site.pass(2_000);
+    site.heal(&[1, 2, 3]);
+    assert_eq!(
+        site.check(&[2, 3]),
+        Ok(Some(Exception::WritesOutpaceSnapshot))
+    );
+}

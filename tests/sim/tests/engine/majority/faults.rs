@@ -4,7 +4,7 @@ use raftbare::NodeId;
 use raftbare_service::engine::{Change, NodeInfo};
 use raftbare_sim::service::cluster::{Thread, WITNESS};
 
-use super::site::{Site, node_info};
+use super::site::{MAX_HEALTHY_DISK_MS, Site, node_info};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -58,7 +58,7 @@ impl Site {
             if id != WITNESS {
                 self.cluster.process(id).thread = Thread::Runs;
                 let disk_ms = &mut self.cluster.host(id).config.disk_ms;
-                *disk_ms = (*disk_ms).min(10);
+                *disk_ms = (*disk_ms).min(MAX_HEALTHY_DISK_MS);
             }
         }
     }

@@ -11,6 +11,8 @@ use raftbare_sim::random::Random;
 use raftbare_sim::service::cluster::{Cluster, Config, WITNESS};
 use serde::{Deserialize, Serialize};
 
+pub(crate) const MAX_HEALTHY_DISK_MS: u64 = 10;
+
 /// A state whose snapshot has several chunks.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Ballast(String);
@@ -64,8 +66,6 @@ pub(crate) struct Site {
     pub(crate) cluster: Cluster<Ballast>,
     /// The interval between two writes at a node. A write does not wait for the previous one.
     pub(crate) write_every_ms: u64,
-    /// While this is set, the applications of all other nodes are idle.
-    pub(crate) only_writer: Option<u64>,
     /// When each pending write began, by node.
     pending: BTreeMap<(u64, RequestId), u64>,
     /// When the latest successful write of each node began.
@@ -90,7 +90,7 @@ impl Site {
             let mut config = cluster.config.clone();
             config.options = kind.options(&mut cluster.random);
             config.options.about = Some(node_info(id));
-            config.disk_ms = cluster.random.between(1, 10);
+            config.disk_ms = cluster.random.between(1, MAX_HEALTHY_DISK_MS);
             config.load_ms = cluster.random.below(100);
             cluster.host(id).config = config;
         }
@@ -99,7 +99,6 @@ impl Site {
         let mut site = Self {
             write_every_ms: 10 << cluster.random.below(4),
             cluster,
-            only_writer: None,
             pending: BTreeMap::new(),
             successes: BTreeMap::new(),
             commit_index: LogIndex::ZERO,
@@ -153,7 +152,6 @@ impl Site {
         let now_ms = self.cluster.now_ms;
         let is_member = |node: &Node| node.config().contains(node.id());
         if (now_ms + id).is_multiple_of(self.write_every_ms)
-            && self.only_writer.is_none_or(|writer| writer == id)
             && self.node(id).is_some_and(is_member)
             && let Ok(request) = self
                 .cluster
