@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use fastrand::Rng;
 use raftbare::NodeId;
 
-use super::Result;
 use super::io::{Io, Packet, Process};
+use super::{Result, work};
 
 pub(crate) const VOTERS: [NodeId; 3] = [NodeId::new(1), NodeId::new(2), NodeId::new(3)];
 const TURN_MS: u64 = 10;
@@ -39,6 +39,9 @@ pub(crate) struct Cluster<P: Process> {
     pub(crate) now: u64,
     /// The packets of the last step, including the lost ones.
     pub(crate) sent: Vec<Packet<P::Message>>,
+    pub(crate) longest_turn_ms: u64,
+    /// The last step that the latest turn of each node occupies.
+    busy_until: BTreeMap<NodeId, u64>,
     /// By time of arrival.
     in_flight: BTreeMap<u64, Vec<Packet<P::Message>>>,
 }
@@ -53,6 +56,8 @@ impl<P: Process> Cluster<P> {
             random: Rng::with_seed(seed),
             now: 0,
             sent: Vec::new(),
+            longest_turn_ms: 0,
+            busy_until: BTreeMap::new(),
             in_flight: BTreeMap::new(),
         })
     }
@@ -83,28 +88,40 @@ impl<P: Process> Cluster<P> {
         };
     }
 
-    /// Advances the clock, and gives each node a turn. A node whose turn fails is removed.
+    /// Advances the clock, and gives a turn to each node that has finished its last one. A node whose turn fails is removed.
     pub(crate) fn step(&mut self) -> Result<()> {
         self.now += TURN_MS;
+        self.sent.clear();
         let mut arrived = self.in_flight.remove(&self.now).unwrap_or_default();
-        let mut sent = Vec::new();
         let mut result = Ok(());
-        for (id, mut node) in std::mem::take(&mut self.nodes) {
-            let mut io = Io {
-                now: self.now,
-                id,
-                random: self.random.fork(),
-                inbox: arrived.extract_if(.., |packet| packet.to == id).collect(),
-                outbox: Vec::new(),
-            };
-            match node.turn(&mut io) {
-                Ok(()) => drop(self.nodes.insert(id, node)),
-                Err(error) => result = Err(format!("node {id} has stopped: {error}").into()),
+        for id in Vec::from_iter(self.nodes.keys().copied()) {
+            let inbox = Vec::from_iter(arrived.extract_if(.., |packet| packet.to == id));
+            if self.busy_until.get(&id) >= Some(&self.now) {
+                let next = self.in_flight.entry(self.now + TURN_MS).or_default();
+                next.splice(..0, inbox);
+            } else if let Err(error) = self.turn(id, inbox) {
+                self.crash(id);
+                result = Err(format!("node {id} has stopped: {error}").into());
             }
-            sent.append(&mut io.outbox);
         }
-        sent.iter().for_each(|packet| self.transmit(packet));
-        self.sent = sent;
+        result
+    }
+
+    /// Runs one turn of a node, whose packets leave when its work is done.
+    fn turn(&mut self, id: NodeId, inbox: Vec<Packet<P::Message>>) -> Result<()> {
+        let packets = inbox.len() as u64;
+        let mut io = Io::new(self.now, id, self.random.fork(), inbox);
+        let (result, ms) = work::measure(|| {
+            work::charge(packets * work::PACKET_NS);
+            self.node(id).turn(&mut io)
+        });
+        self.longest_turn_ms = self.longest_turn_ms.max(ms);
+        let end = self.now + ms / TURN_MS * TURN_MS;
+        self.busy_until.insert(id, end);
+        for packet in io.finish() {
+            self.transmit(&packet, end);
+            self.sent.push(packet);
+        }
         result
     }
 
@@ -132,7 +149,7 @@ impl<P: Process> Cluster<P> {
         Ok(self.now - start)
     }
 
-    fn transmit(&mut self, packet: &Packet<P::Message>) {
+    fn transmit(&mut self, packet: &Packet<P::Message>, departure: u64) {
         let Faults {
             is_lossy,
             drop_to,
@@ -153,7 +170,7 @@ impl<P: Process> Cluster<P> {
                 _ if is_lossy => 3,
                 _ => 1,
             };
-            let arrival = self.now + TURN_MS * self.random.u64(1..=max_turns);
+            let arrival = departure + TURN_MS * self.random.u64(1..=max_turns);
             self.in_flight
                 .entry(arrival)
                 .or_default()

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use redb::{Database, StorageBackend};
 
 use super::Result;
+use super::work::{self, DISK_BYTE_NS, SYNC_NS};
 
 const POWER_FAILURE: &str = "simulated power failure";
 
@@ -18,6 +19,7 @@ struct Content {
     written: Vec<u8>,
     synced: Vec<u8>,
     dirty: Vec<Range<usize>>,
+    unsynced_bytes: u64,
     syncs: u64,
     fails_to_sync: bool,
 }
@@ -33,7 +35,10 @@ impl Disk {
             ..Content::default()
         };
         *self = Self(Arc::new(Mutex::new(content)));
-        Ok(Database::builder().create_with_backend(self.clone())?)
+        // With a small cache, work on many rows reaches the disk, and takes time.
+        Ok(Database::builder()
+            .set_cache_size(256 << 10)
+            .create_with_backend(self.clone())?)
     }
 
     /// Fails all further syncs, so that the node crashes in the middle of a turn. Call this before you drop a crashed node
@@ -66,6 +71,7 @@ impl StorageBackend for Disk {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        work::charge(DISK_BYTE_NS * out.len() as u64);
         let content = self.content();
         let bytes = content
             .written
@@ -87,6 +93,7 @@ impl StorageBackend for Disk {
         let range = offset as usize..offset as usize + data.len();
         content.written[range.clone()].copy_from_slice(data);
         content.dirty.push(range);
+        content.unsynced_bytes += data.len() as u64;
         Ok(())
     }
 
@@ -103,6 +110,8 @@ impl StorageBackend for Disk {
                 content.synced[range.clone()].copy_from_slice(&content.written[range]);
             }
         }
+        work::charge(SYNC_NS + DISK_BYTE_NS * content.unsynced_bytes);
+        content.unsynced_bytes = 0;
         content.syncs += 1;
         Ok(())
     }

@@ -24,13 +24,28 @@ pub(crate) struct Packet<M> {
 pub(crate) struct Io<M> {
     /// A monotonic clock, in milliseconds.
     pub(crate) now: u64,
-    pub(super) id: NodeId,
-    pub(super) random: Rng,
-    pub(super) inbox: Vec<Packet<M>>,
-    pub(super) outbox: Vec<Packet<M>>,
+    id: NodeId,
+    random: Rng,
+    inbox: Vec<Packet<M>>,
+    outbox: Vec<Packet<M>>,
 }
 
 impl<M> Io<M> {
+    pub(crate) fn new(now: u64, id: NodeId, random: Rng, inbox: Vec<Packet<M>>) -> Self {
+        Self {
+            now,
+            id,
+            random,
+            inbox,
+            outbox: Vec::new(),
+        }
+    }
+
+    /// Ends the turn. Returns the packets to transmit.
+    pub(crate) fn finish(self) -> Vec<Packet<M>> {
+        self.outbox
+    }
+
     /// Takes the packets that have arrived since the last turn.
     pub(crate) fn receive(&mut self) -> Vec<Packet<M>> {
         std::mem::take(&mut self.inbox)

@@ -21,6 +21,7 @@ pub(super) fn options() -> ReplicaOptions {
     let mut options = recipe::options();
     options.snapshot_after = 10;
     options.keep_bytes = 0;
+    options.catch_up_bytes = 100_000;
     options.max_snapshot_bytes_in_flight = 128 << 10;
     options
 }

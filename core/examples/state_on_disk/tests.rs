@@ -162,11 +162,12 @@ fn a_leader_that_is_replaced_during_its_copy_can_receive_a_snapshot() -> Result<
     cluster.run_until(|cluster| cluster.node(new).replica.add_member(NEW_NODE).is_ok())?;
     assert!(cluster.node(old).replica.snapshot().unwrap().is_marker());
 
-    // After so long a silence, the new leader keeps no entries for the old one.
+    // The writes exceed the budget, so the new leader keeps no entries for the old one.
     cluster.faults = Faults::isolating(old);
-    cluster.run(6_000)?;
     cluster.run_with(300, |cluster| {
         _ = cluster.node(new).replica.propose(append(200, b"x"));
+        let key = cluster.now;
+        _ = cluster.node(new).replica.propose(append(key, &[0; 10_000]));
     })?;
     cluster.faults = Faults::default();
     cluster.run_until(|cluster| cluster.node(old).state.get(200).unwrap().len() == 30)?;

@@ -33,8 +33,11 @@ mod preferred_leader {
 
 #[path = "../state_on_disk"]
 mod state_on_disk {
+    mod delete;
     mod demo;
+    mod load_tests;
     mod log;
+    mod real_time;
     mod recipe;
     mod state;
     mod tests;

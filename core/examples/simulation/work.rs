@@ -1,0 +1,23 @@
+//! The simulated time that work takes. Fixed costs keep a run deterministic.
+
+use std::cell::Cell;
+
+pub(super) const PACKET_NS: u64 = 2_000;
+pub(super) const SYNC_NS: u64 = 500_000;
+/// A disk reads and syncs 200 MB/s.
+pub(super) const DISK_BYTE_NS: u64 = 5;
+
+thread_local! {
+    static SPENT_NS: Cell<u64> = const { Cell::new(0) };
+}
+
+pub(super) fn charge(ns: u64) {
+    SPENT_NS.set(SPENT_NS.get() + ns);
+}
+
+/// Returns the result of the work, and the milliseconds that were charged for it.
+pub(super) fn measure<T>(work: impl FnOnce() -> T) -> (T, u64) {
+    SPENT_NS.set(0);
+    let result = work();
+    (result, SPENT_NS.get() / 1_000_000)
+}
