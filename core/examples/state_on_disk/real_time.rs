@@ -43,15 +43,24 @@ impl Client {
         let replica = &mut server.replica;
         assert_eq!(replica.node().current_term(), self.term, "an election");
         let due = WRITES_PER_S * self.start.elapsed().as_millis() as u64 / 1_000;
-        while self.writes < due && replica.propose(append(ROWS + self.writes, &[1; ROW_BYTES])).is_ok() {
+        while self.writes < due
+            && replica
+                .propose(append(ROWS + self.writes, &[1; ROW_BYTES]))
+                .is_ok()
+        {
             self.writes += 1;
         }
         let copy = replica.snapshot().filter(|snapshot| !snapshot.is_marker());
-        self.copies.extend(copy.map(|copy| copy.position().index.get()));
+        self.copies
+            .extend(copy.map(|copy| copy.position().index.get()));
         self.copies.dedup();
         let has_joined = replica.node().config().voters.contains(&NEW_NODE);
         if has_joined {
-            println!("joined after {:?}, with {} of {due} writes", self.start.elapsed(), self.writes);
+            println!(
+                "joined after {:?}, with {} of {due} writes",
+                self.start.elapsed(),
+                self.writes
+            );
             assert_eq!(self.copies.len(), 1);
         } else {
             let _ = replica.add_member(NEW_NODE);
@@ -77,7 +86,12 @@ impl Site<'_> {
         while !self.is_over.load(Relaxed) {
             let now = start.elapsed();
             assert!(now < LIMIT, "the node has not joined");
-            let mut io = Io::new(now.as_millis() as u64, id, random.fork(), inbox.try_iter().collect());
+            let mut io = Io::new(
+                now.as_millis() as u64,
+                id,
+                random.fork(),
+                inbox.try_iter().collect(),
+            );
             server.turn(&mut io)?;
             longest_turn = longest_turn.max(start.elapsed() - now);
             for packet in io.finish() {
@@ -85,16 +99,27 @@ impl Site<'_> {
             }
             let node = server.replica.node();
             if client.is_none() && node.role().is_leader() {
-                client = Some(Client { term: node.current_term(), start: Instant::now(), writes: 0, copies: Vec::new() });
+                client = Some(Client {
+                    term: node.current_term(),
+                    start: Instant::now(),
+                    writes: 0,
+                    copies: Vec::new(),
+                });
             }
-            if client.as_mut().is_some_and(|client| client.step(&mut server)) {
+            if client
+                .as_mut()
+                .is_some_and(|client| client.step(&mut server))
+            {
                 self.is_over.store(true, Relaxed);
             }
             if !server.is_busy() {
                 thread::sleep(Duration::from_millis(2));
             }
             if start.elapsed().as_secs() / 10 > now.as_secs() / 10 {
-                println!("{now:.0?}: node {id} has applied {}", server.state.applied()?);
+                println!(
+                    "{now:.0?}: node {id} has applied {}",
+                    server.state.applied()?
+                );
             }
         }
         println!("the longest turn of node {id} took {longest_turn:?}");
@@ -107,7 +132,11 @@ impl Site<'_> {
 fn a_node_joins_a_gigabyte_with_one_copy_and_no_election() -> Result<()> {
     let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
     let (inboxes, receivers): (Vec<_>, Vec<_>) = (0..4).map(|_| channel()).unzip();
-    let site = &Site { directory: directory.path(), inboxes, is_over: AtomicBool::new(false) };
+    let site = &Site {
+        directory: directory.path(),
+        inboxes,
+        is_over: AtomicBool::new(false),
+    };
     for id in VOTERS {
         println!("node {id} imports {ROWS} rows");
         let rows = (0..ROWS).map(|key| append(key, &[1; ROW_BYTES]));

@@ -148,6 +148,14 @@ impl<P: Payload> Replica<P> {
         if let Some(common) = common.filter(|_| !self.node.log().entries().contains(last)) {
             self.payloads.truncate_after(common);
         }
+        let is_appended =
+            prev == last && self.node.log().last_position() == entries.last_position();
+        if is_appended && entries.has_only_commands() {
+            // The usual case needs no search for the position of each payload.
+            for payload in given.drain(..) {
+                self.payloads.push_command(prev.term, payload);
+            }
+        }
         let mut commands = commands(&entries).zip(given.drain(..));
         self.follow_log(|at| {
             let found = commands.find(|&(position, _)| position == at);

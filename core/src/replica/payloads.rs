@@ -103,6 +103,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     }
 
     /// `payload_of` is not generic, so that firmware contains this function only once.
+    #[inline(never)]
     fn follow_change(
         &mut self,
         entries: &LogEntries,
@@ -143,7 +144,26 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         self.slots.shrink_to_fit();
     }
 
+    /// Returns whether this position follows the last slot, in the same term.
+    pub(crate) fn is_next(&self, position: LogPosition) -> bool {
+        self.last_index().checked_next() == Some(position.index)
+            && self
+                .slots
+                .back()
+                .is_some_and(|&(term, _)| term == position.term)
+    }
+
+    /// Adds the slot of the next entry, which is a command. Like [`follow`](Self::follow), it frees two slots before the start.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    pub(crate) fn push_command(&mut self, term: Term, payload: P) {
+        if self.prev < self.start {
+            self.free_through(self.start.min(self.prev.plus(2)));
+        }
+        self.push(term, Some(payload));
+    }
+
     /// Adds the slot of the next entry.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn push(&mut self, term: Term, payload: Option<P>) {
         let slot = (term, payload);
         self.cost = self.cost.saturating_add(cost_of(&slot));
@@ -164,6 +184,10 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             Some((last, term)) if last.0 == term => self.start.min(self.prev.plus(most)),
             _ => self.start,
         };
+        self.free_through(end);
+    }
+
+    fn free_through(&mut self, end: LogIndex) {
         while self.prev < end {
             self.prev = match self.slots.pop_front() {
                 Some(slot) => {
@@ -213,11 +237,11 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
 
     /// The payloads of the commands among `entries`. Precondition: [`get`](Self::get) finds each of them.
     pub(crate) fn of<'a>(&'a self, entries: &'a LogEntries) -> impl Iterator<Item = &'a P> {
-        let before = entries.prev_position().index.distance_from(self.prev);
-        let before = usize::try_from(before).unwrap_or(usize::MAX);
-        let slots = before..self.slots.len();
-        let payloads = slots.filter_map(|slot| self.slots.get(slot)?.1.as_ref());
-        payloads.take(entries.command_count())
+        let slots_up_to =
+            |index: LogIndex| usize::try_from(index.distance_from(self.prev)).unwrap_or(usize::MAX);
+        let end = slots_up_to(entries.last_index()).min(self.slots.len());
+        let slots = slots_up_to(entries.prev_position().index)..end;
+        slots.filter_map(|slot| self.slots.get(slot)?.1.as_ref())
     }
 
     fn last_index(&self) -> LogIndex {

@@ -39,6 +39,11 @@ impl<P: Payload> Replica<P> {
             return Err(Refused { payload, reason });
         }
         let position = self.node.propose_command();
+        // Nearly always, the log has grown by this command alone.
+        if self.payloads.is_next(position) {
+            self.payloads.push_command(position.term, payload);
+            return Ok(self.wait_for(position));
+        }
         let mut payload = Some(payload);
         self.follow_request(|at| match at == position {
             true => payload.take(),
