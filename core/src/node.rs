@@ -235,6 +235,7 @@ impl Node {
 
     /// thesis §10.2.1: the index up to which the user has taken the log from the actions. A leader sends its calls
     /// while its own disk is still writing.
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn handed_over_index(&self) -> LogIndex {
         let last_index = self.log.last_position().index;
         match &self.actions.append_log_entries {

@@ -202,7 +202,7 @@ impl<'a, O: Output> Writer<'a, O> {
     }
 
     /// Seven bits a byte, the lowest first; the highest bit says that there are more.
-    #[inline]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn number(&mut self, mut value: u64) -> Result {
         while value >= 0x80 {
             self.bytes(&[value as u8 | 0x80])?;
@@ -273,7 +273,7 @@ impl<'a, O: Output> Writer<'a, O> {
     }
 
     /// The part of stored entries that precedes their items.
-    #[inline]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn entries_after(&mut self, prev: LogPosition) -> Result {
         self.tag(tag::STORED, stored::ENTRIES)?;
         self.number(prev.index.get())?;
@@ -281,7 +281,7 @@ impl<'a, O: Output> Writer<'a, O> {
     }
 
     /// The items of entries that are all commands.
-    #[inline]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn commands(&mut self, count: u64) -> Result {
         if count == 0 {
             return self.number(0);

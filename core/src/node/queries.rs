@@ -152,6 +152,7 @@ impl Node {
     /// node.create_cluster(&[1, 2, 3].map(NodeId::new));
     /// assert!(node.peers().eq([2, 3].map(NodeId::new)));
     /// ```
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn peers(&self) -> impl Iterator<Item = NodeId> {
         match &self.role {
             // A leader has them in a list.

@@ -94,6 +94,7 @@ impl Node {
     /// assert_eq!(node.durable_index(), LogIndex::new(2));
     /// ```
     #[must_use]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn durable_index(&self) -> LogIndex {
         match &self.unstored {
             Some(unstored) => unstored.durable_index(),

@@ -254,6 +254,7 @@ impl Flows {
         self.flow_mut(id).map(|flow| &mut flow.catch_up)
     }
 
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn flow_mut(&mut self, id: NodeId) -> Option<&mut Flow> {
         let slot = self.flows.binary_search_by_key(&id, |flow| flow.id).ok()?;
         self.flows.get_mut(slot)

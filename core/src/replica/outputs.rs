@@ -98,12 +98,15 @@ impl<'a, P: Payload> Iterator for Outputs<'a, P> {
     type Item = Output<'a, P>;
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     fn next(&mut self) -> Option<Output<'a, P>> {
         let node = self.node?;
         match self.phase {
             Phase::Sending => self.next_to_send(node),
-            Phase::Applying { end } => self.next_to_apply(node, end),
+            Phase::Applying { end } => match self.next_command(end) {
+                None => self.next_to_apply(node, end),
+                command => command,
+            },
         }
     }
 }
@@ -175,18 +178,10 @@ impl<'a, P: Payload> Outputs<'a, P> {
             if self.output.applied >= end {
                 return self.next_read(node);
             }
-            let index = self.output.applied.checked_next()?;
-            if let Some((position, payload)) = self.payloads.command_at(index) {
-                let len = payload.as_ref().len();
-                self.output.applied = index;
-                self.output.applied_bytes = self.output.applied_bytes.saturating_add(len);
-                let ticket = self.output.decide(position);
-                return Some(Output::Apply {
-                    position,
-                    payload,
-                    ticket,
-                });
+            if let Some(command) = self.next_command(end) {
+                return Some(command);
             }
+            let index = self.output.applied.checked_next()?;
             let position = node.log().entries().position_at(index)?;
             let config = match node.log().entries().get_entry(index)? {
                 LogEntry::ClusterConfig(config) => Some(config),
@@ -207,6 +202,29 @@ impl<'a, P: Payload> Outputs<'a, P> {
             self.output.reject_older(position.term);
         }
         self.next_answer()
+    }
+
+    /// Returns the next output if that is a command to apply.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn next_command(&mut self, end: LogIndex) -> Option<Output<'a, P>> {
+        if self.output.applied >= end || !self.output.answers.is_empty() {
+            return None;
+        }
+        let index = self.output.applied.checked_next()?;
+        let (position, payload) = self.payloads.command_at(index)?;
+        let len = payload.as_ref().len();
+        self.output.applied = index;
+        self.output.applied_bytes = self.output.applied_bytes.saturating_add(len);
+        // A follower has no proposals, and need not hash each index.
+        let ticket = match self.output.proposals.len() {
+            0 => None,
+            _ => self.output.decide(position),
+        };
+        Some(Output::Apply {
+            position,
+            payload,
+            ticket,
+        })
     }
 
     /// The next pending answer.
@@ -280,7 +298,9 @@ impl OutputState {
             ReadStatus::Lost => true,
         };
         !self.outbox.is_empty()
-            || (self.sending.is_due(&self.options) && !self.has_marker())
+            || (!self.sending.is_empty()
+                && self.sending.is_due(&self.options)
+                && !self.has_marker())
             || self.witnesses.has_call(node)
             || self.loads_snapshot
             || !self.answers.is_empty()

@@ -240,8 +240,10 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         let slots_up_to =
             |index: LogIndex| usize::try_from(index.distance_from(self.prev)).unwrap_or(usize::MAX);
         let end = slots_up_to(entries.last_index()).min(self.slots.len());
-        let slots = slots_up_to(entries.prev_position().index)..end;
-        slots.filter_map(|slot| self.slots.get(slot)?.1.as_ref())
+        let start = slots_up_to(entries.prev_position().index).min(end);
+        self.slots
+            .range(start..end)
+            .filter_map(|(_, payload)| payload.as_ref())
     }
 
     fn last_index(&self) -> LogIndex {

@@ -187,6 +187,13 @@ impl<P: Payload> Replica<P> {
     /// Why a command of this length is not taken now.
     pub(crate) fn refusal(&self, len: usize) -> Option<Refusal> {
         let options = &self.output.options;
+        // An upper bound for the uncommitted entries, which is cheaper than a leader's commit index.
+        let unapplied = self
+            .node
+            .log()
+            .last_position()
+            .index
+            .distance_from(self.output.applied);
         if self.is_stopped() {
             Some(Refusal::Stopped)
         } else if !self.node.role().is_leader() {
@@ -197,7 +204,9 @@ impl<P: Payload> Replica<P> {
             Some(Refusal::ChangeInProgress)
         } else if len > options.max_call_bytes {
             Some(Refusal::TooLong(options.max_call_bytes))
-        } else if self.uncommitted() >= options.max_uncommitted {
+        } else if unapplied >= options.max_uncommitted
+            && self.uncommitted() >= options.max_uncommitted
+        {
             Some(Refusal::TooManyUncommitted)
         } else if self.log_len() >= options.max_log {
             Some(Refusal::LogFull)

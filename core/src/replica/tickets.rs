@@ -90,6 +90,7 @@ impl Proposals {
     }
 
     /// Adds the proposal at this position. If too many wait at its index, the oldest one is removed and returned.
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub(crate) fn insert(&mut self, position: LogPosition) -> Option<Ticket> {
         let terms = self.waiting.entry(position.index).or_default();
         let oldest = terms.is_full().then(|| terms.remove(0));
@@ -120,10 +121,6 @@ impl Proposals {
     /// The terms of the proposals that waited for this index, which is decided now.
     #[inline]
     pub(crate) fn take(&mut self, index: LogIndex) -> Option<heapless::Vec<Term, 4>> {
-        // A follower has none, and need not hash each index.
-        if self.waiting.is_empty() {
-            return None;
-        }
         self.waiting.remove(&index)
     }
 
