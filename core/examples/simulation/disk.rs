@@ -37,7 +37,7 @@ impl Disk {
         *self = Self(Arc::new(Mutex::new(content)));
         // With a small cache, work on many rows reaches the disk, and takes time.
         Ok(Database::builder()
-            .set_cache_size(256 << 10)
+            .set_cache_size(2 << 20)
             .create_with_backend(self.clone())?)
     }
 

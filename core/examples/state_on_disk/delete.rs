@@ -28,8 +28,8 @@ where
             break;
         }
     }
-    if let (Some(&first), Some(&last)) = (chosen.first(), chosen.last()) {
-        table.retain_in(first..=last, |_, _| false)?;
+    for &key in &chosen {
+        table.remove(key)?;
     }
     Ok(!chosen.is_empty())
 }

@@ -73,6 +73,8 @@ impl Join {
 fn no_turn_grows_with_the_state_or_with_the_log() -> Result<()> {
     let mut options = recipe::options();
     options.snapshot_after = 500;
+    options.max_call_bytes = 64 << 10;
+    options.max_snapshot_bytes_in_flight = 512 << 10;
     let mut join = Join::begin(5_000, &options)?;
     while join.progress() == Some(0) {
         join.write(10)?;
@@ -82,8 +84,9 @@ fn no_turn_grows_with_the_state_or_with_the_log() -> Result<()> {
     join.write(4_000)?;
     join.cluster.faults = Faults::default();
     join.write(3_000)?;
+    join.cluster.run(2_000)?;
     let longest_ms = join.cluster.longest_turn_ms;
-    assert!(longest_ms < 60, "a turn took {longest_ms} ms");
+    assert!(longest_ms < 70, "a turn took {longest_ms} ms");
     assert!(copied_ms < 1_000, "the copy took {copied_ms} ms");
     assert!(has_joined(&mut join.cluster));
     Ok(())

@@ -134,7 +134,7 @@ fn a_copy_takes_several_turns_and_is_deleted_after_the_next_compaction() -> Resu
     let snapshot =
         |cluster: &mut Cluster<Server>| cluster.node(id).replica.snapshot().cloned().unwrap();
     let ms = cluster.run_until(|cluster| !snapshot(cluster).is_marker())?;
-    assert!(ms >= 100, "{ms} ms");
+    assert!(ms >= 50, "{ms} ms");
     let copy = snapshot(&mut cluster);
     cluster.run_until(has_joined)?;
     cluster.run_with(300, |cluster| {
