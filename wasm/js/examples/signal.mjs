@@ -1,4 +1,4 @@
-// A relay that is no node. It stores nothing.
+// A relay that is not a node. It stores nothing.
 import { relay } from "raftbare/service/node";
 import { WebSocketServer } from "ws";
 

@@ -84,7 +84,10 @@ export function bytes(value: unknown, name: string): Uint8Array {
   return value;
 }
 
-/** The error for a value that is no instance of a class. `postMessage` and IndexedDB turn instances into plain objects. */
+/**
+ * The error for a value that is not an instance of a class.
+ * `postMessage` and IndexedDB turn instances into plain objects.
+ */
 export function notAnInstance(value: unknown, name: string, expected: string, encoders: string): TypeError {
   const hint = `a structured clone does not work: use ${encoders}`;
   return new TypeError(`${name} must be ${expected}, got ${describe(value)} (${hint})`);

@@ -168,5 +168,5 @@ test("the status shows servers that vanish without a word, and their return", as
 
 test("a server that sends no answers is named", async (t) => {
   const { connect } = simulate(t, (_, socket) => socket.emit("message", { data: new Uint8Array(26) }));
-  await assert.rejects(connect(), { code: "timed-out", message: /is no server for clients: check the address/ });
+  await assert.rejects(connect(), { code: "timed-out", message: /is not a server for clients: check the address/ });
 });

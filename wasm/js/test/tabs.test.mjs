@@ -87,7 +87,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     for (const tab of [first, second]) assert.ok(await tab.evaluate(() => Object.isFrozen(list.state[0])));
   });
 
-  test("a state that is no JSON reaches the other tabs", async (t) => {
+  test("a state that is not JSON reaches the other tabs", async (t) => {
     const browser = await Browser.open(t);
     assert.deepEqual(
       await (await browser.blankTab()).evaluate(async () => {
@@ -372,7 +372,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     }
   });
 
-  test("a browser whose first lock takes three seconds is no error, with a name or with `indexedDb`", async (t) => {
+  test("a browser whose first lock takes three seconds is not an error, with a name or with `indexedDb`", async (t) => {
     const tab = await (await Browser.open(t)).blankTab();
     assert.deepEqual(
       await tab.evaluate(() => {

@@ -92,7 +92,7 @@ export class Endpoints {
       }
       attempts += 1;
       problem = response.failed?.excluded ?? problem;
-      if (connection.isWrongProtocol) problem = `${new URL(url).host} is no server for clients: check the address`;
+      if (connection.isWrongProtocol) problem = `${new URL(url).host} is not a server for clients: check the address`;
       if (connection.wasSilent) silences += 1;
       if (connection.refusal !== undefined)
         refusals.set(current, `${url} refuses the connection: ${connection.refusal}`);

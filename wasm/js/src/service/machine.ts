@@ -44,7 +44,7 @@ export class MachineState<State, Command> {
   #last: Applied = { index: 0, timeMs: 0 };
   /** Whether a command has added a value that JSON does not keep, and that can still be in the state. */
   #mayHaveLoss = false;
-  /** The state includes all entries up to this index, also those that are no commands. */
+  /** The state includes all entries up to this index, also those that are not commands. */
   appliedIndex = 0;
 
   /** `onApplied` is called after each command that has a serial. */

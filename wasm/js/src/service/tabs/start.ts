@@ -40,7 +40,7 @@ export async function deleteState(name: string): Promise<void> {
   await navigator.locks.request(sharedName(name), { steal: true }, () => {}).catch(() => {});
 }
 
-/** Throws if this is no page or worker that can share a store with other tabs. */
+/** Throws if this is not a page or worker that can share a store with other tabs. */
 function checkTabs(): void {
   if (globalThis.navigator?.locks !== undefined && globalThis.indexedDB !== undefined) return;
   if (globalThis.isSecureContext === undefined) {
