@@ -360,6 +360,19 @@ describe("a write does not store old rejections", () => {
     });
   }
 
+  test("so it stores less than 600 bytes of a small state", async (t) => {
+    const store = new Disk().store();
+    const { mock } = t.mock.method(store, "write");
+    const page = await user(t)(machine, { store });
+    await ended(Promise.allSettled(Array.from({ length: 500 }, () => page.write(-1))));
+    mock.resetCalls();
+    await write(page, 1);
+    await pass(1_000);
+    const rows = mock.calls.flatMap(({ arguments: [changes] }) => [...changes.values()]);
+    const bytes = rows.reduce((sum, row) => sum + (row?.length ?? 0), 0);
+    assert.ok(bytes > 0 && bytes < 600, `the write has stored ${bytes} bytes`);
+  });
+
   test("that a client has acknowledged", async (t) => {
     const disk = new Disk();
     const page = await user(t, disk)(machine);
