@@ -15,6 +15,11 @@ async function deploy(browser, create, prepare = () => {}) {
   return tab;
 }
 
+/** In a page, prevents takeovers from a slow host. Even a hidden tab makes those while it starts or awaits a call. */
+function withoutWatchdog() {
+  globalThis.setInterval = () => 0;
+}
+
 const adding = () => ({ initial: [], apply: (items, { add }) => (add ? [...items, add] : items) });
 const removing = () => ({
   initial: [],
@@ -98,6 +103,23 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     assert.deepEqual(shownAtTakeover, [[], [{ add: "milk" }]]);
     await show([old, fresh], "milk");
   });
+
+  for (const takeover of ["succeeds", "fails"]) {
+    test(`a write that is aborted at once is withdrawn, if its tab's takeover ${takeover}`, async (t) => {
+      const browser = await Browser.open(t);
+      const old = await deploy(browser, adding, withoutWatchdog);
+      const fresh = await deploy(browser, adding, withoutWatchdog);
+      const error = await fresh.evaluate((fails) => {
+        if (fails) navigator.locks.query = async () => ({ held: [] });
+        const controller = new AbortController();
+        const written = list.write({ add: "milk" }, { signal: controller.signal });
+        controller.abort();
+        return outcome(written);
+      }, takeover === "fails");
+      assert.equal(error.detail, "discarded");
+      assert.deepEqual(await write(old, { add: "tea" }), ["tea"]);
+    });
+  }
 
   test("a write in `pagehide` is kept although no tab runs the node just then", async (t) => {
     const browser = await Browser.open(t);

@@ -1,5 +1,5 @@
 import { type Failure, failureOf } from "../error.js";
-import type { Member } from "../member.js";
+import type { Member, WriteResult } from "../member.js";
 import { type Entry, type Journal, RETENTION_MS, pendingOf } from "./journal.js";
 import type { PendingData } from "./pending.js";
 
@@ -117,7 +117,9 @@ export class CommandQueue<State, Command> {
   #schedule({ heldIn: _, ...entry }: Entry<Command>, isRepeat: boolean): void {
     const journal = this.#journal;
     const hasBegun = this.#events.admit(entry.id, () => {
-      if (journal.entries.get(entry.id)?.heldIn !== undefined) journal.put(entry);
+      const current = journal.entries.get(entry.id);
+      if (current?.status !== "waiting") return; // The command was withdrawn while it was held.
+      if (current.heldIn !== undefined) journal.put(entry);
       this.#afterSave(() => this.#send(entry, isRepeat));
     });
     if (hasBegun || isRepeat) return;
@@ -134,34 +136,44 @@ export class CommandQueue<State, Command> {
   }
 
   #send(entry: Entry<Command>, isRepeat: boolean): void {
-    const { id, command, serial, version } = entry;
+    const { command, serial, version } = entry;
     this.#member.write(command, { writer: this.#journal.writer, serial, isRepeat, version }).then(
-      (written) => {
-        if (entry.status === "waiting") this.#waiting -= 1;
-        if (written.outcome === "done") {
-          // Before the save, so that the command is never both applied and pending. If the save is lost, a retry is
-          // harmless.
-          this.#show(this.#journal.put({ ...entry, status: "done" }));
-          this.#events.onOutcome(id, { state: written.state });
-          return this.#afterSave(() => {});
-        }
-        const ended =
-          written.outcome === "withdrawn"
-            ? { ...entry, status: "discarded" as const, failure: DISCARDED }
-            : { ...entry, status: written.outcome, failure: failureOf(written.error) };
-        this.#journal.put(ended);
-        return this.#afterSave(() => {
-          this.#member.localRejections?.forget(this.#journal.writer, serial);
-          this.#show(ended);
-          this.#events.onOutcome(id, { failure: ended.failure });
-        });
-      },
+      (written) => this.#finish(entry, written),
       () => {},
     ); // The node has stopped or is outdated. The next node retries the command.
   }
 
+  #finish(entry: Entry<Command>, written: WriteResult<State>): void {
+    const { id, serial } = entry;
+    if (entry.status === "waiting") this.#waiting -= 1;
+    if (written.outcome === "done") {
+      // Before the save, so that the command is never both applied and pending. If the save is lost, a retry is
+      // harmless.
+      this.#show(this.#journal.put({ ...entry, status: "done" }));
+      this.#events.onOutcome(id, { state: written.state });
+      return this.#afterSave(() => {});
+    }
+    const ended =
+      written.outcome === "withdrawn"
+        ? { ...entry, status: "discarded" as const, failure: DISCARDED }
+        : { ...entry, status: written.outcome, failure: failureOf(written.error) };
+    this.#journal.put(ended);
+    return this.#afterSave(() => {
+      this.#member.localRejections?.forget(this.#journal.writer, serial);
+      this.#show(ended);
+      this.#events.onOutcome(id, { failure: ended.failure });
+    });
+  }
+
+  /** Returns whether a command waits for its admission, and no node has ever sent it. */
+  isHeld(id: string): boolean {
+    const entry = this.#journal.entries.get(id);
+    return entry?.status === "waiting" && entry.heldIn !== undefined && entry.heldIn === this.#epochs?.epoch;
+  }
+
   /** Withdraws a waiting command, or removes a refused or unknown command. Resolves to whether that was possible. */
   async discard(id: string): Promise<boolean> {
+    if (this.isHeld(id)) this.#finish(this.#journal.entries.get(id)!, { outcome: "withdrawn" });
     await this.#journal.save(); // After the save, the command is in the member's outbox.
     const entry = this.#journal.entries.get(id);
     if (entry === undefined || entry.status === "done") return false;

@@ -103,7 +103,7 @@ export class Host<State, Command> {
         this.wake();
       } else if (request.type === "write") {
         this.#submit(guest, request);
-      } else if (request.type === "read") {
+      } else if (request.type === "read" || (request.type === "discard" && this.#queue.isHeld(request.target))) {
         this.#begin(request);
       } else {
         this.#handover.admit(request.id, () => this.#begin(request));
