@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, test, vi } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
 import { stepsOf } from "../src/lessons/lesson.js";
+import { STEADY_SPEED } from "../src/model/pace.js";
 import { leaders } from "./tools.js";
 
 // The page's state needs only this much of a browser, and reads some of it on import.
@@ -12,7 +13,7 @@ afterAll(() => vi.unstubAllGlobals());
 
 const { again, leaveLesson, lesson, openLesson, startLessons } = await import("../src/view/lesson-state.js");
 const { openHash } = await import("../src/view/sharing.js");
-const { startCluster, branch, branches, speed, stopAt } = await import("../src/view/store.js");
+const { startCluster, branch, branches, stopAt } = await import("../src/view/store.js");
 
 startCluster(3);
 startLessons();
@@ -48,7 +49,7 @@ describe.each(LESSONS)("a playground without a bug elects a leader after $name",
       const { run } = branch.value;
       expect([run.isAtEnd, run.moment.flaw, leaders(run).length], name).toEqual([true, undefined, 1]);
       run.cluster.crash(run.cluster.leader!);
-      const deadline = run.moment.now + PATIENCE_US * speed.value;
+      const deadline = run.moment.now + PATIENCE_US * STEADY_SPEED;
       while (leaders(run).length === 0 && (run.nextAt ?? Infinity) < deadline) run.step();
       expect([leaders(run).length, run.broken], name).toEqual([1, []]);
     }

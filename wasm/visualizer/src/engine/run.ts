@@ -124,6 +124,19 @@ export class Run implements Timeline {
     return new Run(trace, this.cluster.fork(observe(trace)));
   }
 
+  /** A copy for looking ahead. Unlike a fork, it keeps the known future up to a time, and omits the trace of the past. */
+  preview(until: number): Run {
+    const { history } = this;
+    const { lines, now } = this.cluster.state;
+    const trace = new Trace();
+    const copy = new Run(trace, this.cluster.fork(observe(trace)));
+    const end = history.countUntil(until);
+    for (let line = lines; line < end; line += 1) copy.cluster.act(history.line(line), history.at(line));
+    copy.seek(lines, now);
+    copy.#sent = this.#sent;
+    return copy;
+  }
+
   /** Frees the memory. */
   free(): void {
     this.cluster.free();

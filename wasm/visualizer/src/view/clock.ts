@@ -1,6 +1,10 @@
 import { effect } from "@preact/signals";
+import { HeadlinePace } from "../model/pace.js";
 import { prefersReducedMotion } from "./motion.js";
-import { afterChange, isPlaying, speed, stopAt, timeline } from "./store.js";
+import { shownSituation } from "./situation.js";
+import { fixedSpeed } from "./speed.js";
+import { afterChange, branch, isPlaying, stopAt, timeline, view } from "./store.js";
+import type { ViewState } from "./view-state.js";
 
 /** The most real time that one frame covers, so that a page that was in the background does not jump. */
 const MAX_MS = 100;
@@ -17,6 +21,21 @@ const SLOW_MS = 50;
 /** The simulated time between two checks of the budget. */
 const SLICE_US = 4_000;
 
+let pace: HeadlinePace | undefined;
+
+/** What the clock has shown last. Any other state means that the user has acted or moved in time since. */
+let lastShown: ViewState | undefined;
+
+/** The simulated time to show after this real time. */
+function timeAfter(ms: number): number {
+  if (fixedSpeed.value !== undefined) {
+    pace = undefined;
+    return view.value.now + ms * 1_000 * fixedSpeed.value;
+  }
+  if (view.value !== lastShown || !pace?.appliesTo(shownSituation.value)) pace = new HeadlinePace(branch.value.run);
+  return pace.advance(ms * 1_000);
+}
+
 function stopPlaying(): void {
   stopAt.value = undefined;
   isPlaying.value = false;
@@ -25,16 +44,18 @@ function stopPlaying(): void {
 /** Lets this real time pass in the run. */
 function advance(ms: number): void {
   const run = timeline.value;
+  const target = timeAfter(ms);
   const deadline = performance.now() + (ms > SLOW_MS ? ms / 2 : BUDGET_MS);
   let { now } = run.moment;
   const end = stopAt.value !== undefined && stopAt.value >= now ? stopAt.value : Infinity;
-  const wanted = Math.min(end, now + ms * 1_000 * speed.value);
+  const wanted = Math.min(end, target);
   do {
     now = Math.min(wanted, now + SLICE_US);
     run.runTo(now);
   } while (now < wanted && performance.now() < deadline);
   if (now >= end) stopPlaying();
   afterChange();
+  lastShown = view.value;
 }
 
 /** Lets time pass while the page plays. */

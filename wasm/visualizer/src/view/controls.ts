@@ -9,7 +9,7 @@ import { branches, recording } from "./store.js";
 
 /** Whether the user has asked for all controls. */
 export const wantsAll = signal(false);
-/** Whether the user has moved the time by a key, and so needs to see its controls. */
+/** Whether the user has moved the time by a key or chosen a speed, and so needs to see the time controls. */
 export const hasMovedTime = signal(false);
 
 export const isInLesson = computed(() => lesson.value !== undefined && recording.value === undefined);

@@ -5,7 +5,8 @@ import { drawers } from "./drawer-state.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { back, isExercise, next, toggleLecture } from "./lesson-state.js";
 import { selectedNode, view } from "./store.js";
-import { changeSpeed, step, steps, togglePlay } from "./transport.js";
+import { changeSpeed } from "./speed.js";
+import { step, steps, togglePlay } from "./transport.js";
 
 type Actions = Readonly<Record<string, () => void>>;
 

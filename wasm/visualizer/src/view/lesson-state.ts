@@ -18,14 +18,12 @@ import {
   recording,
   selectedNode,
   showBranch,
-  speed,
   stopAt,
   view,
   watchRecording,
 } from "./store.js";
-import { PLAYGROUND_SPEED, startPlayground } from "./start-playground.js";
+import { startPlayground } from "./start-playground.js";
 
-const SPEED = 0.025;
 /** In such a window, drawers are beside the stage, and take none of its height. */
 export const WIDE = matchMedia("(min-width: 861px) and (min-height: 501px)");
 
@@ -107,7 +105,6 @@ function closeLesson(): void {
   lesson.value = undefined;
   played = undefined;
   stopAt.value = undefined;
-  speed.value = PLAYGROUND_SPEED;
 }
 
 /** The lesson after the one that is open. */
@@ -178,7 +175,6 @@ function enter(at: number): PlayedLesson {
   if (known === undefined) restart();
   else showBranch(known.id);
   stepIndex.value = at;
-  speed.value = step.value!.speed ?? SPEED;
   selectedNode.value = step.value!.nodes?.[0] ?? selectedNode.value;
   return played!;
 }

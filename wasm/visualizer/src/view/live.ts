@@ -2,7 +2,7 @@ import { batch, effect, signal } from "@preact/signals";
 import { Incoming, Live, lastLeaderChange } from "../engine/live.js";
 import type { Event } from "../engine/recording.js";
 import { notesBefore } from "../model/describe.js";
-import { changed, isPlaying, message, recording, speed, watchRecording } from "./store.js";
+import { changed, isPlaying, message, recording, watchRecording } from "./store.js";
 
 /** The effect of a button on a node. */
 export type NodeAction = "kill" | "stop" | "start" | "cut" | "mend";
@@ -41,9 +41,9 @@ export function watchAddress(): boolean {
   return true;
 }
 
-/** Pausing or changing the speed stops following the cluster. */
+/** Pausing or leaving the cluster stops following it. */
 effect(() => {
-  if (!isPlaying.value || speed.value !== 1) isFollowing.value = false;
+  if (!isPlaying.value || !recording.value?.live) isFollowing.value = false;
 });
 
 async function watch(): Promise<void> {
@@ -123,7 +123,6 @@ export function follow(): void {
   const playback = recording.value?.playback;
   playback?.seekTime(playback.end - BEHIND_US);
   batch(() => {
-    speed.value = 1;
     isPlaying.value = true;
     isFollowing.value = true;
     message.value = "";

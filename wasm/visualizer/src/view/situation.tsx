@@ -1,23 +1,24 @@
 import { computed } from "@preact/signals";
 import { situation } from "../model/situation.js";
-import { isPlaying, speed, timeline, view } from "./store.js";
+import { fixedSpeed } from "./speed.js";
+import { isPlaying, timeline, view } from "./store.js";
 
 /** From this speed on, nobody can listen to every change. */
 const READABLE = 0.5;
 
-const present = computed(() => {
+export const shownSituation = computed(() => {
   const shown = timeline.value;
   return situation(view.value.servers, view.value.moment, shown.outgoing, (from, to) => shown.isCut(from, to));
 });
-const says = computed(() => present.value.says);
+const says = computed(() => shownSituation.value.says);
 
 /** The action that a newcomer should try next. */
-export const suggestion = computed(() => present.value.suggests);
+export const suggestion = computed(() => shownSituation.value.suggests);
 
 /** The state of the cluster in one sentence. */
 export function Situation() {
   return (
-    <p class="says" aria-live={isPlaying.value && speed.value >= READABLE ? "off" : "polite"}>
+    <p class="says" aria-live={isPlaying.value && (fixedSpeed.value ?? 0) >= READABLE ? "off" : "polite"}>
       {says.value}
     </p>
   );

@@ -2,10 +2,8 @@ import type { Settings } from "raftbare/simulator";
 import { newCluster } from "../engine/new-cluster.js";
 import { Run } from "../engine/run.js";
 import { prefersReducedMotion } from "./motion.js";
-import { begin, isPlaying, speed } from "./store.js";
+import { begin, isPlaying } from "./store.js";
 
-/** At this speed, a message is easy to follow, and an election takes a few seconds. */
-export const PLAYGROUND_SPEED = 0.05;
 const SETTINGS: Partial<Settings> = { seed: 4, latency: [18_000, 24_000], election: [110_000, 400_000] };
 /** With this seed, the cluster has a leader by this time. */
 const ELECTED_BY_US = 500_000;
@@ -20,6 +18,5 @@ export function startPlayground(): void {
   run.send(run.cluster.leader!, run.nextCommands()[0]!);
   if (prefersReducedMotion()) run.runTo(APPLIED_BY_US);
   begin(run);
-  speed.value = PLAYGROUND_SPEED;
   isPlaying.value = !prefersReducedMotion();
 }

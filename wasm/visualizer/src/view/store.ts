@@ -17,9 +17,6 @@ export interface Branch {
   readonly forkedAt: { readonly from: string; readonly time: number } | undefined;
 }
 
-/** The speed, in simulated seconds per real second. */
-export const SPEEDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.5, 1, 10];
-
 /** Several election timeouts, so that a new cluster has a leader even after a split vote. */
 const ELECTED_BY_US = 1_000_000;
 
@@ -32,7 +29,6 @@ let newestId = 0;
 export const branches = signal<readonly Branch[]>([]);
 export const currentId = signal(0);
 export const isPlaying = signal(false);
-export const speed = signal<number>(0.025);
 /** The time at which the page stops playing. */
 export const stopAt = signal<number | undefined>(undefined);
 export const selectedNode = signal<number | undefined>(undefined);

@@ -5,7 +5,8 @@ import type { Timeline } from "../engine/timeline.js";
 import { isInLesson } from "./controls.js";
 import { isExercise } from "./lesson-state.js";
 import { isFollowing } from "./live.js";
-import { isPlaying, move, SPEEDS, speed, view } from "./store.js";
+import { SPEEDS, chooseSpeed, selectedSpeed } from "./speed.js";
+import { isPlaying, move, view } from "./store.js";
 
 const isRunOver = computed(() => view.value.isOver);
 
@@ -18,11 +19,6 @@ export const steps = { backEvent, backAction, stepAction, stepEvent };
 
 export function togglePlay(): void {
   isPlaying.value = !isPlaying.value;
-}
-
-export function changeSpeed(by: number): void {
-  const at = SPEEDS.indexOf(speed.value) + by;
-  speed.value = SPEEDS[Math.max(0, Math.min(SPEEDS.length - 1, at))]!;
 }
 
 function speedText(value: number): string {
@@ -126,7 +122,11 @@ export function Transport() {
         </span>
         <label class="speed">
           <span>Speed</span>
-          <select value={String(speed.value)} onChange={(event) => (speed.value = Number(event.currentTarget.value))}>
+          <select
+            value={String(selectedSpeed.value ?? "auto")}
+            onChange={({ currentTarget: { value } }) => chooseSpeed(value === "auto" ? undefined : Number(value))}
+          >
+            <option value="auto">Auto</option>
             {SPEEDS.map((one) => (
               <option key={one} value={String(one)}>
                 {speedText(one)}

@@ -1,10 +1,9 @@
 import { forgetVote, splitVote } from "../engine/demos.js";
-import { act, startCluster, isPlaying, speed, view } from "./store.js";
+import { act, startCluster, isPlaying, view } from "./store.js";
 
 function split(): void {
   if (view.value.ids.length - view.value.moment.witnesses.size < 3 || view.value.isOver) startCluster(5);
   act(splitVote);
-  speed.value = 0.01;
   isPlaying.value = true;
 }
 
