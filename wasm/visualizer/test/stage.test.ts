@@ -288,3 +288,21 @@ test("the sentence says at once that the leader is cut off from the majority", (
   run.cluster.partition([1, 2, 3], [4, 5]);
   expect(says()).toMatch(/^Node 5 .*cut off/);
 });
+
+test.each([
+  ["crash 1", "restart 1"],
+  ["cut 1<->*", "mend"],
+])("after `%s` and `%s`, the headline says that the node catches up, and not that a client waits", (fault, repair) => {
+  const run = started(5, 500_000, { seed: 11 });
+  run.act([fault]);
+  run.propose(5, ["x = 7"]);
+  pass(run, 100);
+  run.act([repair]);
+  expect(situation(run.servers, run.moment, []).says).toBe("Node 1 must catch up with the leader, which has x = 7.");
+});
+
+test("a message has no sender's badge beside a number", () => {
+  const request = { caller: 3, callerId: 4, callee: 0, isResponse: false, share: 0.5 };
+  const badgeOf = (word: string) => placeTokens(layOut(1_140, 480, 5), [{ ...request, word }])[0]!.badge;
+  expect(["x = 7", "2 entries", "vote?"].map(badgeOf)).toEqual([undefined, undefined, 4]);
+});

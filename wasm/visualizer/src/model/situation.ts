@@ -32,13 +32,14 @@ export function situation(
   if (leaders.length > 1) return { says: `${nodes(leaders, "Nodes")} believe that they lead. The later term wins.` };
   if (leader === undefined) return { says: election(servers, moment) };
   const own = Number(leader.id);
-  const linked = voters.map(Number).filter((id) => id === own || !(isCut(own, id) || isCut(id, own)));
+  const isLinked = (id: bigint): boolean => id === leader.id || !(isCut(own, Number(id)) || isCut(Number(id), own));
+  const linked = voters.filter(isLinked);
   if (linked.length < voters.length && 2 * linked.length <= voters.length) {
     return { says: `Node ${own} still leads, but is cut off from the majority, so it cannot commit.` };
   }
   const [sent] = outgoing;
   if (sent !== undefined) return { says: `The client sends ${sent.command} to node ${sent.to}, the leader.` };
-  return leadership(leader, servers, moment);
+  return leadership(leader, servers, moment, isLinked);
 }
 
 /** No slider sets such a long election timeout, but a run that was saved in a lesson can have it. */
@@ -65,8 +66,21 @@ function election(servers: readonly ServerState[], { settings }: VisibleMoment):
   return `${state} A majority of them makes a leader.`;
 }
 
-function leadership(leader: ServerState, servers: readonly ServerState[], moment: VisibleMoment): Situation {
-  const { log, commitIndex } = leader.node!;
+/** Whether the newest command is so recent that the followers are still due to hear of its commit. */
+function isJustCommitted({ requests, notes, settings, now }: VisibleMoment): boolean {
+  const committedAt = requests.findLast(({ status }) => status === "committed")?.since ?? -Infinity;
+  const [, maxLatency] = settings.latency;
+  const hasCrashOrRestartSince = notes.some(({ kind, at }) => kind === "crash" && at > committedAt);
+  return !hasCrashOrRestartSince && now <= committedAt + settings.heartbeat + maxLatency + settings.disk;
+}
+
+function leadership(
+  leader: ServerState,
+  servers: readonly ServerState[],
+  moment: VisibleMoment,
+  isLinked: (id: bigint) => boolean,
+): Situation {
+  const { log, commitIndex, matchIndexes } = leader.node!;
   const last = log.lastPosition;
   if (commitIndex < last.index) {
     const command = moment.commands.get(`${last.term}/${last.index}`);
@@ -76,13 +90,21 @@ function leadership(leader: ServerState, servers: readonly ServerState[], moment
   const without = down.length === 0 ? "" : `, without ${nodes(down, "nodes")}`;
   const value = valueAt(moment, leader.applied);
   if (value === undefined) return { says: `Node ${leader.id} leads term ${last.term}${without}.`, suggests: "send" };
-  const holders = servers.filter(({ node, isWitness }) => node?.leaderId === leader.id && !isWitness);
   const isNew = moment.commands.get(`${last.term}/${last.index}`) === value;
-  if (isNew && holders.some(({ applied }) => valueAt(moment, applied) !== value)) {
-    return { says: `A majority has ${value}, so the client gets its answer.` };
-  }
   if (!isNew)
     return { says: `Node ${leader.id} leads now, and ${value} is still there. Send a new value!`, suggests: "send" };
+
+  const running = servers.filter(({ node, isWitness }) => node !== undefined && !isWitness);
+  const holders = running.filter(({ applied }) => valueAt(moment, applied) === value);
+  const behind = running.filter(
+    (server) => !holders.includes(server) && matchIndexes.has(server.id) && isLinked(server.id),
+  );
+  if (behind.length > 0) {
+    if (isJustCommitted(moment)) return { says: `A majority has ${value}, so the client gets its answer.` };
+    return { says: `${nodes(behind, "Nodes")} must catch up with the leader, which has ${value}.` };
+  }
+  if (down.length > 0 && holders.length < running.length)
+    return { says: `Node ${leader.id} leads, and has ${value}.`, suggests: "restart" };
   if (down.length > 0) return { says: `The others agree on ${value}${without}.`, suggests: "restart" };
   const who =
     holders.length === servers.length ? `All ${servers.length} nodes agree on` : `Node ${leader.id} leads, and has`;

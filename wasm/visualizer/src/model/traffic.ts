@@ -43,13 +43,13 @@ function laneOffset({ rowHeight }: Layout): number {
 }
 
 /** Where a lane meets its node. */
-function port(layout: Layout, row: number, isSending: boolean): Coordinates {
+export function port(layout: Layout, row: number, isSending: boolean): Coordinates {
   const { x, width } = layout.network;
   return { x: x + width, y: rowY(layout, row) + (isSending ? 1 : -1) * laneOffset(layout) };
 }
 
 /** The width of the strip in which arrows run from row to row. */
-function trunksWidth({ isNarrow }: Layout): number {
+export function trunksWidth({ isNarrow }: Layout): number {
   return isNarrow ? 22 : 46;
 }
 
@@ -66,7 +66,7 @@ export function route(layout: Layout, { caller, callee, isResponse }: Exchange, 
 }
 
 /** The part of a lane that tokens use. On a narrow stage they may cover the trunks. */
-function laneOf(layout: Layout): { left: number; right: number } {
+export function laneOf(layout: Layout): { left: number; right: number } {
   const { x, width } = layout.network;
   return { left: x + (layout.isNarrow ? 0 : trunksWidth(layout)), right: x + width - HEAD };
 }
@@ -80,7 +80,8 @@ function size(layout: Layout, { word, isResponse, callerId }: Trip, isWhole: boo
   const text = layout.isNarrow ? whole.replace(" = ", "=") : whole;
   const width = text.length * (layout.isNarrow ? 7.3 : 8.4) + 15;
   const { left, right } = laneOf(layout);
-  const hasBadge = badge !== undefined && width + height <= right - left;
+  // Beside a number, the badge would read as arithmetic: "4 x = 7". The arrow still shows the sender.
+  const hasBadge = badge !== undefined && !/\d/.test(word) && width + height <= right - left;
   return hasBadge ? { width: width + height - 2, height, text, badge } : { width, height, text, badge: undefined };
 }
 
