@@ -32,9 +32,10 @@ test("a newcomer only follows the sentence and its button: the value survives a 
       await suggested.getByText("Crash the leader").click();
       expect((await roles(page))[first]).toBe("down");
       await says(page, /leads now, and x = 7 is still there/);
+      await page.getByLabel("Speed").selectOption({ label: "1/5" });
       await suggested.getByText("Send x = 8").click();
       await says(page, `The others agree on x = 8, without node ${first}.`);
-      await expect.poll(() => page.locator(".call text").allTextContents()).toEqual(["x = 8 ✓", "x = 7 ✓"]);
+      await expect.poll(() => page.locator(".call text").allTextContents()).toEqual(["x = 7 ✓", "x = 8 ✓"]);
       await suggested.getByText("Restart").click();
       await says(page, "All 5 nodes agree on x = 8");
       expect(await page.locator(".version").innerText()).toMatch(/^core \d+\.\d+\.\d+$/);
@@ -111,7 +112,7 @@ test("an entry in flight has an arrow from the leader, and no line from the clie
         );
       const { y, height } = (await page.locator(".node.leader .band").boundingBox())!;
       expect(starts.map((start) => start > y && start < y + height)).toEqual(Array(4).fill(true));
-      expect(await page.locator(".flight .badge").allTextContents()).toEqual(Array(4).fill(await leader(page)));
+      expect(await page.locator(".flight .token").allTextContents()).toEqual(Array(4).fill("x = 7"));
       expect(await page.locator(".stage .line").count()).toBe(0);
     },
     { hash: "#lesson=replication&step=2", drawers: [] },
@@ -229,4 +230,24 @@ test.each(DEVICES)("on %s, axe finds nothing in the first view and in a lecture"
 
 test.each(["#lesson=agreement&step=2", "#lesson=reads&step=5"])("at %s, the waiting client keeps its arrow", (hash) =>
   visit(DESKTOP, async (page) => expect(await page.locator(".stage .line").count()).toBe(1), { hash, drawers: [] }),
+);
+
+test.each(DEVICES)("on %s, a waiting read shows its count, and heartbeats that end at the partition", (_, device) =>
+  visit(
+    device,
+    async (page) => {
+      expect(await page.locator(".majorities").textContent()).toMatch(/leader 1.*1 of 3, 2 needed/);
+      expect(await page.locator(".unheard").last().textContent()).toBe("cut off from 1");
+      const [partitionY, ...routeEnds] = await page
+        .locator(".wall, .blocked-route")
+        .evaluateAll((paths: SVGPathElement[]) =>
+          paths.map((path) => path.getPointAtLength(path.getTotalLength()).matrixTransform(path.getScreenCTM()!).y),
+        );
+      expect(routeEnds).toEqual(Array(2).fill(expect.closeTo(partitionY!, 0)));
+
+      const upperLeader = (await page.locator(".leader .band").first().boundingBox())!;
+      expect(partitionY! - upperLeader.y - upperLeader.height).toBeGreaterThan(3);
+    },
+    { hash: "#lesson=reads&step=5", drawers: [] },
+  ),
 );

@@ -39,7 +39,7 @@ describe.each(LESSONS)("in each step of $name", (lesson) => {
       expect(tallies, text).toHaveLength(step.counts?.length ?? 0);
       for (const tally of tallies) {
         const [, candidate] = /^(?:Votes|Would vote) for (\d)/.exec(tally.text) ?? [];
-        const [entry] = /x = \d+|entry of term \d+|joint entry|new list/.exec(tally.text) ?? [];
+        const [entry] = /x = \d+|entry of term \d+|joint entry|new list|read/.exec(tally.text) ?? [];
         if (candidate === undefined) {
           expect(text).toContain(entry);
         } else {
@@ -85,5 +85,5 @@ test("in figure 8, a client's command has a majority, is not committed, and is o
   expect(asked!.tallies[0]!.isOldTermMajority).toBe(true);
   expect(asked!.calls).toContain("x = 7 waiting");
   expect(holders(overwritten!, "x = 7")).toEqual([]);
-  expect(overwritten!.calls).toEqual(["x = 8 done", "x = 7 failed"]);
+  expect(overwritten!.calls).toEqual(["x = 7 failed", "x = 8 done"]);
 });

@@ -1,9 +1,12 @@
 import { expect, test } from "vitest";
 import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
+import { LESSONS } from "../src/lessons/index.js";
 import { playLesson } from "../src/lessons/play.js";
 import { reads } from "../src/lessons/reads.js";
 import { clientView } from "../src/model/client.js";
+import { counted } from "../src/model/counts.js";
+import { blockedMessages } from "../src/model/partition.js";
 
 const { run: lessonRun, marks } = playLesson(reads);
 
@@ -13,7 +16,7 @@ function afterStep(step: number): Run {
 }
 
 function newestCall(run: Run): string {
-  const { node, command, outcome } = clientView(run.moment, run.outgoing).calls[0]!;
+  const { node, command, outcome } = clientView(run.moment, run.outgoing).calls.at(-1)!;
   return `${node}: ${command} ${outcome}`;
 }
 
@@ -45,4 +48,40 @@ test("a saved run has the same reads, and `show` is no read in a scenario withou
   const run = afterStep(6);
   expect(playScenario(scenarioText(run)).moment.reads).toEqual(run.moment.reads);
   expect(playScenario("start 1\nfound 1 {1}\nshow 1").moment.reads).toEqual([]);
+});
+
+test("the stale read is listed after the write that it misses, and its response stays on the stage", () => {
+  const run = afterStep(3);
+  const { calls, inFlight } = clientView(run.moment, run.outgoing);
+  expect(calls.map(({ command }) => command)).toEqual(["x = 7", "x = 8", "read 7"]);
+  expect(inFlight).toEqual([{ node: 1, share: 0, text: "stale: x = 7", kind: "stale" }]);
+});
+
+test("the heartbeat of a read runs into the partition, and is no longer shown once the network heals", () => {
+  const run = afterStep(3);
+  const fromOldLeader = () => blockedMessages(run).filter(({ from }) => from === 1);
+  run.act(["read 1"]);
+  run.runTo(run.moment.now);
+  expect(fromOldLeader()).toEqual([{ from: 1, to: 2, text: expect.stringContaining("AppendEntriesCall"), share: 0 }]);
+  run.act(["mend"]);
+  expect(fromOldLeader()).toEqual([]);
+});
+
+test("the stage counts a majority exactly when the core answers the read, so earlier heartbeats do not count", () => {
+  for (let delayMs = 0; delayMs < 50; delayMs += 10) {
+    const run = afterStep(4);
+    const confirmations = () => counted(reads.exercise.counts!, run.servers, run.moment)[0]?.majorities[0]?.have;
+    expect(confirmations()).toEqual([1]);
+    run.runTo(run.moment.now + delayMs * 1_000);
+    run.act(["read 2"]);
+    while (run.moment.reads.at(-1)!.status === "waiting") {
+      expect(confirmations()).toEqual([2]);
+      run.step();
+    }
+    expect(confirmations()).toEqual([2, 3]);
+  }
+});
+
+test("the lesson on reads follows the lesson on partitions", () => {
+  expect(LESSONS[LESSONS.indexOf(reads) - 1]!.name).toBe("partition");
 });

@@ -21,6 +21,9 @@ export interface Read {
   readonly node: number;
   /** The result of `read_index`, in the notation; `undefined` if the node answers without it. */
   readonly token: string | undefined;
+  /** The node itself, and the nodes that have replied to a heartbeat that it sent after the read arrived. */
+  readonly confirmedBy: readonly number[];
+
   /** A read is stale if it misses a command that was committed before the read arrived. */
   readonly status: "waiting" | "done" | "stale" | "failed";
   /** The index of the newest committed command when the read arrived. */

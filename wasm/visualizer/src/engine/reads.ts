@@ -15,6 +15,7 @@ export function followReads(moment: Moment, { line, played }: Step): void {
       number: moment.counts.requests,
       node: started.node,
       token: started.usesReadIndex ? played.details.find((event) => event.type === "answered")?.text : undefined,
+      confirmedBy: [started.node],
       status: "waiting",
       requiredIndex: moment.committed.at(-1)?.index ?? 0,
       value: undefined,
@@ -23,8 +24,22 @@ export function followReads(moment: Moment, { line, played }: Step): void {
     moment.reads = newest(moment.reads, read, MAX_READS);
   }
   if (moment.reads.some(({ status }) => status === "waiting")) {
-    moment.reads = moment.reads.map((read) => (read.status === "waiting" ? advance(moment, read) : read));
+    moment.reads = moment.reads.map((read) =>
+      read.status === "waiting" ? advance(moment, withConfirmations(read, played)) : read,
+    );
   }
+}
+
+/** Counts replies as `read_status` does: they need the token's term, and at least its sequence number. */
+function withConfirmations(read: Read, { recorded }: Step["played"]): Read {
+  const [, readTerm, readSeqno] = /^t(\d+) #(\d+)/.exec(read.token ?? "") ?? [];
+  const confirmedBy = new Set(read.confirmedBy);
+  for (const { did, node, text } of recorded) {
+    if (did !== "receive" || Number(node) !== read.node) continue;
+    const [, from, term, seqno] = /^(\d+) t(\d+) #(\d+) AppendEntriesReply/.exec(text) ?? [];
+    if (term === readTerm && Number(seqno) >= Number(readSeqno)) confirmedBy.add(Number(from));
+  }
+  return { ...read, confirmedBy: [...confirmedBy] };
 }
 
 function advance(moment: Moment, read: Read): Read {

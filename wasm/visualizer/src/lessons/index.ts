@@ -21,6 +21,7 @@ export const LESSONS: readonly Lesson[] = [
   replication,
   splitVote,
   partition,
+  reads,
   logRepair,
   electionRestriction,
   figure8,
@@ -29,5 +30,4 @@ export const LESSONS: readonly Lesson[] = [
   stableLeadership,
   asynchronousStorage,
   witness,
-  reads,
 ];

@@ -44,9 +44,11 @@ export const reads: Lesson = {
     },
     {
       says: "With [[read_index]], node 1 first asks the others whether it leads, so the read waits.",
-      more: "A [[majority]] must reply to a [[heartbeat]] that was sent after the read arrived. The heartbeats of node 1 reach nobody.",
+      more: "A [[majority]] must reply to a [[heartbeat]] that was sent after the read arrived. The partition drops those of node 1.",
+      counts: ["read"],
       plot: [read(1), wait(60)],
       nodes: [1],
+      speed: 0.01,
       code: { excerpt: readIndex, lines: ["let index =", "self.send_heartbeat()"] },
     },
     {
@@ -59,7 +61,8 @@ export const reads: Lesson = {
     },
     {
       says: "Node 2 gets a reply to its new heartbeat, and only then answers with x = 8.",
-      more: "With that reply, a majority confirms its term. A new leader must also commit an entry of its own term first, to learn what is committed.",
+      more: "Two of three confirm that it leads, so the read is safe. A new leader must first commit an entry of its own term, to learn what is committed.",
+      counts: ["read"],
       plot: [read(2), until(hasNoWaitingRead), answer],
       nodes: [2],
       speed: 0.01,
@@ -70,7 +73,7 @@ export const reads: Lesson = {
     says: "Your turn, with two leaders again: get a read that returns the newest value.",
     more: "Click on the leader that reaches a majority, and press “Read”. Then press Play.",
     from: 4,
-    counts: [],
+    counts: ["read"],
     nodes: [1],
     drawer: "Node",
     code: { excerpt: readStatus, lines: ["is_answered_by_majority"] },

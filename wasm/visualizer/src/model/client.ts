@@ -47,10 +47,11 @@ function ofCommand({ number, node, position, status, since }: Request, { command
 
 function ofRead({ number, node, status, value, since }: Read): ReceivedCall {
   const result = value?.replace("x = ", "read ") ?? READ_LABEL;
-  return { number, node, since, command: READ_LABEL, outcome: status, response: value ?? status, result };
+  const response = status === "stale" && value !== undefined ? `stale: ${value}` : (value ?? status);
+  return { number, node, since, command: READ_LABEL, outcome: status, response, result };
 }
 
-/** The newest calls of the client, the newest first, and its requests and responses in flight. */
+/** The newest calls of the client, in the order in which it made them, and its requests and responses in flight. */
 export function clientView(
   moment: VisibleMoment,
   outgoing: readonly Outgoing[],
@@ -63,16 +64,18 @@ export function clientView(
   const received = [...writes.map((request) => ofCommand(request, moment)), ...reads.map(ofRead)];
   received.sort((one, other) => one.number - other.number);
   for (const { node, command, outcome, since, response, result } of received.slice(-SHOWN)) {
-    if (outcome !== "waiting" && outcome !== "unknown" && now < since + trip) {
-      inFlight.push({ node, share: 1 - (now - since) / trip, text: response, kind: outcome });
-      calls.push({ node, command, outcome: "waiting" });
-    } else {
-      calls.push({ node, command: result, outcome });
+    const isAnswered = outcome !== "waiting" && outcome !== "unknown";
+    const isTravelling = isAnswered && now < since + trip;
+    // No log entry shows which node has answered a read, so its response stays for a while after it has arrived.
+    const lingers = command === READ_LABEL && outgoing.length === 0 && now < since + 2 * trip;
+    if (isAnswered && (isTravelling || lingers)) {
+      inFlight.push({ node, share: Math.max(0, 1 - (now - since) / trip), text: response, kind: outcome });
     }
+    calls.push(isTravelling ? { node, command, outcome: "waiting" } : { node, command: result, outcome });
   }
   for (const { to: node, command, arrivesAt } of outgoing.filter(({ to }) => outline.has(to))) {
     inFlight.push({ node, share: 1 - (arrivesAt - now) / trip, text: command, kind: "command" });
     calls.push({ node, command, outcome: "waiting" });
   }
-  return { calls: calls.slice(-SHOWN).reverse(), inFlight };
+  return { calls: calls.slice(-SHOWN), inFlight };
 }

@@ -16,8 +16,8 @@ interface EntryCount {
   readonly knownTo?: number;
 }
 
-/** What a step of a lesson counts under the stage. */
-export type Count = VoteCount | EntryCount;
+/** What a step of a lesson counts under the stage. `"read"` counts the confirmations of the newest read. */
+export type Count = VoteCount | EntryCount | "read";
 
 /** The tallies for these counts, without those whose subject does not exist at this moment. */
 export function counted(
@@ -27,12 +27,21 @@ export function counted(
   isSimplified = false,
 ): Tally[] {
   return counts.flatMap((count) => {
+    if (count === "read") return readTally(servers, moment) ?? [];
     if ("entry" in count) return entryTally(count, servers, moment, counts.length > 1) ?? [];
     const candidate = servers.find(({ id }) => Number(id) === count.votesFor);
     return candidate?.node && candidate.node.role !== "follower"
       ? votes(candidate, moment.receivedVotes, isSimplified)
       : [];
   });
+}
+
+function readTally(servers: readonly ServerState[], { reads }: VisibleMoment): Tally | undefined {
+  const read = reads.at(-1);
+  const config = currentConfig(servers);
+  if (read?.token === undefined || read.status === "failed" || config === undefined) return undefined;
+  const text = `For this read, leader ${read.node} is confirmed by`;
+  return { who: read.node, text, majorities: majorities(config, (id) => read.confirmedBy.includes(id)) };
 }
 
 /** A brief text leaves room for a second count on a phone. */

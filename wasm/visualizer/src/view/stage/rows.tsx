@@ -1,6 +1,7 @@
 import { termColour } from "../../model/geometry.js";
 import { indexLabels, rowY } from "../../model/layout.js";
 import type { StageRow } from "../../model/stage.js";
+import { trunksWidth } from "../../model/traffic.js";
 import { switchPower } from "../user-actions.js";
 import { openDrawer } from "../drawer-state.js";
 import { isSimplified, step } from "../lesson-state.js";
@@ -60,6 +61,8 @@ function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
   const progress = showsProgress.value && cut.length === 0 ? row.progress : undefined;
   const isShort = isNarrow && (cut.length > 0 || progress !== undefined);
   const others = cut.length > 1 && cut.length === ids.value.length - 1 ? "all" : cut.join(isNarrow ? "," : ", ");
+  // A phone has no room for a long list.
+  const partition = isNarrow && cut.length > 2 ? "cut off" : `cut off from ${others}`;
   const gap = isNarrow ? 7 : 12;
   return (
     <text class="title" x={log.x + 2} y={cellY - cellHeight / 2 - (isNarrow ? 9 : 13)}>
@@ -69,7 +72,11 @@ function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
           {isShort ? `term ${row.term}` : row.detail}
         </tspan>
       )}
-      {cut.length > 0 && <tspan class="aside unheard" dx={gap}>{`${isNarrow ? "✕" : "cut off from"} ${others}`}</tspan>}
+      {cut.length > 0 && (
+        <tspan class="aside unheard" dx={gap}>
+          {partition}
+        </tspan>
+      )}
       {progress && <tspan class="aside match" dx={gap}>{`match ${progress.match}`}</tspan>}
       {progress && <tspan class="aside next" dx={gap}>{`next ${progress.next}`}</tspan>}
     </text>
@@ -77,21 +84,26 @@ function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
 }
 
 function Row({ row, at }: { row: StageRow; at: number }) {
-  const { width, nodeX, radius, rowHeight, isNarrow } = layout.value;
+  const { width, nodeX, radius, rowHeight, cellHeight, network, isNarrow } = layout.value;
   const cut = unreachable.value[at] ?? [];
   const classes = ["node", row.role, `term-${termColour(row.term)}`, row.membership];
   if (row.isPreCandidate) classes.push("pre-candidate");
   if (row.witnessed) classes.push("witness");
   if (step.value?.nodes?.includes(row.id)) classes.push("in-step");
   const left = nodeX - radius - (isNarrow ? 3 : 5);
+  const bandHeight = Math.min(rowHeight - 2, cellHeight + (isNarrow ? 32 : 46));
+  // Arrows between connected nodes can pass an isolated node, so the partition does not extend across them.
+  const partitionLeft = network.x + trunksWidth(layout.value);
   const select = (): void => {
     selectedNode.value = row.id;
     openDrawer("Node");
   };
   return (
     <g class={classes.join(" ")} transform={`translate(0 ${rowY(layout.value, at)})`}>
-      <rect class="band" x={left} y={1 - rowHeight / 2} width={width - left - 2} height={rowHeight - 2} rx={14} />
-      {cut.includes(ids.value[at - 1]!) && <path class="wall" d={`M ${left - 40} ${-rowHeight / 2} H ${width - 4}`} />}
+      <rect class="band" x={left} y={-bandHeight / 2} width={width - left - 2} height={bandHeight} rx={14} />
+      {cut.includes(ids.value[at - 1]!) && (
+        <path class="wall" d={`M ${partitionLeft} ${-rowHeight / 2} H ${width - 4}`} />
+      )}
       <g class="shape" transform={`translate(${nodeX} 0)`} {...pressable(`Show node ${row.id}`, select)}>
         <NodeShape row={row} radius={radius} />
       </g>

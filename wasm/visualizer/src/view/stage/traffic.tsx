@@ -1,16 +1,18 @@
-import { type Flight, messageKind } from "raftbare/simulator";
+import { type Flight, type Payload, messageKind } from "raftbare/simulator";
 import { READ_LABEL } from "../../engine/client.js";
 import { progress } from "../../engine/flight.js";
+import { payloadOf } from "../../engine/recording.js";
 import type { ClientMessage } from "../../model/client.js";
 import { arrowPath, termColour } from "../../model/geometry.js";
 import { rowY } from "../../model/layout.js";
+import { type BlockedMessage, blockedMessages, blockedRoute } from "../../model/partition.js";
 import { isRejection } from "../../model/refusal.js";
 import { type Exchange, type Token, type Trip, placeTokens, route } from "../../model/traffic.js";
 import { flightKind, flightLabel, isResponse, payloadText } from "../../model/words.js";
 import { openDrawer } from "../drawer-state.js";
 import { isSimplified } from "../lesson-state.js";
 import { pointedEnds } from "../pointing.js";
-import { inspect, recording, selectedFlight, view } from "../store.js";
+import { inspect, recording, selectedFlight, timeline, view } from "../store.js";
 import { clientState } from "./client.js";
 import { ids, layout, rowOf, showsProgress } from "./scene.js";
 
@@ -49,13 +51,19 @@ function Tag({ token: { text, width, height, badge }, trip }: { token: Token; tr
   );
 }
 
+function termClass(payload: Payload): string {
+  return `term-${termColour(payload.type === "message" ? payload.message.term : payload.position.term)}`;
+}
+
+function HeartOrDot({ payload }: { payload: Payload }) {
+  return isResponse(payload) ? <circle class="tag" r={5.5} /> : <path class="tag" d={HEART} />;
+}
+
 /** A message: a heart, a dot for a response, or its gist in a word. Its colour is that of its term. */
 function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token: Token }) {
   const { witnesses, commands } = view.value.moment;
   const { number, payload, from, to } = flight;
-  const term = payload.type === "message" ? payload.message.term : payload.position.term;
-  const kind = flightKind(payload);
-  const classes = ["flight", kind, `term-${termColour(term)}`];
+  const classes = ["flight", flightKind(payload), termClass(payload)];
   if (payload.type === "message" && messageKind(payload.message).startsWith("preVote")) classes.push("pre-vote");
   if (selectedFlight.value === number) classes.push("selected");
   const show = (): void => {
@@ -69,11 +77,30 @@ function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token
       {trip.word === undefined ? (
         <>
           <circle class="catch" r={token.height / 2} />
-          {kind === "reply" ? <circle class="tag" r={5.5} /> : <path class="tag" d={HEART} />}
+          <HeartOrDot payload={payload} />
         </>
       ) : (
         <Tag token={token} trip={trip} />
       )}
+    </g>
+  );
+}
+
+/** A message that runs into a partition. A tag disappears there, because it would cover the messages in other lanes. */
+function Blocked({ message: { from, to, text, share } }: { message: BlockedMessage }) {
+  const payload = payloadOf(text);
+  const { start, end, position } = blockedRoute(layout.value, rowOf(from), rowOf(to), share);
+  const word = flightLabel(payload, view.value.moment.commands, isSimplified.value);
+  // Like a response, the tag points away from the node in whose row it starts.
+  const trip = { caller: undefined, callerId: undefined, callee: rowOf(from), isResponse: true, share, word };
+  return (
+    <g class={`blocked ${termClass(payload)}`}>
+      <path class="blocked-route" d={`M ${start.x} ${start.y} H ${end.x} V ${end.y}`} />
+      <path class="cross" d={`M ${end.x - 6} ${end.y - 6} l 12 12 m 0 -12 l -12 12`} />
+      <g transform={`translate(${position.x} ${position.y})`}>
+        {word === undefined && <HeartOrDot payload={payload} />}
+        {word !== undefined && share < 1 && <Tag token={placeTokens(layout.value, [trip])[0]!} trip={trip} />}
+      </g>
     </g>
   );
 }
@@ -123,7 +150,7 @@ function Arrows({ trips }: { trips: readonly Trip[] }) {
  */
 function PendingCall() {
   const { calls, inFlight } = clientState.value;
-  const [call] = calls;
+  const call = calls.at(-1);
   if (call?.outcome !== "waiting" || inFlight.length > 0) return null;
   if (!isSimplified.value && call.command !== READ_LABEL) return null;
   return (
@@ -141,12 +168,20 @@ export function Traffic() {
   const clientMessages = recording.value === undefined ? clientState.value.inFlight : [];
   const trips = [...flights.map(tripOfFlight), ...clientMessages.map(tripOfClientMessage)];
   const tokens = placeTokens(layout.value, trips);
+  // A response to the client leaves on the same lane as a blocked message, and must not seem to be blocked too.
+  const responders = clientMessages.filter(({ kind }) => kind !== "command").map(({ node }) => node);
+  const blocked = blockedMessages(timeline.value).filter(
+    ({ from, to }) => rowOf(to) >= 0 && !responders.includes(from),
+  );
   const hasWord = (at: number): number => Number(trips[at]!.word !== undefined);
   const symbolsFirst = [...flights.keys()].sort((one, other) => hasWord(one) - hasWord(other));
   return (
     <g aria-hidden="true">
       <PendingCall />
       <Arrows trips={trips.slice(0, flights.length)} />
+      {blocked.map((message) => (
+        <Blocked key={`${message.from} ${message.to}`} message={message} />
+      ))}
       {clientMessages.map(({ kind }, at) => {
         const trip = trips[flights.length + at]!;
         const token = tokens[flights.length + at]!;
