@@ -3,7 +3,15 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { DESKTOP, open, roles, problems, variable, visit, withBrowser } from "./tools.js";
+import {
+  DESKTOP,
+  openDrawers,
+  rolesByNode,
+  accessibilityViolations,
+  requiredEnv,
+  withPage,
+  withBrowser,
+} from "./harness.js";
 
 withBrowser();
 
@@ -24,10 +32,10 @@ interface Cluster {
 }
 
 /** Three Picos with the firmware that users install. */
-async function founded(): Promise<Cluster> {
-  const load = (name: string) => import(pathToFileURL(join(variable("RAFTBARE_PICO"), "dist/src", name)).href);
+async function bootstrapBoards(): Promise<Cluster> {
+  const load = (name: string) => import(pathToFileURL(join(requiredEnv("RAFTBARE_PICO"), "dist/src", name)).href);
   const [{ Cluster }, { pages }] = await Promise.all([load("cluster.js"), load("uf2.js")]);
-  const cluster = new Cluster(pages(readFileSync(variable("RAFTBARE_UF2"))), 3, 1) as Cluster;
+  const cluster = new Cluster(pages(readFileSync(requiredEnv("RAFTBARE_UF2"))), 3, 1) as Cluster;
   cluster.found();
   return cluster;
 }
@@ -36,24 +44,25 @@ async function founded(): Promise<Cluster> {
 function fakeSerial(): void {
   type Controller = ReadableStreamDefaultController<Uint8Array>;
   const page = globalThis as unknown as {
-    typeAt(port: number, text: string): Promise<boolean>;
-    sayAt(port: number, text: string | undefined): void;
+    writeToBoard(port: number, text: string): Promise<boolean>;
+    printToPage(port: number, text: string | undefined): void;
   };
-  const open = new Map<number, Controller>();
-  page.sayAt = (port, text) => {
-    const controller = open.get(port);
+  const controllers = new Map<number, Controller>();
+  page.printToPage = (port, text) => {
+    const controller = controllers.get(port);
     if (text !== undefined) return controller?.enqueue(new TextEncoder().encode(text));
-    open.delete(port);
+    controllers.delete(port);
     controller?.error(new Error("The device has been lost."));
   };
   class Port {
     readable: ReadableStream | null = null;
     writable: WritableStream | null = null;
     constructor(readonly number: number) {}
-    async open(): Promise<void> {
-      if (!(await page.typeAt(this.number, ""))) throw new Error("Failed to open serial port.");
-      this.readable = new ReadableStream({ start: (controller) => void open.set(this.number, controller) });
-      const write = async (bytes: Uint8Array) => void (await page.typeAt(this.number, new TextDecoder().decode(bytes)));
+    async controllers(): Promise<void> {
+      if (!(await page.writeToBoard(this.number, ""))) throw new Error("Failed to open serial port.");
+      this.readable = new ReadableStream({ start: (controller) => void controllers.set(this.number, controller) });
+      const write = async (bytes: Uint8Array) =>
+        void (await page.writeToBoard(this.number, new TextDecoder().decode(bytes)));
       this.writable = new WritableStream({ write });
     }
     async close(): Promise<void> {}
@@ -64,64 +73,65 @@ function fakeSerial(): void {
 }
 
 /** Lets the boards run in real time, with their consoles in the page. Returns how to end that. */
-async function plugIn(page: Page, cluster: Cluster): Promise<() => Promise<void>> {
+async function connectConsoles(page: Page, cluster: Cluster): Promise<() => Promise<void>> {
   const board = (port: number): Board => cluster.boards[port - 1]!;
-  await page.exposeFunction("typeAt", (port: number, text: string) => {
+  await page.exposeFunction("writeToBoard", (port: number, text: string) => {
     if (!board(port).hasPower) return false;
     if (text !== "") board(port).type(text.trimEnd());
     return true;
   });
   const sent = new Map(cluster.boards.map(({ id, lines }) => [id, lines.length]));
-  const say = (port: number, text: string | undefined): Promise<void> =>
+  const print = (port: number, text: string | undefined): Promise<void> =>
     page.evaluate(
-      ([port, text]) => (globalThis as unknown as { sayAt(port: number, text?: string): void }).sayAt(port!, text),
+      ([port, text]) =>
+        (globalThis as unknown as { printToPage(port: number, text?: string): void }).printToPage(port!, text),
       [port, text] as const,
     );
-  let isOver = false;
+  let isStopped = false;
   const run = async (): Promise<void> => {
-    const begin = performance.now();
-    for (let passed = 0; !isOver; ) {
-      const wanted = performance.now() - begin;
-      cluster.run(Math.min(50, wanted - passed));
-      passed = Math.max(wanted - 1_000, Math.min(wanted, passed + 50));
+    const startedAt = performance.now();
+    for (let emulated = 0; !isStopped; ) {
+      const elapsed = performance.now() - startedAt;
+      cluster.run(Math.min(50, elapsed - emulated));
+      emulated = Math.max(elapsed - 1_000, Math.min(elapsed, emulated + 50));
       for (const { id, lines, hasPower } of cluster.boards) {
         const texts = lines.slice(sent.get(id)).map(({ text }) => `${text}\r\n`);
         sent.set(id, lines.length);
-        if (!hasPower) await say(id, undefined);
-        else if (texts.length > 0) await say(id, texts.join(""));
+        if (!hasPower) await print(id, undefined);
+        else if (texts.length > 0) await print(id, texts.join(""));
       }
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   };
   const running = run();
   return async () => {
-    isOver = true;
+    isStopped = true;
     await running;
   };
 }
 
 test("boards are watched by their consoles, and the cable of the leader is pulled", async () => {
-  const cluster = await founded();
-  await visit(DESKTOP, async (page) => {
+  const cluster = await bootstrapBoards();
+  await withPage(DESKTOP, async (page) => {
     await page.addInitScript(fakeSerial);
     await page.reload();
     await page.getByRole("navigation", { name: "Drawers" }).waitFor();
-    await open(page, ["Files"]);
-    const unplug = await plugIn(page, cluster);
+    await openDrawers(page, ["Files"]);
+    const unplug = await connectConsoles(page, cluster);
     await page.getByRole("button", { name: "Connect a board" }).click();
     const another = page.getByRole("button", { name: "Connect another board" });
     await another.click();
     await another.click();
     const leader = cluster.leader();
-    const role = async (id: number) => (await roles(page))[id];
+    const role = async (id: number) => (await rolesByNode(page))[id];
     await expect.poll(() => role(leader.id), { timeout: 30_000 }).toBe("leader");
-    await expect.poll(async () => Object.keys(await roles(page)), { timeout: 30_000 }).toEqual(["1", "2", "3"]);
+    await expect.poll(async () => Object.keys(await rolesByNode(page)), { timeout: 30_000 }).toEqual(["1", "2", "3"]);
     cluster.powerOff(leader);
     await expect.poll(() => role(leader.id), { timeout: 30_000 }).toBe("down");
-    await expect.poll(async () => Object.values(await roles(page)), { timeout: 60_000 }).toContain("leader");
+    await expect.poll(async () => Object.values(await rolesByNode(page)), { timeout: 60_000 }).toContain("leader");
     cluster.powerOn(leader);
     await expect.poll(() => role(leader.id), { timeout: 60_000 }).toBe("follower");
-    expect(await problems(page)).toEqual([]);
+    expect(await accessibilityViolations(page)).toEqual([]);
     await unplug();
   });
 });

@@ -3,37 +3,37 @@ import { expect, test } from "vitest";
 import {
   ALL_DRAWERS,
   DESKTOP,
-  events,
-  leader,
-  open,
+  eventLogText,
+  leaderId,
+  openDrawers,
   pause,
-  roles,
-  save,
-  select,
-  problems,
+  rolesByNode,
+  saveScenario,
+  selectNode,
+  accessibilityViolations,
   shownTime,
   stepUntil,
   needs,
-  visit,
+  withPage,
   withBrowser,
-} from "./tools.js";
+} from "./harness.js";
 
 withBrowser();
 
 test("a command goes to all and is committed, and its request says so", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     await page.getByRole("button", { name: "Client: propose" }).click();
     const requests = page.getByRole("region", { name: "Client requests" });
     expect(await requests.innerText()).toContain("in-progress");
     await stepUntil(page, async () => (await requests.innerText()).includes("committed"));
-    expect(await events(page)).toMatch(/x = 7 is committed: a majority has stored it/);
+    expect(await eventLogText(page)).toMatch(/x = 7 is committed: a majority has stored it/);
     await stepUntil(page, async () => (await page.locator(".logs tbody .entry.committed").count()) === 15);
-    const text = await save(page, "a-command");
+    const text = await saveScenario(page, "a-command");
     expect(text).toMatch(/^propose \d 1$/m);
   }));
 
 test("each drawer calls a command as the stage does, and shows the wire format on request", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     const region = (name: string) => page.getByRole("region", { name, exact: true });
     await page.getByRole("button", { name: "Client: propose" }).click();
     const call = region("Messages in flight").getByRole("button", { name: "x = 7" }).first();
@@ -51,7 +51,7 @@ test("each drawer calls a command as the stage does, and shows the wire format o
   }));
 
 test("the drawer Logs opens at the newest entries, and shows fourteen of each node without scrolling", () =>
-  visit(
+  withPage(
     { viewport: { width: 1_280, height: 720 } },
     async (page) => {
       for (const name of ["×10", "×10", "×10"]) await page.getByRole("button", { name }).click();
@@ -73,27 +73,27 @@ test("the drawer Logs opens at the newest entries, and shows fourteen of each no
   ));
 
 test("somebody new splits a vote and reads why", () =>
-  visit(DESKTOP, async (page) => {
-    await open(page, ["Break it"]);
+  withPage(DESKTOP, async (page) => {
+    await openDrawers(page, ["Break it"]);
     await page.getByRole("button", { name: "Split the vote" }).click();
     await pause(page);
     const majorities = page.locator(".majorities");
     const isSplit = async () => (await majorities.innerText()).match(/2 of 5, 3 needed/g)?.length === 2;
     await stepUntil(
       page,
-      async () => (await isSplit()) && /it already voted for \d in term 2/.test(await events(page)),
+      async () => (await isSplit()) && /it already voted for \d in term 2/.test(await eventLogText(page)),
     );
-    expect(await events(page)).toMatch(/both stand in term 2\. Each node has one vote in it: they may split it/);
-    expect(Object.values(await roles(page)).filter((role) => role === "candidate")).toHaveLength(2);
-    await save(page, "a-split-vote");
-    await stepUntil(page, async () => Object.values(await roles(page)).includes("leader"), 200);
-    expect(await events(page)).toMatch(
+    expect(await eventLogText(page)).toMatch(/both stand in term 2\. Each node has one vote in it: they may split it/);
+    expect(Object.values(await rolesByNode(page)).filter((role) => role === "candidate")).toHaveLength(2);
+    await saveScenario(page, "a-split-vote");
+    await stepUntil(page, async () => Object.values(await rolesByNode(page)).includes("leader"), 200);
+    expect(await eventLogText(page)).toMatch(
       /the votes of term 2 were split, 2 for \d and 2 for \d, so nobody had a majority/,
     );
   }));
 
 test("a message is inspected, dropped, delayed, doubled, held and released", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
     const items = flights.getByRole("listitem");
@@ -106,7 +106,7 @@ test("a message is inspected, dropped, delayed, doubled, held and released", () 
     expect(await items.count()).toBe(count + 1);
     await flights.getByRole("button", { name: "Drop" }).click();
     expect(await items.count()).toBe(count);
-    expect(await events(page)).toMatch(/A message of \d to \d was lost/);
+    expect(await eventLogText(page)).toMatch(/A message of \d to \d was lost/);
     await calls.first().getByRole("button").click();
     await flights.getByRole("button", { name: "Hold" }).click();
     await flights.getByRole("button", { name: "Release" }).click();
@@ -116,98 +116,98 @@ test("a message is inspected, dropped, delayed, doubled, held and released", () 
     expect(await items.count()).toBe(count - 1);
     await page.locator(".stage .flight").last().click();
     expect(await flights.locator(".chosen").count()).toBe(1);
-    await save(page, "messages-by-hand");
+    await saveScenario(page, "messages-by-hand");
   }));
 
 test("the leader crashes with a part of its append on disk, and comes back", () =>
-  visit(DESKTOP, async (page) => {
-    const first = await leader(page);
+  withPage(DESKTOP, async (page) => {
+    const first = await leaderId(page);
     await page.getByRole("button", { name: "×5" }).click();
     await stepUntil(page, async () => (await page.locator(".actions .storing").count()) > 0, 5);
     await page.getByLabel("stored by then:").selectOption({ label: "2 of 5 entries" });
     await page.getByRole("button", { name: "Crash", exact: true }).click();
-    expect((await roles(page))[first]).toBe("down");
+    expect((await rolesByNode(page))[first]).toBe("down");
     const row = page.locator(".state tbody tr", { hasText: "last entry" });
     expect(await row.innerText()).toMatch(/–\s+1\/4/);
-    await stepUntil(page, async () => Object.values(await roles(page)).includes("leader"));
+    await stepUntil(page, async () => Object.values(await rolesByNode(page)).includes("leader"));
     await page.getByRole("button", { name: "Restart from disk" }).click();
-    await stepUntil(page, async () => /drops its entries|rejects entries/.test(await events(page)));
-    await save(page, "a-torn-append");
+    await stepUntil(page, async () => /drops its entries|rejects entries/.test(await eventLogText(page)));
+    await saveScenario(page, "a-torn-append");
   }));
 
 test("a partition leaves a stale leader; one way only is possible too", () =>
-  visit(DESKTOP, async (page) => {
-    const old = await leader(page);
+  withPage(DESKTOP, async (page) => {
+    const oldLeader = await leaderId(page);
     const network = page.getByRole("region", { name: "Network" });
-    await network.getByRole("group").getByRole("button", { name: old, exact: true }).click();
+    await network.getByRole("group").getByRole("button", { name: oldLeader, exact: true }).click();
     await network.getByRole("button", { name: "Split off" }).click();
     expect(await network.locator(".link.cut").count()).toBe(8);
     await stepUntil(
       page,
-      async () => Object.values(await roles(page)).filter((role) => role === "leader").length === 2,
+      async () => Object.values(await rolesByNode(page)).filter((role) => role === "leader").length === 2,
     );
-    await select(page, old);
+    await selectNode(page, oldLeader);
     await page.getByRole("button", { name: "Propose", exact: true }).click();
     await network.getByRole("button", { name: "Mend all" }).click();
     expect(await page.locator(".stage .unheard").count()).toBe(0);
     await stepUntil(page, async () =>
       (await page.getByRole("region", { name: "Client requests" }).innerText()).includes("rejected"),
     );
-    expect(await events(page)).toMatch(new RegExp(`${old} no longer leads: it has seen the later term`));
+    expect(await eventLogText(page)).toMatch(new RegExp(`${oldLeader} no longer leads: it has seen the later term`));
     await network.getByRole("button", { name: "Cut 1 to 2" }).click();
     expect(await page.locator(".stage .node:has(.unheard) .id").allTextContents()).toEqual(["2"]);
-    await save(page, "a-stale-leader");
+    await saveScenario(page, "a-stale-leader");
   }));
 
 test("time is stepped by event and by action, forwards and backwards", () =>
-  visit(DESKTOP, async (page) => {
-    const picture = (): Promise<string> => page.locator(".node-panel .actions").innerText();
+  withPage(DESKTOP, async (page) => {
+    const actionsText = (): Promise<string> => page.locator(".node-panel .actions").innerText();
     const start = await shownTime(page);
     for (let steps = 0; steps < 6; steps += 1) await page.getByRole("button", { name: "On by an event" }).click();
     const after = await shownTime(page);
     expect(after).toBeGreaterThan(start);
-    const before = await picture();
+    const before = await actionsText();
     await page.getByRole("button", { name: "On by an action" }).click();
     await page.getByRole("button", { name: "Back by an action" }).click();
-    expect(await picture()).toBe(before);
+    expect(await actionsText()).toBe(before);
     for (let steps = 0; steps < 6; steps += 1) await page.getByRole("button", { name: "Back by an event" }).click();
     expect(await shownTime(page)).toBeLessThan(after);
   }));
 
 test("acting in the past forks, and both branches are kept", () =>
-  visit(DESKTOP, async (page) => {
-    const first = await leader(page);
+  withPage(DESKTOP, async (page) => {
+    const first = await leaderId(page);
     await page.getByRole("slider", { name: "Time", exact: true }).fill("500000");
     expect(await shownTime(page)).toBeCloseTo(0.5, 2);
-    await select(page, first);
+    await selectNode(page, first);
     await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect(await page.getByRole("status").innerText()).toMatch(/The past is kept as branch A; this is branch B/);
-    expect((await roles(page))[first]).toBe("down");
+    expect((await rolesByNode(page))[first]).toBe("down");
     const branches = page.getByRole("navigation", { name: "Branches" });
     await branches.getByRole("button", { name: "A", exact: true }).click();
-    expect((await roles(page))[first]).toBe("leader");
+    expect((await rolesByNode(page))[first]).toBe("leader");
     await branches.getByRole("button", { name: /^B/ }).click();
-    expect((await roles(page))[first]).toBe("down");
+    expect((await rolesByNode(page))[first]).toBe("down");
     await branches.getByRole("button", { name: "Forget branch A" }).click();
     expect(await branches.count()).toBe(0);
   }));
 
 test("the whole scenario is in the address, and opens again", async () => {
   let hash = "";
-  let told = "";
-  await visit(DESKTOP, async (page) => {
+  let logsText = "";
+  await withPage(DESKTOP, async (page) => {
     await page.getByRole("button", { name: "Client: propose" }).click();
     await page.getByRole("button", { name: "On by an event" }).click();
     await expect.poll(() => page.evaluate("location.hash.length")).toBeGreaterThan(100);
     await page.getByRole("button", { name: "Copy link" }).click();
     await expect.poll(() => page.locator(".message").innerText()).toMatch(/in the clipboard|from the address bar/);
     hash = await page.evaluate("location.hash");
-    told = await page.locator(".logs tbody").innerText();
+    logsText = await page.locator(".logs tbody").innerText();
   });
-  await visit(
+  await withPage(
     DESKTOP,
     async (page) => {
-      expect(await page.locator(".logs tbody").innerText()).toBe(told);
+      expect(await page.locator(".logs tbody").innerText()).toBe(logsText);
       expect(await page.getByRole("button", { name: "Play", exact: true }).count()).toBe(1);
     },
     { hash },
@@ -216,81 +216,81 @@ test("the whole scenario is in the address, and opens again", async () => {
 
 test("a scenario of the crate plays in the page, and an invalid address is reported", async () => {
   const text = "start 1,2,3\nfound 1 {1,2,3}\nsettle\nexpect 1 leader\npropose 1\nsettle";
-  await visit(
+  await withPage(
     DESKTOP,
     async (page) => {
-      expect(await roles(page)).toEqual({ 1: "leader", 2: "follower", 3: "follower" });
+      expect(await rolesByNode(page)).toEqual({ 1: "leader", 2: "follower", 3: "follower" });
       await page.getByLabel("Scenario as text").fill("fly 1");
       await page.getByRole("button", { name: "Play this text" }).click();
       expect(await page.getByRole("status").innerText()).toMatch(/Not a scenario: line 1: "fly" is not a verb/);
     },
     { hash: `#text=${encodeURIComponent(text)}` },
   );
-  await visit(
+  await withPage(
     DESKTOP,
     async (page) => {
       expect(await page.getByRole("status").innerText()).toMatch(/cannot be played/);
-      await leader(page);
+      await leaderId(page);
     },
     { hash: "#s=AAAA" },
   );
 });
 
 test("a forgotten vote ends in two leaders, with a way to just before", () =>
-  visit(DESKTOP, async (page) => {
-    await open(page, ["Break it"]);
+  withPage(DESKTOP, async (page) => {
+    await openDrawers(page, ["Break it"]);
     await page.getByRole("button", { name: "Two leaders" }).click();
     const guarantees = page.getByRole("region", { name: "Guarantees" });
     expect(await guarantees.innerText()).toMatch(/✕ Election Safety[^✓]*\d and \d lead term 2/);
     expect(await page.locator(".more").innerText()).toContain("planted bug, “Forget the vote”");
-    expect(await events(page)).toMatch(
+    expect(await eventLogText(page)).toMatch(
       /1 leads term 2 with the votes of 1 and 3[\s\S]*2 leads term 2 with the votes of 2 and 3/,
     );
-    const text = await save(page, "a-forgotten-vote");
+    const text = await saveScenario(page, "a-forgotten-vote");
     expect(text).toMatch(/# broken: Election Safety\n$/);
-    expect(Object.values(await roles(page)).filter((role) => role === "leader")).toHaveLength(2);
+    expect(Object.values(await rolesByNode(page)).filter((role) => role === "leader")).toHaveLength(2);
     await guarantees.getByRole("button", { name: "Go to just before the first violation" }).click();
-    expect(Object.values(await roles(page)).filter((role) => role === "leader")).toHaveLength(1);
+    expect(Object.values(await rolesByNode(page)).filter((role) => role === "leader")).toHaveLength(1);
     await page.getByRole("button", { name: "On by an action" }).click();
-    expect(Object.values(await roles(page)).filter((role) => role === "leader")).toHaveLength(2);
+    expect(Object.values(await rolesByNode(page)).filter((role) => role === "leader")).toHaveLength(2);
     await guarantees.getByText("Skip fsync").click();
     expect(await page.getByRole("status").innerText()).toMatch(/This run has ended/);
   }));
 
 test("members change through joint consensus, with both majorities", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     const members = page.getByRole("region", { name: "Members" });
     await members.getByRole("button", { name: "Add a node" }).click();
     await members.getByLabel("6", { exact: false }).first().selectOption("voter");
-    const leaves = (await leader(page)) === "1" ? "2" : "1";
-    await members.locator("label", { hasText: leaves }).getByRole("combobox").first().selectOption("none");
+    const removedId = (await leaderId(page)) === "1" ? "2" : "1";
+    await members.locator("label", { hasText: removedId }).getByRole("combobox").first().selectOption("none");
     await members.getByRole("button", { name: "Propose the change" }).click();
     expect(await members.innerText()).toMatch(/Joint consensus: every decision now needs both majorities/);
     const majorities = page.locator(".majorities");
     expect(await majorities.innerText()).toMatch(/old voters[\s\S]*new voters/);
     await stepUntil(page, async () => !(await majorities.innerText()).includes("old voters"), 800);
-    expect(await members.locator("h2").innerText()).toContain(leaves === "1" ? "{2,3,4,5,6}" : "{1,3,4,5,6}");
-    await save(page, "joint-consensus");
+    expect(await members.locator("h2").innerText()).toContain(removedId === "1" ? "{2,3,4,5,6}" : "{1,3,4,5,6}");
+    await saveScenario(page, "joint-consensus");
   }));
 
 test("a snapshot stands for entries, and reaches who lacks them", () =>
-  visit(DESKTOP, async (page) => {
-    const first = await leader(page);
+  withPage(DESKTOP, async (page) => {
+    const first = await leaderId(page);
     const other = first === "1" ? "2" : "1";
-    await select(page, other);
+    await selectNode(page, other);
     await page.getByRole("button", { name: "Crash", exact: true }).click();
     await page.getByRole("button", { name: "×10" }).click();
     await stepUntil(page, async () =>
       (await page.getByRole("region", { name: "Client requests" }).innerText()).includes("committed"),
     );
-    await select(page, first);
+    await selectNode(page, first);
     await page.getByRole("button", { name: "Snapshot", exact: true }).click();
-    expect(await events(page)).toMatch(new RegExp(`${first} took a snapshot up to 1/12`));
+    expect(await eventLogText(page)).toMatch(new RegExp(`${first} took a snapshot up to 1/12`));
     expect(await page.locator(".logs td.snapshot.edge").count()).toBe(1);
-    await select(page, other);
+    await selectNode(page, other);
     await page.getByRole("button", { name: "Restart from disk" }).click();
     await stepUntil(page, async () => (await page.locator(".logs td.snapshot.edge").count()) === 2, 600);
-    await save(page, "a-snapshot");
+    await saveScenario(page, "a-snapshot");
   }));
 
 /** Presses a key until the shown time changes, at most 50 times. Returns the shown time. */
@@ -301,7 +301,7 @@ async function pressUntilTimeChanges(page: Page, key: string): Promise<number> {
 }
 
 test("everything goes by keyboard", needs("native-keys"), () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     // Several events can share a millisecond, so a single step need not change the time.
     for (const [forward, back] of [
       ["ArrowRight", "ArrowLeft"],
@@ -315,13 +315,13 @@ test("everything goes by keyboard", needs("native-keys"), () =>
     await page.keyboard.press("3");
     expect(await page.locator(".node-panel h2").innerText()).toMatch(/Node 3/);
     await page.keyboard.press("c");
-    expect((await roles(page))["3"]).toBe("down");
+    expect((await rolesByNode(page))["3"]).toBe("down");
     await page.keyboard.press("c");
-    expect((await roles(page))["3"]).toBe("follower");
+    expect((await rolesByNode(page))["3"]).toBe("follower");
     await page.keyboard.press("Shift+P");
     expect(await page.getByRole("region", { name: "Client requests" }).innerText()).toContain("in-progress");
     await page.keyboard.press("t");
-    expect((await roles(page))["3"], "t").toBe("candidate");
+    expect((await rolesByNode(page))["3"], "t").toBe("candidate");
     await page.keyboard.press("Space");
     expect(await page.getByRole("button", { name: "Pause" }).count()).toBe(1);
     await page.keyboard.press("Space");
@@ -331,13 +331,13 @@ test("everything goes by keyboard", needs("native-keys"), () =>
 );
 
 test.each(["light", "dark"] as const)("axe finds nothing in %s", (colorScheme) =>
-  visit({ ...DESKTOP, colorScheme }, async (page) => {
-    await open(page, ALL_DRAWERS);
+  withPage({ ...DESKTOP, colorScheme }, async (page) => {
+    await openDrawers(page, ALL_DRAWERS);
     await page.getByRole("button", { name: "Client: propose" }).click();
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     await stepUntil(page, async () => (await page.locator(".stage .flight").count()) > 0, 20);
     await page.locator(".flights li button").first().click();
     await page.getByRole("button", { name: "Cut 1 to 2" }).click();
-    expect(await problems(page)).toEqual([]);
+    expect(await accessibilityViolations(page)).toEqual([]);
   }),
 );

@@ -1,8 +1,8 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { SCREENS, hiddenAfter } from "./sight.js";
-import { ALL_DRAWERS, DEVICES, IS_LONG, PHONE, goTo, visit, withBrowser } from "./tools.js";
+import { SCREENS, layoutProblems } from "./layout-checks.js";
+import { ALL_DRAWERS, DEVICES, IS_LONG, PHONE, goToHash, withPage, withBrowser } from "./harness.js";
 
 withBrowser();
 
@@ -13,67 +13,67 @@ const lessonsAt = (width: number, height: number) =>
 test.each(SCREENS)(
   "at %i by %i, no step of a lesson or a lecture hides a node, the log or the sentence",
   (width, height) =>
-    visit(
+    withPage(
       { viewport: { width, height }, reducedMotion: "reduce" },
       async (page) => {
-        const hidden = await hiddenAfter(page);
+        const problems = await layoutProblems(page);
         for (const { name, steps } of lessonsAt(width, height)) {
-          await goTo(page, `#lesson=${name}`);
+          await goToHash(page, `#lesson=${name}`);
           // Forwards as a lesson, and backwards as a lecture.
-          hidden.push(
-            ...(await hiddenAfter(page, ["", ...steps.map(() => "n"), "b", "l", "n", ...steps.map(() => "b")])),
+          problems.push(
+            ...(await layoutProblems(page, ["", ...steps.map(() => "n"), "b", "l", "n", ...steps.map(() => "b")])),
           );
           // At this pace, WebKit refuses changes of the address for some seconds.
           await expect.poll(() => page.evaluate("location.hash")).toBe(`#lesson=${name}&lecture`);
           expect(await page.evaluate("[innerWidth, innerHeight]"), "the measured size").toEqual([width, height]);
         }
-        expect(hidden).toEqual([]);
+        expect(problems).toEqual([]);
       },
-      { hash: "", drawers: [], keepsSize: true },
+      { hash: "", drawers: [], keepsViewport: true },
     ),
 );
 
 test.each([20, 120, 1_020])("on a phone, the indexes of %i entries touch neither each other nor a title", (count) => {
   const text = `start 1\nfound 1 {1}\nsettle\n${"propose 1\n".repeat(count)}settle`;
-  return visit(
+  return withPage(
     PHONE,
     async (page) => {
       const indexes = await page.locator(".heads-of-stage text").allTextContents();
       expect(Number(indexes.at(-2))).toBeGreaterThanOrEqual(count);
-      expect(await hiddenAfter(page)).toEqual([]);
+      expect(await layoutProblems(page)).toEqual([]);
     },
     { hash: `#text=${encodeURIComponent(text)}`, drawers: [] },
   );
 });
 
 test("the measurement notices a stage that is covered, or pushed out of the window", () =>
-  visit(
+  withPage(
     { viewport: { width: 1_280, height: 720 } },
     async (page) => {
-      expect(await hiddenAfter(page)).toEqual([]);
+      expect(await layoutProblems(page)).toEqual([]);
       await page
         .locator(".transport")
         .evaluate(({ style }) => Object.assign(style, { position: "relative", top: "-120px" }));
-      expect((await hiddenAfter(page)).join()).toContain("is covered");
+      expect((await layoutProblems(page)).join()).toContain("is covered");
       await page.locator(".page").evaluate(({ style }) => (style.height = "900px"));
-      expect((await hiddenAfter(page)).join()).toMatch(/is outside.*the page scrolls/);
+      expect((await layoutProblems(page)).join()).toMatch(/is outside.*the page scrolls/);
     },
     { drawers: [] },
   ));
 
 test("in a lecture, the log has over 40% of the width, and seven entries keep their captions", () =>
-  visit(
+  withPage(
     { viewport: { width: 1_920, height: 1_080 } },
     async (page) => {
       const log = page.locator(".node.leader .log");
-      expect(await log.evaluate((it) => it.getBoundingClientRect().width)).toBeGreaterThan(0.4 * 1_920);
+      expect(await log.evaluate((element) => element.getBoundingClientRect().width)).toBeGreaterThan(0.4 * 1_920);
       expect((await log.locator("text").allTextContents()).join(" ")).toMatch(/^nodes 1–3 term 1 .* term 2 .* term 3$/);
     },
-    { hash: "#lesson=witness&step=8&lecture", drawers: [], keepsSize: true },
+    { hash: "#lesson=witness&step=8&lecture", drawers: [], keepsViewport: true },
   ));
 
 test("the code has room for 70 characters, and opens at its marked lines", () =>
-  visit(
+  withPage(
     { viewport: { width: 1_280, height: 720 } },
     async (page) => {
       await page.getByRole("button", { name: "The code" }).click();
@@ -88,24 +88,24 @@ test("the code has room for 70 characters, and opens at its marked lines", () =>
   ));
 
 /** The positions of the page's parts. */
-function places(page: Page): Promise<string[]> {
-  return page.locator("section, .node .band").evaluateAll((parts) =>
-    parts.map((part) => {
-      const { left, top, width, height } = part.getBoundingClientRect();
-      return `${part.getAttribute("aria-label")}: ${left},${top} ${width}x${height}`;
+function boundingBoxes(page: Page): Promise<string[]> {
+  return page.locator("section, .node .band").evaluateAll((elements) =>
+    elements.map((element) => {
+      const { left, top, width, height } = element.getBoundingClientRect();
+      return `${element.getAttribute("aria-label")}: ${left},${top} ${width}x${height}`;
     }),
   );
 }
 
 test.each(DEVICES)("on %s nothing moves while heartbeats come and go, so every button can be pressed", (_, options) =>
-  visit(
+  withPage(
     options,
     async (page) => {
-      const before = await places(page);
+      const before = await boundingBoxes(page);
       const flights = new Set<boolean>();
       for (let steps = 0; steps < 30; steps += 1) {
         await page.keyboard.press("ArrowRight");
-        expect(await places(page)).toEqual(before);
+        expect(await boundingBoxes(page)).toEqual(before);
         flights.add((await page.locator(".stage .flight").count()) > 0);
       }
       expect(flights).toEqual(new Set([true, false]));

@@ -1,33 +1,33 @@
 import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { smallestText } from "./sight.js";
+import { smallestFontSize } from "./layout-checks.js";
 import {
   DESKTOP,
   IS_LONG,
-  LOW_PHONE,
+  SHORT_PHONE,
   PHONE,
-  leader,
-  open,
-  roles,
-  save,
-  select,
-  problems,
+  leaderId,
+  openDrawers,
+  rolesByNode,
+  saveScenario,
+  selectNode,
+  accessibilityViolations,
   needs,
-  visit,
+  withPage,
   withBrowser,
-} from "./tools.js";
+} from "./harness.js";
 
 withBrowser();
 
 const button = (page: Page, name: string | RegExp) =>
   page.getByRole("button", { name, exact: typeof name === "string" });
 
-async function cutLeaderOff(page: Page): Promise<void> {
+async function isolateLeader(page: Page): Promise<void> {
   const network = page.getByRole("region", { name: "Network" });
   await network
     .getByRole("group")
-    .getByRole("button", { name: await leader(page), exact: true })
+    .getByRole("button", { name: await leaderId(page), exact: true })
     .click();
   await network.getByRole("button", { name: "Split off" }).click();
 }
@@ -38,20 +38,20 @@ const switchOn = (id: number) => (page: Page) => button(page, `Switch node ${id}
 const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
   agreement: switchOn(1),
   async election(page) {
-    await select(page, 3);
+    await selectNode(page, 3);
     await button(page, "Time out now").click();
   },
   async "split-vote"(page) {
-    const others = Object.entries(await roles(page)).filter(([, role]) => role === "follower");
+    const others = Object.entries(await rolesByNode(page)).filter(([, role]) => role === "follower");
     for (const [id] of others.slice(0, 2)) {
-      await select(page, id);
+      await selectNode(page, id);
       await button(page, "Time out now").click();
     }
   },
   replication: switchOn(3),
   "log-repair": switchOn(7),
   async "election-restriction"(page) {
-    await select(page, 5);
+    await selectNode(page, 5);
     await button(page, "Time out now").click();
   },
   async "figure-8"(page) {
@@ -63,23 +63,23 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
       await flights.getByRole("button", { name: "Release" }).click();
     }
   },
-  partition: cutLeaderOff,
+  partition: isolateLeader,
   async "joint-consensus"(page) {
     const members = page.getByRole("region", { name: "Members" });
     await members.locator("label", { hasText: "5" }).getByRole("combobox").first().selectOption("none");
     await members.getByRole("button", { name: "Propose the change" }).click();
   },
   async snapshots(page) {
-    await select(page, 2);
+    await selectNode(page, 2);
     await button(page, "Snapshot").click();
   },
-  "stable-leadership": cutLeaderOff,
+  "stable-leadership": isolateLeader,
   async "asynchronous-storage"(page) {
-    await select(page, 3);
+    await selectNode(page, 3);
     await button(page, "Thaw the disk").click();
   },
   async witness(page) {
-    await open(page, ["Logs"]);
+    await openDrawers(page, ["Logs"]);
     await button(page, "Show node 3").click();
     expect(await page.getByRole("region", { name: "Selected node" }).innerText()).toContain("entry 6 in term 2");
     expect(await page.locator(".stage .node.witness :is(.role, .detail)").allTextContents()).toEqual([
@@ -93,13 +93,13 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     await button(page, "Let the client send a command").click();
   },
   async reads(page) {
-    await select(page, 2);
+    await selectNode(page, 2);
     await button(page, "Read").click();
   },
 };
 
 /** Reads all captions, does the exercise, and lets time pass until it is done. */
-async function finish(page: Page, name: string): Promise<void> {
+async function completeLesson(page: Page, name: string): Promise<void> {
   const { steps, exercise, title } = LESSONS.find((one) => one.name === name)!;
   const panel = page.getByRole("region", { name: "Lesson", exact: true });
   expect(await panel.getByRole("heading").innerText()).toContain(title);
@@ -116,7 +116,7 @@ async function finish(page: Page, name: string): Promise<void> {
   const opener = panel.getByRole("button", { name: /^Show/, expanded: false });
   if ((await opener.count()) > 0) await opener.click();
   expect(await panel.getByText("Done!").count()).toBe(0);
-  expect(await smallestText(page), "the stage's text, in pixels").toBeGreaterThanOrEqual(10);
+  expect(await smallestFontSize(page), "the stage's text, in pixels").toBeGreaterThanOrEqual(10);
   await SOLUTIONS[name]!(page);
   if (name !== "agreement") await page.getByLabel("Speed").selectOption("0.5");
   if ((await button(page, "Play").count()) > 0) await button(page, "Play").click();
@@ -128,12 +128,12 @@ const names = LESSONS.map(({ name }) => name);
 
 describe("on a desktop", () => {
   test.each(names)("%s is read to its end, tried and done, and Rust plays it", (name) =>
-    visit(
+    withPage(
       DESKTOP,
       async (page) => {
-        await finish(page, name);
-        await open(page, ["Files"]);
-        await save(page, `lesson-${name}`);
+        await completeLesson(page, name);
+        await openDrawers(page, ["Files"]);
+        await saveScenario(page, `lesson-${name}`);
       },
       { hash: `#lesson=${name}`, drawers: [] },
     ),
@@ -141,7 +141,7 @@ describe("on a desktop", () => {
 });
 
 test("on a phone held sideways, an exercise is done in a drawer", () =>
-  visit({ ...PHONE, viewport: { width: 844, height: 390 } }, (page) => finish(page, "partition"), {
+  withPage({ ...PHONE, viewport: { width: 844, height: 390 } }, (page) => completeLesson(page, "partition"), {
     hash: "#lesson=partition",
     drawers: [],
   }));
@@ -152,10 +152,10 @@ describe("on a phone", () => {
   const chosen = IS_LONG ? names : cramped.map(({ name }) => name);
   test.for(names)("%s is read to its end, tried and done", (name, { skip }) => {
     skip(!chosen.includes(name), "slow: set RAFTBARE_LONG=1");
-    return visit(
-      LOW_PHONE,
+    return withPage(
+      SHORT_PHONE,
       async (page) => {
-        await finish(page, name);
+        await completeLesson(page, name);
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
       },
       { hash: `#lesson=${name}`, drawers: [] },
@@ -164,13 +164,13 @@ describe("on a phone", () => {
 });
 
 test("somebody new finds the lessons, and goes from one to the next", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     await button(page, "Learn").click();
     const list = page.getByRole("navigation", { name: "Lessons" });
     expect(await list.getByRole("button").count()).toBe(LESSONS.length);
     await list.getByRole("button", { name: /Electing a leader/ }).click();
     expect(await page.evaluate("location.hash")).toBe("#lesson=election");
-    await finish(page, "election");
+    await completeLesson(page, "election");
     await button(page, /^Next lesson/).click();
     await expect.poll(() => page.evaluate("location.hash")).toBe("#lesson=replication");
     await button(page, "Learn").click();
@@ -185,36 +185,36 @@ test.each([
   ["Leave the lesson", "#lesson=election-restriction&step=7"],
   ["Playground", `#lesson=${names.at(-1)}&step=99&lecture`],
 ])("“%s” at %s leads to a playground that replaces a crashed leader", (exit, hash) =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       await button(page, exit).click();
       expect(await page.locator(".more").innerText()).toContain("This is Raft");
-      expect(Object.values(await roles(page)).sort()).toEqual([...Array(4).fill("follower"), "leader"]);
+      expect(Object.values(await rolesByNode(page)).sort()).toEqual([...Array(4).fill("follower"), "leader"]);
       await button(page, "Crash the leader").click();
       await page.getByLabel("Speed").selectOption("0.2");
-      await expect.poll(async () => Object.values(await roles(page))).toContain("leader");
+      await expect.poll(async () => Object.values(await rolesByNode(page))).toContain("leader");
     },
     { hash, drawers: [] },
   ),
 );
 
 test("a step plays automatically up to its end, and goes back and again by key", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       const panel = page.getByRole("region", { name: "Lesson", exact: true });
       await page.keyboard.press("n");
-      await expect.poll(async () => Object.values(await roles(page)), { timeout: 60_000 }).toContain("candidate");
+      await expect.poll(async () => Object.values(await rolesByNode(page)), { timeout: 60_000 }).toContain("candidate");
       await button(page, "Play").waitFor();
       expect(await panel.innerText()).toContain("2 of 9");
       for (let step = 0; step < 4; step += 1) await page.keyboard.press("n");
       expect(await panel.innerText()).toContain("6 of 9");
       await page.keyboard.press("b");
       expect(await panel.innerText()).toContain("5 of 9");
-      expect(await leader(page)).toBe("5");
+      expect(await leaderId(page)).toBe("5");
       await page.keyboard.press("b");
-      expect(Object.values(await roles(page))).toContain("candidate");
+      expect(Object.values(await rolesByNode(page))).toContain("candidate");
       await button(page, "Again").click();
       await button(page, "Pause").click();
       expect(await panel.innerText()).toContain("4 of 9");
@@ -223,24 +223,24 @@ test("a step plays automatically up to its end, and goes back and again by key",
   ));
 
 test("what is tried in the middle of a lesson is kept, and the lesson goes on", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       for (let step = 0; step < 5; step += 1) await button(page, "Next").click();
-      await select(page, 5);
+      await selectNode(page, 5);
       await button(page, "Crash").click();
-      expect((await roles(page))["5"]).toBe("down");
+      expect((await rolesByNode(page))["5"]).toBe("down");
       await button(page, "Back").click();
-      expect(await leader(page)).toBe("5");
+      expect(await leaderId(page)).toBe("5");
       const branches = page.getByRole("navigation", { name: "Branches" });
       await branches.getByRole("button", { name: /^B/ }).click();
-      expect((await roles(page))["5"]).toBe("down");
+      expect((await rolesByNode(page))["5"]).toBe("down");
     },
     { hash: "#lesson=election" },
   ));
 
 test("who begins something else has left the lesson", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       const panel = page.getByRole("region", { name: "Lesson", exact: true });
@@ -248,13 +248,13 @@ test("who begins something else has left the lesson", () =>
       expect(await panel.count()).toBe(1);
       await page.getByLabel("New cluster of").selectOption("3");
       expect(await panel.count()).toBe(0);
-      await expect.poll(async () => Object.keys(await roles(page))).toHaveLength(3);
+      await expect.poll(async () => Object.keys(await rolesByNode(page))).toHaveLength(3);
     },
     { hash: "#lesson=election" },
   ));
 
 test("a word is explained on request, and the code is that of the core", needs("native-keys"), () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       await button(page, "leader").click();
@@ -278,13 +278,13 @@ test.each([
   ["a desktop in light", { ...DESKTOP, colorScheme: "light" }],
   ["a phone in dark", { ...PHONE, colorScheme: "dark" }],
 ] as const)("axe finds nothing on %s", (_, options) =>
-  visit(
+  withPage(
     options,
     async (page) => {
       await button(page, "Learn").click();
       await button(page, "Next").click();
       await button(page, "The code").click();
-      expect(await problems(page)).toEqual([]);
+      expect(await accessibilityViolations(page)).toEqual([]);
     },
     { hash: "#lesson=replication" },
   ),
@@ -294,7 +294,7 @@ test.each([
   { name: "figure-8", caveat: /^This run's timers are stalled/ },
   { name: "election-restriction", caveat: /^This run has planted bugs.*timers are stalled/ },
 ])("a user who crashes the leader within $name learns why the run differs from Raft", ({ name, caveat }) =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       const secondLine = page.locator(".lesson .more");

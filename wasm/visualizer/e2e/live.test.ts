@@ -4,22 +4,32 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { startServers } from "./servers.js";
-import { SCREENS, hiddenAfter } from "./sight.js";
-import { DEVICES, DESKTOP, leader, pause, roles, problems, variable, visit, withBrowser } from "./tools.js";
+import { SCREENS, layoutProblems } from "./layout-checks.js";
+import {
+  DEVICES,
+  DESKTOP,
+  leaderId,
+  pause,
+  rolesByNode,
+  accessibilityViolations,
+  requiredEnv,
+  withPage,
+  withBrowser,
+} from "./harness.js";
 
 withBrowser();
 
-const folder = mkdtempSync(join(tmpdir(), "raftbare-live-"));
-let address = "";
+const directory = mkdtempSync(join(tmpdir(), "raftbare-live-"));
+let url = "";
 
-const start = (...options: string[]) => startServers(folder, ...options);
+const start = (...options: string[]) => startServers(directory, ...options);
 
 beforeAll(async () => {
-  const [found, stop] = await start("cluster", "--watch", "--port", "0", "--dir", folder);
-  address = found;
+  const [clusterUrl, stop] = await start("cluster", "--watch", "--port", "0", "--dir", directory);
+  url = clusterUrl;
   return async () => {
     await stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   };
 });
 
@@ -33,46 +43,46 @@ function press(page: Page, node: string, name: string): Promise<void> {
 
 /** Waits until one of the others leads. */
 async function nextLeader(page: Page, old: string): Promise<string> {
-  const others = async () => Object.entries(await roles(page)).filter(([id]) => id !== old);
+  const others = async () => Object.entries(await rolesByNode(page)).filter(([id]) => id !== old);
   const next = async () => (await others()).find(([, role]) => role === "leader")?.[0];
   await expect.poll(next, { timeout: 60_000 }).toBeDefined();
   return (await next())!;
 }
 
-async function expectAllInSight(page: Page): Promise<void> {
+async function expectLayoutFits(page: Page): Promise<void> {
   for (const [width, height] of SCREENS) {
     await page.setViewportSize({ width, height });
-    expect(await hiddenAfter(page), `${width} by ${height}`).toEqual([]);
+    expect(await layoutProblems(page), `${width} by ${height}`).toEqual([]);
   }
 }
 
 test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, options) =>
-  visit(
+  withPage(
     // The phone is dark, and has no mouse.
     { ...options, colorScheme: options === DESKTOP ? "light" : "dark" },
     async (page) => {
       const bar = page.getByRole("region", { name: "Running cluster" });
       await bar.waitFor();
-      expect(Object.keys(await roles(page))).toEqual(["1", "2", "3"]);
+      expect(Object.keys(await rolesByNode(page))).toEqual(["1", "2", "3"]);
       const first = await nextLeader(page, "");
       await press(page, first, "Kill");
       await nextLeader(page, first);
-      await expect.poll(async () => (await roles(page))[first]).toBe("down");
+      await expect.poll(async () => (await rolesByNode(page))[first]).toBe("down");
       await press(page, first, "Start");
-      await expect.poll(async () => (await roles(page))[first], { timeout: 60_000 }).toBe("follower");
-      const why = bar.getByText("Last change").locator("..");
+      await expect.poll(async () => (await rolesByNode(page))[first], { timeout: 60_000 }).toBe("follower");
+      const lastChange = bar.getByText("Last change").locator("..");
       await expect
-        .poll(() => why.textContent(), { timeout: 60_000 })
+        .poll(() => lastChange.textContent(), { timeout: 60_000 })
         .toContain(`node ${first} ended without a handover`);
-      expect(await problems(page)).toEqual([]);
-      if (options === DESKTOP) await expectAllInSight(page);
+      expect(await accessibilityViolations(page)).toEqual([]);
+      if (options === DESKTOP) await expectLayoutFits(page);
     },
-    { address, isPaused: false, drawers: [] },
+    { url, isPaused: false, drawers: [] },
   ),
 );
 
-const cutAndStop = (address: string): Promise<void> =>
-  visit(
+const partitionAndStop = (url: string): Promise<void> =>
+  withPage(
     DESKTOP,
     async (page) => {
       await page.getByRole("region", { name: "Running cluster" }).waitFor();
@@ -81,51 +91,59 @@ const cutAndStop = (address: string): Promise<void> =>
       await press(page, second, "Cut off");
       const third = await nextLeader(page, second);
       await press(page, second, "Connect");
-      await expect.poll(async () => (await roles(page))[second], { timeout: 60_000 }).toBe("follower");
+      await expect.poll(async () => (await rolesByNode(page))[second], { timeout: 60_000 }).toBe("follower");
       await press(page, third, "Stop");
-      await expect.poll(async () => (await roles(page))[third], { timeout: 60_000 }).toBe("down");
+      await expect.poll(async () => (await rolesByNode(page))[third], { timeout: 60_000 }).toBe("down");
       await press(page, third, "Start");
-      await expect.poll(async () => (await roles(page))[third], { timeout: 60_000 }).toBe("follower");
+      await expect.poll(async () => (await rolesByNode(page))[third], { timeout: 60_000 }).toBe("follower");
     },
-    { address, isPaused: false },
+    { url, isPaused: false },
   );
 
-test("nodes are cut off and stopped", () => cutAndStop(address));
+test("nodes are cut off and stopped", () => partitionAndStop(url));
 
 test("the same page shows any other service", async () => {
-  const [own, stop] = await start("watch", variable("RAFTBARE_POLL"), "{id}");
+  const [clusterUrl, stop] = await start("watch", requiredEnv("RAFTBARE_POLL"), "{id}");
   onTestFinished(async () => void (await stop()));
-  await cutAndStop(own);
+  await partitionAndStop(clusterUrl);
 });
 
 test("a witness stands in for a server, and the page says when that server must wait", async () => {
-  const [own, stop] = await start("cluster", "--witness", "--watch", "--port", "0", "--dir", join(folder, "witness"));
+  const [clusterUrl, stop] = await start(
+    "cluster",
+    "--witness",
+    "--watch",
+    "--port",
+    "0",
+    "--dir",
+    join(directory, "witness"),
+  );
   onTestFinished(async () => void (await stop()));
-  await visit(
+  await withPage(
     DESKTOP,
     async (page) => {
       const status = page.getByRole("status", { name: "Witness" });
-      const says = (text: string) => expect.poll(() => status.innerText(), { timeout: 60_000 }).toContain(text);
-      await says("Witness 3 rests");
+      const expectStatus = (text: string) => expect.poll(() => status.innerText(), { timeout: 60_000 }).toContain(text);
+      await expectStatus("Witness 3 rests");
       expect(await page.locator(".stage .node.witness .id").textContent()).toBe("3");
       const first = await nextLeader(page, "");
       await press(page, first, "Kill");
       const second = await nextLeader(page, first);
-      await says(`Witness 3 stands in for ${first}`);
+      await expectStatus(`Witness 3 stands in for ${first}`);
       await press(page, second, "Kill");
       await press(page, first, "Start");
-      await says(`Server ${first} must wait for ${second}`);
-      expect(await problems(page)).toEqual([]);
-      await expectAllInSight(page);
+      await expectStatus(`Server ${first} must wait for ${second}`);
+      expect(await accessibilityViolations(page)).toEqual([]);
+      await expectLayoutFits(page);
       await press(page, second, "Start");
-      await says("Witness 3 rests");
+      await expectStatus("Witness 3 rests");
     },
-    { address: own, isPaused: false, drawers: [] },
+    { url: clusterUrl, isPaused: false, drawers: [] },
   );
 });
 
 test("the past of a running cluster is looked at", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       await page.getByRole("region", { name: "Running cluster" }).waitFor();
@@ -141,14 +159,14 @@ test("the past of a running cluster is looked at", () =>
       await expect.poll(() => page.locator(".timeline .value").innerText()).not.toBe(time);
       expect(await now.isDisabled()).toBe(true);
       await page.getByRole("button", { name: "Leave for the simulation" }).click();
-      expect(await leader(page)).toBeDefined();
-      expect(Object.keys(await roles(page))).toHaveLength(5);
+      expect(await leaderId(page)).toBeDefined();
+      expect(Object.keys(await rolesByNode(page))).toHaveLength(5);
     },
-    { address, isPaused: false },
+    { url, isPaused: false },
   ));
 
 test("without the token, the page shows nothing and can do nothing", async () => {
-  const { origin } = new URL(address);
+  const { origin } = new URL(url);
   expect((await fetch(`${origin}/events`)).status).toBe(401);
   const body = JSON.stringify({ act: "kill", node: 1 });
   expect((await fetch(`${origin}/acts`, { method: "POST", body })).status).toBe(401);

@@ -3,25 +3,25 @@ import { expect, test } from "vitest";
 import {
   DESKTOP,
   PHONE,
-  leader,
+  leaderId,
   needs,
-  problems,
+  accessibilityViolations,
   shownTime,
   stepUntil,
-  visit as visitPage,
+  withPage as withPlainPage,
   withBrowser,
-} from "./tools.js";
+} from "./harness.js";
 
 withBrowser();
 
-const visit: typeof visitPage = (options, journey) =>
-  visitPage(options, journey, { drawers: ["Node", "Events", "Messages", "Diagram"] });
+const withPage: typeof withPlainPage = (options, body) =>
+  withPlainPage(options, body, { drawers: ["Node", "Events", "Messages", "Diagram"] });
 const diagram = (page: Page) => page.getByRole("region", { name: "Space-time", exact: true });
-const strip = (page: Page) => diagram(page).getByRole("group", { name: /^Space-time diagram/ });
+const viewport = (page: Page) => diagram(page).getByRole("group", { name: /^Space-time diagram/ });
 const caption = (page: Page) => diagram(page).locator(".caption");
 
 /** Opens the list and reads it. */
-async function listed(page: Page): Promise<string> {
+async function eventListText(page: Page): Promise<string> {
   const summary = diagram(page).getByText("The same as a list");
   if ((await diagram(page).getByRole("list", { name: "Events in sight" }).count()) === 0) await summary.click();
   return diagram(page).getByRole("list", { name: "Events in sight" }).innerText();
@@ -31,7 +31,7 @@ test.each([
   ["desktop", DESKTOP],
   ["phone", PHONE],
 ])("a lost, a duplicated and a late message look different, and all is read as text: %s", (_, options) =>
-  visit(options, async (page) => {
+  withPage(options, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
     const calls = flights.getByRole("listitem").filter({ hasText: "AppendEntriesCall" });
@@ -41,23 +41,23 @@ test.each([
     await flights.getByRole("button", { name: "Drop" }).click();
     await calls.nth(1).getByRole("button").click();
     await flights.getByRole("button", { name: "Delay 50 ms" }).click();
-    const isLate = async () => /late\)/.test(await listed(page));
+    const isLate = async () => /late\)/.test(await eventListText(page));
     await stepUntil(page, isLate, 60);
-    const text = await listed(page);
+    const text = await eventListText(page);
     expect(text).toMatch(/\(sent at [\d.]+ s, lost at [\d.]+ s\)/);
     expect(text).toMatch(/, doubled\)/);
-    const drawn = await strip(page).locator("svg text").allTextContents();
+    const drawn = await viewport(page).locator("svg text").allTextContents();
     expect(drawn).toEqual(expect.arrayContaining(["lost", "late", "×2"]));
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(options.viewport.width);
-    expect(await problems(page)).toEqual([]);
+    expect(await accessibilityViolations(page)).toEqual([]);
   }),
 );
 
 test("what is pointed at stands out here and on the stage, and a click goes there", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     const end = await shownTime(page);
-    await strip(page).scrollIntoViewIfNeeded();
-    const box = (await strip(page).locator("svg").boundingBox())!;
+    await viewport(page).scrollIntoViewIfNeeded();
+    const box = (await viewport(page).locator("svg").boundingBox())!;
     expect(await page.locator(".stage .pointed-at").count()).toBe(0);
     // Somewhere on the way down a message is passed.
     let y = box.y + 20;
@@ -65,21 +65,23 @@ test("what is pointed at stands out here and on the stage, and a click goes ther
     for (; y < box.y + 340 && !(await isPointing()); y += 3) await page.mouse.move(box.x + box.width * 0.4, y);
     expect(await isPointing()).toBe(true);
     expect(await caption(page).innerText()).toMatch(/^[\d.]+ s: \d to \d: .*\(sent at /);
-    expect(await strip(page).locator('polyline[stroke="var(--accent)"][stroke-width="3"]').count()).toBe(1);
+    expect(await viewport(page).locator('polyline[stroke="var(--accent)"][stroke-width="3"]').count()).toBe(1);
     await page.mouse.down();
     await page.mouse.up();
-    const there = await shownTime(page);
-    expect(there).toBeLessThan(end);
-    expect(await caption(page).innerText()).toContain(`${there.toFixed(3)} s: `);
+    const clickedTime = await shownTime(page);
+    expect(clickedTime).toBeLessThan(end);
+    expect(await caption(page).innerText()).toContain(`${clickedTime.toFixed(3)} s: `);
     await page.mouse.move(5, 5);
     expect(await page.locator(".stage .pointed-at").count()).toBe(0);
   }));
 
 test("a message that is pointed at on the stage stands out in the diagram", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     await stepUntil(page, async () => (await page.locator(".stage .flight").count()) > 0, 40);
     await page.locator(".stage .flight").last().hover();
-    await expect.poll(() => strip(page).locator('polyline[stroke="var(--accent)"][stroke-width="3"]').count()).toBe(1);
+    await expect
+      .poll(() => viewport(page).locator('polyline[stroke="var(--accent)"][stroke-width="3"]').count())
+      .toBe(1);
     expect(await caption(page).innerText()).toMatch(/lost or under way|arrived at|lost at/);
   }));
 
@@ -87,7 +89,7 @@ test.each([
   ["desktop", DESKTOP],
   ["phone", PHONE],
 ])("a message in the list and an event in words are pointed at, and nothing moves: %s", (_, options) =>
-  visit(options, async (page) => {
+  withPage(options, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
     // While there are none, the list says so, without a button.
@@ -107,8 +109,8 @@ test.each([
 );
 
 test("the keys go from event to event, and to an event", () =>
-  visit(DESKTOP, async (page) => {
-    await strip(page).focus();
+  withPage(DESKTOP, async (page) => {
+    await viewport(page).focus();
     await page.keyboard.press("ArrowUp");
     const last = await caption(page).innerText();
     await page.keyboard.press("ArrowUp");
@@ -126,25 +128,25 @@ test("the keys go from event to event, and to an event", () =>
   }));
 
 test("nodes and kinds are left out", () =>
-  visit(DESKTOP, async (page) => {
-    const first = await leader(page);
+  withPage(DESKTOP, async (page) => {
+    const first = await leaderId(page);
     await diagram(page).getByText("Show", { exact: true }).click();
-    const before = await listed(page);
+    const before = await eventListText(page);
     expect(before).toMatch(/I lead in term 1/);
     await diagram(page).getByRole("checkbox", { name: "heartbeats" }).uncheck();
     await diagram(page).getByRole("checkbox", { name: "answers" }).uncheck();
-    expect(await listed(page)).not.toMatch(/I lead in term 1|My log agrees/);
+    expect(await eventListText(page)).not.toMatch(/I lead in term 1|My log agrees/);
     await diagram(page).getByRole("checkbox", { name: "heartbeats" }).check();
     await diagram(page)
       .getByRole("checkbox", { name: `node ${first}` })
       .uncheck();
-    expect(await listed(page)).not.toMatch(/I lead in term 1/);
+    expect(await eventListText(page)).not.toMatch(/I lead in term 1/);
     expect(await diagram(page).locator(".heads text").allTextContents()).not.toContain(first);
   }));
 
 test("the list goes to an event, too", needs("touch"), () =>
-  visit(PHONE, async (page) => {
-    await listed(page);
+  withPage(PHONE, async (page) => {
+    await eventListText(page);
     const item = diagram(page).getByRole("list", { name: "Events in sight" }).getByRole("button").first();
     const wanted = Number.parseFloat(await item.innerText());
     await item.tap();
@@ -153,29 +155,29 @@ test("the list goes to an event, too", needs("touch"), () =>
 );
 
 test("a long stretch is drawn as pixels, follows the time, and is scrolled back", () =>
-  visit(DESKTOP, async (page) => {
+  withPage(DESKTOP, async (page) => {
     await page.getByLabel("Speed").selectOption({ label: "10×" });
     await page.getByRole("button", { name: "Play", exact: true }).click();
     await expect.poll(() => shownTime(page), { timeout: 60_000 }).toBeGreaterThan(20);
     await page.getByRole("button", { name: "Pause" }).click();
-    const away = diagram(page).getByRole("button", { name: "More time in sight" });
-    while (await away.isEnabled()) await away.click();
-    expect(await strip(page).locator("canvas").count()).toBe(1);
-    const ink = `(() => {
+    const zoomOut = diagram(page).getByRole("button", { name: "More time in sight" });
+    while (await zoomOut.isEnabled()) await zoomOut.click();
+    expect(await viewport(page).locator("canvas").count()).toBe(1);
+    const paintedPixels = `(() => {
       const canvas = document.querySelector(".strip canvas");
       const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
       return data.filter((value, at) => at % 4 === 3 && value > 0).length;
     })()`;
-    expect(await page.evaluate(ink)).toBeGreaterThan(10_000);
-    const near = diagram(page).getByRole("button", { name: "Less time in sight" });
-    for (let press = 0; press < 4; press += 1) await near.click();
-    expect(await strip(page).locator("svg").count()).toBe(1);
+    expect(await page.evaluate(paintedPixels)).toBeGreaterThan(10_000);
+    const zoomIn = diagram(page).getByRole("button", { name: "Less time in sight" });
+    for (let press = 0; press < 4; press += 1) await zoomIn.click();
+    expect(await viewport(page).locator("svg").count()).toBe(1);
     expect(await diagram(page).getByRole("button", { name: "Follow now" }).getAttribute("aria-pressed")).toBe("true");
-    await strip(page).evaluate((element) => (element.scrollTop = 0));
+    await viewport(page).evaluate((element) => (element.scrollTop = 0));
     await expect
       .poll(() => diagram(page).getByRole("button", { name: "Follow now" }).getAttribute("aria-pressed"))
       .toBe("false");
-    expect(await listed(page)).toMatch(/^0\.000 s \d starts\./);
+    expect(await eventListText(page)).toMatch(/^0\.000 s \d starts\./);
     await diagram(page).getByRole("button", { name: "Follow now" }).click();
-    expect(await strip(page).evaluate((element) => element.scrollTop)).toBeGreaterThan(1_000);
+    expect(await viewport(page).evaluate((element) => element.scrollTop)).toBeGreaterThan(1_000);
   }));

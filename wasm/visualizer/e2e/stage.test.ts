@@ -2,49 +2,60 @@ import { statSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { DESKTOP, DEVICES, goTo, leader, problems, roles, variable, needs, visit, withBrowser } from "./tools.js";
+import {
+  DESKTOP,
+  DEVICES,
+  goToHash,
+  leaderId,
+  accessibilityViolations,
+  rolesByNode,
+  requiredEnv,
+  needs,
+  withPage,
+  withBrowser,
+} from "./harness.js";
 
 withBrowser();
 
 const PROJECTOR = { viewport: { width: 1_280, height: 720 }, reducedMotion: "reduce" } as const;
 
 const values = (page: Page) => page.locator(".value-box text").allTextContents();
-const sentence = async (page: Page) => (await page.locator(".says").innerText()).replaceAll("\u00A0", " ");
-const says = (page: Page, text: string | RegExp) =>
-  expect.poll(() => sentence(page), { timeout: 60_000 }).toMatch(text);
+const headlineText = async (page: Page) => (await page.locator(".says").innerText()).replaceAll("\u00A0", " ");
+const expectHeadline = (page: Page, text: string | RegExp) =>
+  expect.poll(() => headlineText(page), { timeout: 60_000 }).toMatch(text);
 const hash = (page: Page) => page.evaluate("location.hash");
 
 test("the page is one file, within its size limit", ({ skip }) => {
   skip(process.env.RAFTBARE_CHECKS_SIZES === undefined, "the limit was measured with another toolchain");
   const remedy = "This limit only catches accidents, so a fix may raise it";
-  expect(statSync(variable("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_170_000);
+  expect(statSync(requiredEnv("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_170_000);
 });
 
 test("a newcomer only follows the sentence and its button: the value survives a crash", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       const suggested = page.locator(".playground .main");
-      await says(page, "All 5 nodes agree on x = 7. What if the leader crashes?");
+      await expectHeadline(page, "All 5 nodes agree on x = 7. What if the leader crashes?");
       expect(await values(page)).toEqual(Array(5).fill("x = 7"));
       expect(await page.locator(".crown").count()).toBe(1);
-      const first = await leader(page);
+      const first = await leaderId(page);
       await suggested.getByText("Crash the leader").click();
-      expect((await roles(page))[first]).toBe("down");
-      await says(page, /leads now, and x = 7 is still there/);
+      expect((await rolesByNode(page))[first]).toBe("down");
+      await expectHeadline(page, /leads now, and x = 7 is still there/);
       await page.getByLabel("Speed").selectOption({ label: "1/5" });
       await suggested.getByText("Send x = 8").click();
-      await says(page, `The others agree on x = 8, without node ${first}.`);
+      await expectHeadline(page, `The others agree on x = 8, without node ${first}.`);
       await expect.poll(() => page.locator(".call text").allTextContents()).toEqual(["x = 7 ✓", "x = 8 ✓"]);
       await suggested.getByText("Restart").click();
-      await says(page, "All 5 nodes agree on x = 8");
+      await expectHeadline(page, "All 5 nodes agree on x = 8");
       expect(await page.locator(".version").innerText()).toMatch(/^core \d+\.\d+\.\d+$/);
     },
     { hash: "", isPaused: false, drawers: [] },
   ));
 
 test("with reduced motion, the first view stands still, and has its value", () =>
-  visit(
+  withPage(
     { ...DESKTOP, reducedMotion: "reduce" },
     async (page) => {
       expect(await values(page)).toEqual(Array(5).fill("x = 7"));
@@ -56,7 +67,7 @@ test("with reduced motion, the first view stands still, and has its value", () =
   ));
 
 test("the client, the nodes and their power buttons work by keyboard", needs("native-keys"), () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       const tabTo = async (name: string): Promise<void> => {
@@ -65,7 +76,7 @@ test("the client, the nodes and their power buttons work by keyboard", needs("na
           await page.keyboard.press("Tab");
         expect(await focused()).toBe(name);
       };
-      const follower = (await leader(page)) === "1" ? "2" : "1";
+      const follower = (await leaderId(page)) === "1" ? "2" : "1";
       await tabTo(`Show node ${follower}`);
       await page.keyboard.press("Enter");
       expect(await page.locator(".node-panel h2").innerText()).toContain(`Node ${follower}`);
@@ -74,7 +85,7 @@ test("the client, the nodes and their power buttons work by keyboard", needs("na
       expect(await page.locator(".stage").getAttribute("aria-label")).toContain(`${follower} is down`);
       await tabTo("Let the client send a command");
       await page.keyboard.press("Enter");
-      expect(await sentence(page)).toContain("The leader copies x = 7");
+      expect(await headlineText(page)).toContain("The leader copies x = 7");
       await page.keyboard.press("Escape");
       expect(await page.locator(".drawers").count()).toBe(0);
     },
@@ -83,7 +94,7 @@ test("the client, the nodes and their power buttons work by keyboard", needs("na
 );
 
 test("the first lesson shows x and its commands, and nothing that only later lessons explain", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       expect(await values(page)).toEqual(Array(3).fill("x = ?"));
@@ -102,7 +113,7 @@ test("the first lesson shows x and its commands, and nothing that only later les
   ));
 
 test("an entry in flight has an arrow from the leader, and no line from the client", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       const starts = await page
@@ -119,23 +130,23 @@ test("an entry in flight has an arrow from the leader, and no line from the clie
   ));
 
 test("the lesson on log repair shows how the next index goes back, and the match index follows", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       const node = page.locator(".stage .node").nth(2);
       const left = async (selector: string, at = 0) => (await node.locator(selector).nth(at).boundingBox())!.x;
       expect(await node.locator(".aside").allTextContents()).toEqual(["match 0", "next 11"]);
-      await goTo(page, "#lesson=log-repair&step=5");
+      await goToHash(page, "#lesson=log-repair&step=5");
       expect(await node.locator(".aside").allTextContents()).toEqual(["match 4", "next 5"]);
       expect(Math.abs((await left(".progress .next")) - (await left(".cell", 4)))).toBeLessThan(5);
-      await goTo(page, "#lesson=log-repair&step=7");
+      await goToHash(page, "#lesson=log-repair&step=7");
       expect(await node.locator(".aside").allTextContents()).toEqual(["match 11", "next 12"]);
     },
     { hash: "#lesson=log-repair&step=3", drawers: [] },
   ));
 
 test("a partition is a line between its sides, and each node names the nodes that it cannot hear", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       const texts = [...Array(3).fill("cut off from 4, 5"), ...Array(2).fill("cut off from 1, 2, 3")];
@@ -146,7 +157,7 @@ test("a partition is a line between its sides, and each node names the nodes tha
   ));
 
 test("a node has a round mark for the keyboard's focus, and never the square of a witness", needs("native-keys"), () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       const outline = () => page.evaluate("getComputedStyle(document.activeElement).outlineStyle");
@@ -161,7 +172,7 @@ test("a node has a round mark for the keyboard's focus, and never the square of 
 );
 
 test("a teacher gives the first three lessons with the keys of a presenter", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       await page.getByRole("button", { name: "Lecture" }).click();
@@ -169,7 +180,9 @@ test("a teacher gives the first three lessons with the keys of a presenter", () 
       for (const { name, steps } of LESSONS.slice(0, 3)) {
         for (let at = 0; at <= steps.length; at += 1) {
           expect(await hash(page)).toBe(`#lesson=${name}${at === 0 ? "" : `&step=${at + 1}`}&lecture`);
-          const size = await page.locator(".says").evaluate((it) => Number.parseFloat(getComputedStyle(it).fontSize));
+          const size = await page
+            .locator(".says")
+            .evaluate((element) => Number.parseFloat(getComputedStyle(element).fontSize));
           // A twentieth of the picture's height; an exercise shares its room with the controls.
           expect(size).toBeGreaterThanOrEqual(at < steps.length ? 36 : 26);
           await page.keyboard.press(["PageDown", "ArrowRight"][at % 2]!);
@@ -185,7 +198,7 @@ test("a teacher gives the first three lessons with the keys of a presenter", () 
   ));
 
 test("keys that outrun the browser's limit on changes of the address still work, and the address catches up", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
       await page.evaluate(() => {
@@ -199,41 +212,41 @@ test("keys that outrun the browser's limit on changes of the address still work,
   ));
 
 test("a link opens a step, also in a lecture, and a wrong number the nearest one", () =>
-  visit(
+  withPage(
     PROJECTOR,
     async (page) => {
-      expect(await sentence(page)).toBe("Node 3 catches up, and the followers set x, too: all three agree.");
+      expect(await headlineText(page)).toBe("Node 3 catches up, and the followers set x, too: all three agree.");
       expect(await values(page)).toEqual(Array(3).fill("x = 7"));
       expect(await page.getByRole("navigation", { name: "Drawers" }).count()).toBe(0);
-      await goTo(page, "#lesson=agreement&step=99");
-      expect([await sentence(page), await hash(page)]).toEqual([
+      await goToHash(page, "#lesson=agreement&step=99");
+      expect([await headlineText(page), await hash(page)]).toEqual([
         expect.stringMatching(/^Your turn/),
         "#lesson=agreement&step=9",
       ]);
-      await goTo(page, "#lesson=agreement&step=x");
+      await goToHash(page, "#lesson=agreement&step=x");
       expect(await hash(page)).toBe("#lesson=agreement");
     },
     { hash: "#lesson=agreement&step=5&lecture", drawers: [] },
   ));
 
 test.each(DEVICES)("on %s, axe finds nothing in the first view and in a lecture", (_, options) =>
-  visit(
+  withPage(
     { ...options, reducedMotion: "reduce", colorScheme: options === DESKTOP ? "dark" : "light" },
     async (page) => {
-      expect(await problems(page)).toEqual([]);
-      await goTo(page, "#lesson=witness&step=5&lecture");
-      expect(await problems(page)).toEqual([]);
+      expect(await accessibilityViolations(page)).toEqual([]);
+      await goToHash(page, "#lesson=witness&step=5&lecture");
+      expect(await accessibilityViolations(page)).toEqual([]);
     },
-    { hash: "", drawers: [], keepsSize: true },
+    { hash: "", drawers: [], keepsViewport: true },
   ),
 );
 
 test.each(["#lesson=agreement&step=2", "#lesson=reads&step=5"])("at %s, the waiting client keeps its arrow", (hash) =>
-  visit(DESKTOP, async (page) => expect(await page.locator(".stage .line").count()).toBe(1), { hash, drawers: [] }),
+  withPage(DESKTOP, async (page) => expect(await page.locator(".stage .line").count()).toBe(1), { hash, drawers: [] }),
 );
 
 test.each(DEVICES)("on %s, a waiting read shows its count, and heartbeats that end at the partition", (_, device) =>
-  visit(
+  withPage(
     device,
     async (page) => {
       expect(await page.locator(".majorities").textContent()).toMatch(/leader 1.*1 of 3, 2 needed/);

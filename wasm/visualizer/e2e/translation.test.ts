@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { ALL_DRAWERS, DESKTOP, visit, withBrowser } from "./tools.js";
+import { ALL_DRAWERS, DESKTOP, withPage, withBrowser } from "./harness.js";
 
 withBrowser();
 
 /** Presses keys, and returns the text of the whole page after each. */
 async function textsAfter(hash: string, keys: string[], isTranslated: boolean): Promise<string[]> {
   let texts: string[] = [];
-  await visit(
+  await withPage(
     { ...DESKTOP, reducedMotion: "reduce" },
     async (page) => {
       texts = await page.evaluate(pressKeys, { keys, isTranslated });

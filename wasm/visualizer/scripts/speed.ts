@@ -2,7 +2,7 @@
 
 import type { Page } from "playwright-core";
 import { test } from "vitest";
-import { shownTime, visit, withBrowser } from "../e2e/tools.js";
+import { shownTime, withPage, withBrowser } from "../e2e/harness.js";
 
 withBrowser({ isOptimising: true });
 
@@ -30,17 +30,18 @@ test("start", async () => {
     const painted = await page.waitForFunction("performance.getEntriesByName('first-contentful-paint')[0]?.startTime");
     times.push((await painted.jsonValue()) as number);
   };
-  while (times.length < 7) await visit(SCREEN, measure, FIRST_VIEW);
+  while (times.length < 7) await withPage(SCREEN, measure, FIRST_VIEW);
   console.log(`first picture after ${median(times).toFixed(0)} ms; at most ${Math.max(...times).toFixed(0)} ms`);
 });
 
 test.each(["1/20", "1×", "10×"])("speed %s", (label) =>
-  visit(
+  withPage(
     SCREEN,
     async (page) => {
       await page.getByLabel("Speed").selectOption({ label });
       await page.waitForTimeout(2_000);
-      const [before, begun] = [await shownTime(page), performance.now()];
+      const before = await shownTime(page);
+      const begun = performance.now();
       const gaps = await frames(page);
       const reached = ((await shownTime(page)) - before) / ((performance.now() - begun) / 1_000);
       const facts = [

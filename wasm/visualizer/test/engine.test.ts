@@ -4,19 +4,19 @@ import { fromHash, toHash } from "../src/engine/link.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { forgetVote, splitVote } from "../src/engine/demos.js";
 import { backAction, backEvent, isEvent, stepAction, stepEvent } from "../src/engine/steps.js";
-import { leaders, picture, started } from "./tools.js";
+import { leaders, visibleState, runningCluster } from "./tools.js";
 
 describe("a cluster without a user", () => {
   test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])("of %i has a leader within a second", (size) => {
     for (const seed of [1, 2, 3, 4, 5]) {
-      const run = started(size, 1_000_000, { seed });
+      const run = runningCluster(size, 1_000_000, { seed });
       expect(leaders(run)).toHaveLength(1);
       expect(run.moment.broken).toEqual([]);
     }
   });
 
   test("keeps its leader for a minute, and commits what is proposed", () => {
-    const run = started(5, 1_000_000);
+    const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     run.runTo(60_000_000);
     expect(leaders(run)).toEqual([leader]);
@@ -26,12 +26,14 @@ describe("a cluster without a user", () => {
   });
 
   test("is the same for the same seed, and another for another", () => {
-    expect(picture(started(5, 2_000_000))).toEqual(picture(started(5, 2_000_000)));
-    expect(picture(started(5, 2_000_000, { seed: 2 }))).not.toEqual(picture(started(5, 2_000_000)));
+    expect(visibleState(runningCluster(5, 2_000_000))).toEqual(visibleState(runningCluster(5, 2_000_000)));
+    expect(visibleState(runningCluster(5, 2_000_000, { seed: 2 }))).not.toEqual(
+      visibleState(runningCluster(5, 2_000_000)),
+    );
   });
 
   test("continues in spite of lost messages, and reports them", () => {
-    const run = started(3, 4_000_000, { loss: 200 });
+    const run = runningCluster(3, 4_000_000, { loss: 200 });
     expect(run.moment.broken).toEqual([]);
     expect(run.moment.notes.some(({ kind }) => kind === "network")).toBe(true);
   });
@@ -39,60 +41,60 @@ describe("a cluster without a user", () => {
 
 describe("time", () => {
   test("goes back and forth to the same pictures", () => {
-    const run = started(5, 1_000_000, { loss: 50 });
+    const run = runningCluster(5, 1_000_000, { loss: 50 });
     run.act([`propose ${leaders(run)[0]} 2`]);
     const end = run.moment.lines;
     run.seek(0);
-    const pictures = [end, 200, 3, 301, 0].map((lines) => {
+    const states = [end, 200, 3, 301, 0].map((lines) => {
       run.seek(lines);
-      return [lines, picture(run)] as const;
+      return [lines, visibleState(run)] as const;
     });
     run.seekTime(3_000_000);
-    for (const [lines, before] of pictures) {
+    for (const [lines, before] of states) {
       run.seek(lines);
-      expect(picture(run)).toEqual(before);
+      expect(visibleState(run)).toEqual(before);
     }
   });
 
   test("steps by event and by action, forwards and backwards", () => {
-    const run = started(3, 500_000);
+    const run = runningCluster(3, 500_000);
     const end = run.moment.lines;
     expect(backAction(run)).toBe(true);
     expect(run.moment.lines).toBe(end - 1);
     expect(stepAction(run)).toBe(true);
     expect(run.moment.lines).toBe(end);
-    const before = picture(run);
+    const before = visibleState(run);
     expect(stepEvent(run)).toBe(true);
     expect(run.moment.lines).toBeGreaterThan(end);
     expect(backEvent(run)).toBe(true);
     expect(isEvent(run.history.line(run.moment.lines))).toBe(true);
     run.seek(end);
-    expect((picture(run) as { outline: unknown }).outline).toEqual((before as { outline: unknown }).outline);
+    expect((visibleState(run) as { outline: unknown }).outline).toEqual((before as { outline: unknown }).outline);
     run.seek(0);
     expect(backEvent(run)).toBe(false);
   });
 
   test("forks, and both continue independently", () => {
-    const run = started(3, 2_000_000);
-    const end = picture(run);
+    const run = runningCluster(3, 2_000_000);
+    const end = visibleState(run);
     run.seekTime(700_000);
     const fork = run.fork();
-    expect(picture(fork)).toEqual(picture(run));
+    expect(visibleState(fork)).toEqual(visibleState(run));
     expect(() => run.act(["crash 1"])).toThrow(/fork/);
     fork.act([`crash ${leaders(fork)[0]}`]);
     fork.runTo(2_000_000);
     run.seekTime(2_000_000);
-    expect(picture(run)).toEqual(end);
+    expect(visibleState(run)).toEqual(end);
     expect(leaders(fork)).not.toEqual(leaders(run));
     fork.seekTime(600_000);
     run.seekTime(600_000);
-    expect(picture(fork)).toEqual(picture(run));
+    expect(visibleState(fork)).toEqual(visibleState(run));
   });
 });
 
 describe("by hand", () => {
   test("a message is dropped, doubled, held and put off", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
     run.act([`timeout ${leader}`]);
     while (run.moment.flights.size < 2) run.step();
@@ -119,7 +121,7 @@ describe("by hand", () => {
   });
 
   test("a crash leaves on the disk what was stored until then", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
     run.act([`propose ${leader} 4`]);
     run.runTo(run.moment.now + 1); // the broadcast has left, the append has not begun
@@ -135,18 +137,18 @@ describe("by hand", () => {
   });
 
   test("what cannot be done is refused, and nothing happens", () => {
-    const run = started(3, 1_000_000);
-    const before = picture(run);
+    const run = runningCluster(3, 1_000_000);
+    const before = visibleState(run);
     expect(() => run.act(["timeout 9"])).toThrow(/node 9 was never started/);
     expect(() => run.act(["restart 1"])).toThrow(/node 1 is not down/);
     expect(() => run.act(["tear 1 1"])).toThrow(/is not an append/);
-    expect(picture(run)).toEqual(before);
+    expect(visibleState(run)).toEqual(before);
     run.runTo(2_000_000);
     expect(run.moment.broken).toEqual([]);
   });
 
   test("a leader that is cut off stays one for itself, and another is elected", () => {
-    const run = started(5, 1_000_000);
+    const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     run.cluster.partition(
       [leader!],
@@ -161,7 +163,7 @@ describe("by hand", () => {
   });
 
   test.each([2, 3, 4, 5, 6, 7, 8, 9])("the vote of %i nodes is split", (size) => {
-    const run = started(size, 1_000_000);
+    const run = runningCluster(size, 1_000_000);
     const terms = [...run.moment.outline.values()].map((node) => node?.currentTerm ?? 0n);
     const term = BigInt(Math.max(...terms.map(Number))) + 1n;
     splitVote(run);
@@ -174,7 +176,7 @@ describe("by hand", () => {
   });
 
   test("a vote that is forgotten ends in two leaders of one term", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     forgetVote(run);
     expect(run.moment.broken.at(-1)).toMatchObject({ property: "Election Safety", isFatal: true });
     expect(run.moment.broken[0]).toMatchObject({ isFatal: false });
@@ -186,19 +188,19 @@ describe("by hand", () => {
 
 describe("a scenario", () => {
   test("is the whole run: played again, it is the same", () => {
-    const run = started(5, 1_500_000, { seed: 9, loss: 30 });
+    const run = runningCluster(5, 1_500_000, { seed: 9, loss: 30 });
     run.act([`crash ${leaders(run)[0]}`, "#: latency 20000 40000"]);
     run.runTo(3_000_000);
     const again = playScenario(scenarioText(run));
     again.runTo(3_000_000);
-    expect(picture(again)).toEqual(picture(run));
+    expect(visibleState(again)).toEqual(visibleState(run));
     run.runTo(5_000_000);
     again.runTo(5_000_000);
-    expect(picture(again)).toEqual(picture(run));
+    expect(visibleState(again)).toEqual(visibleState(run));
   });
 
   test("has whole microseconds, whatever time has passed between two pictures", () => {
-    const run = started(3, 1_000_000.4);
+    const run = runningCluster(3, 1_000_000.4);
     run.runTo(1_004_166.7);
     run.act([`propose ${leaders(run)[0]} 1`]);
     run.seekTime(1_002_000.5);
@@ -210,7 +212,7 @@ describe("a scenario", () => {
   });
 
   test("fits into a link", async () => {
-    const text = scenarioText(started(5, 3_000_000));
+    const text = scenarioText(runningCluster(5, 3_000_000));
     const hash = await toHash(text);
     expect(await fromHash(`#${hash}`)).toBe(text);
     expect(hash.length * 4).toBeLessThan(text.length);

@@ -9,7 +9,7 @@ import { stepsOf } from "../src/lessons/lesson.js";
 import { playLesson } from "../src/lessons/play.js";
 import { tallies } from "../src/model/majorities.js";
 import { stageTable } from "../src/model/stage.js";
-import { picture } from "./tools.js";
+import { visibleState } from "./tools.js";
 
 describe.each(LESSONS)("the lesson $name", (lesson) => {
   const { run, marks } = playLesson(lesson);
@@ -26,13 +26,13 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
   test("is the same each time, and each step is found again from any place", () => {
     const again = playLesson(lesson);
     expect(again.marks).toEqual(marks);
-    const pictures = marks.map(({ lines, time }) => {
+    const states = marks.map(({ lines, time }) => {
       again.run.seek(lines, time);
-      return picture(again.run);
+      return visibleState(again.run);
     });
     for (const [at, { lines, time }] of [...marks.entries()].reverse()) {
       run.seek(lines, time);
-      expect(picture(run), `step ${at}`).toEqual(pictures[at]);
+      expect(visibleState(run), `step ${at}`).toEqual(states[at]);
     }
   });
 

@@ -29,11 +29,11 @@ test("the sentence about the last change of the leader stays, and is only replac
     return lastLeaderChange(known, incoming.take(1_000));
   };
   const first = "node 1 leads in term 1: the cluster is new";
-  const open = "node 2 took over in term 10: node 1 has not said why, so the cause is unknown so far";
-  const whole = "node 2 took over in term 10: node 1 handed over, because it was shut down";
+  const causeUnknown = "node 2 took over in term 10: node 1 has not said why, so the cause is unknown so far";
+  const causeKnown = "node 2 took over in term 10: node 1 handed over, because it was shut down";
   expect(after("", "cut off from the others")).toBe("");
-  expect(after("", first, open, "connected again")).toBe(open);
-  expect(after(open, whole, open, first)).toBe(whole);
+  expect(after("", first, causeUnknown, "connected again")).toBe(causeUnknown);
+  expect(after(causeUnknown, causeKnown, causeUnknown, first)).toBe(causeKnown);
 });
 
 test("a running cluster grows while its past is looked at, and shows messages for a while", () => {

@@ -4,11 +4,11 @@ import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { tallies } from "../src/model/majorities.js";
 import { payloadText, roleName } from "../src/model/words.js";
-import { leaders, started } from "./tools.js";
+import { leaders, runningCluster } from "./tools.js";
 
 const ALL = [1, 2, 3, 4, 5];
 
-function split(run: Run, id: number): void {
+function isolate(run: Run, id: number): void {
   run.cluster.partition(
     [id],
     ALL.filter((other) => other !== id),
@@ -19,7 +19,7 @@ function notesOf(run: Run): string {
   return run.moment.notes.map(({ text }) => text).join("\n");
 }
 
-function until(run: Run, condition: () => boolean): void {
+function stepUntil(run: Run, condition: () => boolean): void {
   for (let steps = 0; steps < 5_000; steps += 1) {
     if (condition()) return;
     run.step();
@@ -40,7 +40,7 @@ describe("options", () => {
   });
 
   test("are known at every moment, and after a restart", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     const before = run.moment.lines;
     run.act(["options 2 never-leads", "crash 2", "restart 2", "timeout 2", "take 2"]);
     expect(run.moment.options.get(2)).toEqual({ neverLeads: true });
@@ -53,59 +53,59 @@ describe("options", () => {
 
 describe("stable leadership", () => {
   test("is seen: who is cut off asks, keeps its term, and nobody would vote for it", () => {
-    const run = started(5, 1_000_000);
+    const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     const other = ALL.find((id) => id !== leader)!;
     run.act(["options * stable 8"]);
-    split(run, other);
-    until(run, () => run.moment.outline.get(other)!.isPreCandidate);
+    isolate(run, other);
+    stepUntil(run, () => run.moment.outline.get(other)!.isPreCandidate);
     expect(roleName(run.moment.outline.get(other))).toBe("pre-candidate");
     expect(notesOf(run)).toContain(`${other} asks who would vote for it in term 2: it has heard no leader in time`);
-    const asked = tallies(run.moment.world.servers, run.moment.receivedVotes)[0]!;
-    expect(asked).toMatchObject({ who: other, text: `Would vote for ${other} in term 2` });
-    expect(asked.majorities[0]!.have).toEqual([other]);
+    const tally = tallies(run.moment.world.servers, run.moment.receivedVotes)[0]!;
+    expect(tally).toMatchObject({ who: other, text: `Would vote for ${other} in term 2` });
+    expect(tally.majorities[0]!.have).toEqual([other]);
     run.act(["mend", `timeout ${other}`]);
-    until(run, () => [...run.moment.flights.values()].some(({ text }) => text.includes("PreVoteCall")));
+    stepUntil(run, () => [...run.moment.flights.values()].some(({ text }) => text.includes("PreVoteCall")));
     const call = [...run.moment.flights.values()].find(({ text }) => text.includes("PreVoteCall"))!;
     expect(payloadText(call.payload)).toMatch(/Would you vote for me in term 2\? .* Nothing changes by this/);
-    until(run, () => notesOf(run).includes(`would not vote for ${other}: it hears the leader ${leader}`));
-    until(run, () => run.moment.outline.get(other)!.role === "follower");
+    stepUntil(run, () => notesOf(run).includes(`would not vote for ${other}: it hears the leader ${leader}`));
+    stepUntil(run, () => run.moment.outline.get(other)!.role === "follower");
     expect(notesOf(run)).toContain(`${other} asks no longer: term 1 has a leader`);
     expect(leaders(run)).toEqual([leader]);
   });
 
   test("makes a leader that nobody answers step down, and the others ask before they stand", () => {
-    const run = started(5, 1_000_000);
+    const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     run.act(["options * stable 8"]);
-    split(run, leader!);
-    until(run, () => run.moment.outline.get(leader!)!.role === "follower");
+    isolate(run, leader!);
+    stepUntil(run, () => run.moment.outline.get(leader!)!.role === "follower");
     expect(notesOf(run)).toContain(`${leader} no longer leads: no majority has answered it for too long`);
     expect(run.moment.outline.get(leader!)!.currentTerm).toBe(1n);
-    until(run, () => leaders(run).length > 0);
+    stepUntil(run, () => leaders(run).length > 0);
     expect(notesOf(run)).toMatch(/\d would vote for \d in term 2/);
     expect(notesOf(run)).toMatch(/\d stands for election in term 2: \d, \d and \d would vote for it/);
   });
 
   test("heeds no call for votes of a higher term", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
-    const [one, other] = [1, 2, 3].filter((id) => id !== leader);
-    run.act([`options ${leader},${other} stable 8`, `timeout ${one}`]);
-    until(run, () => notesOf(run).includes(`${other} rejects ${one}: it hears the leader ${leader}`));
-    until(run, () => notesOf(run).includes(`${leader} rejects ${one}: it is the leader`));
+    const [follower, other] = [1, 2, 3].filter((id) => id !== leader);
+    run.act([`options ${leader},${other} stable 8`, `timeout ${follower}`]);
+    stepUntil(run, () => notesOf(run).includes(`${other} rejects ${follower}: it hears the leader ${leader}`));
+    stepUntil(run, () => notesOf(run).includes(`${leader} rejects ${follower}: it is the leader`));
   });
 });
 
 describe("a hand-over", () => {
   test("makes the target stand at once, and is reported", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
     const target = [1, 2, 3].find((id) => id !== leader)!;
     run.act(["options * stable 8", `transfer ${leader} ${target}`, `propose ${leader}`]);
     expect(notesOf(run)).toContain(`${leader} transfers leadership to ${target}, and rejects commands meanwhile`);
     expect(notesOf(run)).toContain(`${leader} rejects the command: a leadership transfer is in progress`);
-    until(run, () => run.moment.outline.get(target)!.role === "leader");
+    stepUntil(run, () => run.moment.outline.get(target)!.role === "leader");
     expect(notesOf(run)).toContain(`${target} stands for election in term 2: ${leader} transfers leadership to it`);
     expect(run.moment.broken).toEqual([]);
     const again = playScenario(scenarioText(run));
@@ -113,12 +113,12 @@ describe("a hand-over", () => {
   });
 
   test("that is impossible or aborted is reported, too", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
-    const [one, other] = [1, 2, 3].filter((id) => id !== leader);
-    run.act([`transfer ${one} ${other}`, `crash ${other}`, `transfer ${leader} ${other}`, `transfer ${leader} -`]);
+    const [follower, other] = [1, 2, 3].filter((id) => id !== leader);
+    run.act([`transfer ${follower} ${other}`, `crash ${other}`, `transfer ${leader} ${other}`, `transfer ${leader} -`]);
     run.act([`transfer ${leader} -`, `propose ${leader}`]);
-    expect(notesOf(run)).toContain(`${one} cannot transfer leadership to ${other}`);
+    expect(notesOf(run)).toContain(`${follower} cannot transfer leadership to ${other}`);
     expect(notesOf(run)).toContain(`${leader} aborts the transfer`);
     expect(notesOf(run)).toContain(`${leader} has no transfer to abort`);
     expect(run.moment.requests.at(-1)!.status).toBe("in-progress");
@@ -126,10 +126,10 @@ describe("a hand-over", () => {
 });
 
 test("a call whose entries are cut is shown with what is left", () => {
-  const run = started(3, 1_000_000);
+  const run = runningCluster(3, 1_000_000);
   const [leader] = leaders(run);
   run.act([`propose ${leader} 3`]);
-  until(run, () => [...run.moment.flights.values()].some(({ text }) => text.includes("cmd*3")));
+  stepUntil(run, () => [...run.moment.flights.values()].some(({ text }) => text.includes("cmd*3")));
   run.act(["truncate 1"]);
   const texts = [...run.moment.flights.values()].map(({ text }) => text).filter((text) => text.includes("cmd"));
   expect(texts.length).toBeGreaterThan(0);

@@ -12,13 +12,13 @@ import { stageTable } from "../src/model/stage.js";
 import { spaceTime } from "../src/model/space-time.js";
 import { notesBefore, describeRow } from "../src/model/describe.js";
 import { viewStateOf } from "../src/view/view-state.js";
-import { fileText, framed, leaders, started } from "./tools.js";
+import { fileText, frameOf, leaders, runningCluster } from "./tools.js";
 
 function record(run: Run): string {
   return [...recordingOf(run, run.moment.lines)].join("");
 }
 
-function watched(text: string): Playback {
+function playbackOf(text: string): Playback {
   return new Playback(parseRecording(text), notesBefore);
 }
 
@@ -32,19 +32,22 @@ describe("a recording", () => {
   });
 
   test("shows the same picture as the run that it is of", () => {
-    const run = started(5, 900_000, { loss: 60, seed: 3 });
+    const run = runningCluster(5, 900_000, { loss: 60, seed: 3 });
     run.act([`propose ${leaders(run)[0]} 4`]);
     run.runTo(1_200_000);
     run.act([`crash ${leaders(run)[0]}`, "cut 1->2"]);
     run.runTo(2_500_000);
     run.seekTime(2_400_000);
     const text = record(run);
-    const playback = watched(text);
+    const playback = playbackOf(text);
     // Rows are counted differently where a state is repeated, so places are compared, and what is there.
-    const scene = (one: Run | Playback, now: number) => {
-      const { bars, flights, marks, lanes, ticks } = spaceTime(one.trace, framed(one, { now, usPerPixel: 5_000 }));
-      const bare = (list: readonly { readonly row: number }[]) => list.map(({ row: _, ...rest }) => rest);
-      return { bars, flights: bare(flights), marks: bare(marks), lanes, ticks };
+    const scene = (timeline: Run | Playback, now: number) => {
+      const { bars, flights, marks, lanes, ticks } = spaceTime(
+        timeline.trace,
+        frameOf(timeline, { now, usPerPixel: 5_000 }),
+      );
+      const withoutRows = (list: readonly { readonly row: number }[]) => list.map(({ row: _, ...rest }) => rest);
+      return { bars, flights: withoutRows(flights), marks: withoutRows(marks), lanes, ticks };
     };
     const until = run.moment.now;
     const fork = run.fork();
@@ -124,7 +127,7 @@ describe("a recording that is watched", () => {
   const text = fileText("recordings/by-hand.jsonl");
 
   test("is stepped and scrubbed, and can be shown everywhere", () => {
-    const playback = watched(text);
+    const playback = playbackOf(text);
     expect(playback.isOver).toBe(true);
     let steps = 0;
     while (backEvent(playback)) steps += 1;
@@ -148,15 +151,15 @@ describe("a recording that is watched", () => {
   });
 
   test("knows votes and what followers have, and describes the events", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     run.act([`propose ${leaders(run)[0]} 2`]);
     run.runTo(1_100_000);
-    const playback = watched(record(run));
+    const playback = playbackOf(record(run));
     const leader = playback.servers.find(({ node }) => node?.role === "leader")!;
     expect([...leader.node!.matchIndexes.values()]).toEqual([4n, 4n]);
     expect(playback.servers.map(({ node }) => node?.leaderId)).toEqual([leader.id, leader.id, leader.id]);
-    const told = playback.moment.notes.map(({ text }) => text);
-    expect(told).toContain(`${leader.id} leads term 1.`);
+    const texts = playback.moment.notes.map(({ text }) => text);
+    expect(texts).toContain(`${leader.id} leads term 1.`);
     const [elected] = playback.moment.notes.filter(({ text }) => / leads term 1/.test(text));
     playback.seek(elected!.line);
     expect(playback.moment.receivedVotes.get(Number(leader.id))?.from.length).toBe(1);
@@ -165,14 +168,14 @@ describe("a recording that is watched", () => {
   });
 
   test("of nodes that never say how they are shows what their messages tell", () => {
-    const mute = parseRecording(text).map((event): Event => ({ ...event, now: undefined }));
-    const playback = new Playback(mute, notesBefore);
+    const stateless = parseRecording(text).map((event): Event => ({ ...event, now: undefined }));
+    const playback = new Playback(stateless, notesBefore);
     const roles = playback.servers.map(({ node }) => node?.role);
     expect(roles).toEqual(["follower", "follower", "leader", "follower"]);
   });
 
   test("that begins in the middle shows who was running", () => {
-    const playback = watched(
+    const playback = playbackOf(
       '{"at":1,"node":1,"did":"crash"}\n{"at":2,"node":2,"did":"start"}\n{"at":3,"node":3,"did":"timeout"}',
     );
     playback.seek(0);
@@ -183,7 +186,7 @@ describe("a recording that is watched", () => {
 });
 
 describe("a log for ShiViz", () => {
-  const run = started(3, 400_000, { loss: 100, seed: 4 });
+  const run = runningCluster(3, 400_000, { loss: 100, seed: 4 });
   while (run.moment.flights.size === 0) run.step();
   run.cluster.duplicate([...run.moment.flights.values()][0]!.number);
   run.runTo(700_000);

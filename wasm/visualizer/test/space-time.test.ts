@@ -5,12 +5,12 @@ import { messageParts, Trace } from "../src/engine/trace.js";
 import { CROWDED, draw, spaceTimeSvg } from "../src/model/drawing.js";
 import { type Frame, GUTTER, isSame, nearest, rowsOf, sizeOf, spaceTime } from "../src/model/space-time.js";
 import { deliveryOf, markOf, notesBefore, describeRow } from "../src/model/describe.js";
-import { framed, leaders, started } from "./tools.js";
+import { frameOf, leaders, runningCluster } from "./tools.js";
 
 const CALL = "1 t1 #2 AppendEntriesCall commit 2 prev 1/2[]";
 
 /** A trace of what happens at these times; `state` of a node is its role and term. */
-function traced(...events: [at: number, node: number, did: string, to?: number | string, text?: string][]): Trace {
+function traceOf(...events: [at: number, node: number, did: string, to?: number | string, text?: string][]): Trace {
   const trace = new Trace();
   events.forEach(([at, node, did, to, text = CALL], line) => {
     const state = typeof to === "string" ? { role: to as "leader", term: Number(text), commit: 0 } : undefined;
@@ -54,19 +54,19 @@ describe("columns", () => {
 
   test("keep texts, those that come again once", () => {
     const texts = new Texts();
-    const places = Array.from({ length: 1_000 }, (_, at) => texts.push(`message ${at >> 1} →`));
-    expect(places.map((place) => texts.at(place))[999]).toBe("message 499 →");
-    expect(new Set(places).size).toBe(500);
+    const offsets = Array.from({ length: 1_000 }, (_, at) => texts.push(`message ${at >> 1} →`));
+    expect(offsets.map((offset) => texts.at(offset))[999]).toBe("message 499 →");
+    expect(new Set(offsets).size).toBe(500);
     const fork = texts.fork();
     fork.push("other");
     expect(texts.at(texts.push("this"))).toBe("this");
-    expect(fork.at(places[0]!)).toBe("message 0 →");
+    expect(fork.at(offsets[0]!)).toBe("message 0 →");
   });
 });
 
 describe("a trace", () => {
   test("pairs sends and arrivals by text and receiver, first in first out", () => {
-    const trace = traced(
+    const trace = traceOf(
       [0, 1, "send", 2],
       [0, 1, "send", 3],
       [5, 1, "send", 2],
@@ -82,7 +82,7 @@ describe("a trace", () => {
   });
 
   test("knows what was lost, and what nobody knows of", () => {
-    const trace = traced(
+    const trace = traceOf(
       [0, 1, "send", 2],
       [3, 1, "drop", 2],
       [4, 1, "send", 3],
@@ -95,28 +95,28 @@ describe("a trace", () => {
     expect(deliveryOf(trace, 4)).toMatchObject({ end: undefined, isLost: false });
     expect(describeRow(trace, 4)).toMatch(/lost or under way/);
     expect(deliveryOf(trace, 5)).toMatchObject({ send: 2, isCopy: true });
-    expect(deliveryOf(traced([7, 3, "receive"]), 0)).toMatchObject({ send: undefined });
-    expect(describeRow(traced([7, 3, "receive"]), 0)).toMatch(/somebody to 3.*its sending is not known/);
+    expect(deliveryOf(traceOf([7, 3, "receive"]), 0)).toMatchObject({ send: undefined });
+    expect(describeRow(traceOf([7, 3, "receive"]), 0)).toMatch(/somebody to 3.*its sending is not known/);
   });
 
   test("finds late messages by comparing them with the usual time", () => {
     const trace = new Trace();
     let line = 0;
-    const flies = (number: number, at: number, us: number): void => {
+    const addMessage = (number: number, at: number, us: number): void => {
       const text = `1 t1 #${number} AppendEntriesReply last 1/2`;
       trace.add({ at, node: 1, did: "send", to: 2, text, state: undefined }, line++);
       trace.add({ at: at + us, node: 2, did: "receive", to: undefined, text, state: undefined }, line++);
     };
     expect(trace.medianLatency).toBe(20_000);
-    for (let number = 0; number < 20; number += 1) flies(number, number * 100_000, 10_000 + 100 * number);
-    flies(99, 3_000_000, 60_000);
+    for (let number = 0; number < 20; number += 1) addMessage(number, number * 100_000, 10_000 + 100 * number);
+    addMessage(99, 3_000_000, 60_000);
     expect(trace.medianLatency).toBeGreaterThan(8_000);
     expect(trace.medianLatency).toBeLessThan(14_000);
     expect([0, 40].map((row) => deliveryOf(trace, row).isLate)).toEqual([false, true]);
   });
 
   test("is the same however often one goes back and forth, and what a fork does is its own", () => {
-    const run = started(3, 600_000, { loss: 50 });
+    const run = runningCluster(3, 600_000, { loss: 50 });
     const { length } = run.trace;
     run.seek(20);
     run.seekTime(600_000);
@@ -145,7 +145,7 @@ describe("a trace", () => {
   });
 
   test("finds the row of a message in flight", () => {
-    const run = started(3, 400_000);
+    const run = runningCluster(3, 400_000);
     while (run.moment.flights.size < 2) run.step();
     for (const { text, to, sentAt } of run.moment.flights.values()) {
       const row = run.trace.findInFlight(to, text.slice(4), run.moment.lines)!;
@@ -179,7 +179,7 @@ describe("a trace", () => {
 
 describe("the space-time diagram", () => {
   test("goes from the sender's line to the receiver's, downwards", () => {
-    const { lanes, flights, now } = spaceTime(traced([1_000, 1, "send", 3], [11_000, 3, "receive"]), FRAME);
+    const { lanes, flights, now } = spaceTime(traceOf([1_000, 1, "send", 3], [11_000, 3, "receive"]), FRAME);
     expect(lanes.map(({ node }) => node)).toEqual([1, 2, 3]);
     expect(lanes[0]!.x).toBeGreaterThan(GUTTER);
     expect(flights).toHaveLength(1);
@@ -190,7 +190,7 @@ describe("the space-time diagram", () => {
 
   test("shows by shape what was lost on the way, at once, at a node that is down; what is in flight", () => {
     const { flights, lanes } = spaceTime(
-      traced(
+      traceOf(
         [0, 1, "send", 2],
         [6_000, 1, "drop", 2],
         [7_000, 1, "send", 2],
@@ -212,7 +212,7 @@ describe("the space-time diagram", () => {
   });
 
   test("has a bar for each life, role and term", () => {
-    const trace = traced(
+    const trace = traceOf(
       [0, 1, "start", "follower", "0"],
       [5_000, 1, "timeout", "candidate", "1"],
       [9_000, 1, "note", "leader", "1"],
@@ -238,7 +238,7 @@ describe("the space-time diagram", () => {
   });
 
   test("distinguishes pre-votes from elections", () => {
-    const trace = traced(
+    const trace = traceOf(
       [0, 1, "start", "follower", "3"],
       [1_000, 1, "timeout", "candidate", "3"],
       [2_000, 1, "note", "candidate", "3"],
@@ -251,13 +251,13 @@ describe("the space-time diagram", () => {
   });
 
   test("leaves out nodes and kinds", () => {
-    const run = started(5, 400_000);
+    const run = runningCluster(5, 400_000);
     run.act([`propose ${leaders(run)[0]}`]);
     run.runTo(450_000);
-    const all = spaceTime(run.trace, framed(run));
+    const all = spaceTime(run.trace, frameOf(run));
     const without = spaceTime(
       run.trace,
-      framed(run, { hidden: new Set([2]), hiddenKinds: new Set(["votes", "commits"]) }),
+      frameOf(run, { hidden: new Set([2]), hiddenKinds: new Set(["votes", "commits"]) }),
     );
     const lane = all.lanes.find(({ node }) => node === 2)!;
     expect(all.flights.some(({ x1, x2 }) => x1 === lane.x || x2 === lane.x)).toBe(true);
@@ -269,7 +269,7 @@ describe("the space-time diagram", () => {
   });
 
   test("shows what began above its upper edge, and ends below its lower one", () => {
-    const trace = traced([0, 1, "send", 2], [30_000, 1, "send", 3], [60_000, 2, "receive"], [90_000, 3, "receive"]);
+    const trace = traceOf([0, 1, "send", 2], [30_000, 1, "send", 3], [60_000, 2, "receive"], [90_000, 3, "receive"]);
     const { flights } = spaceTime(trace, { ...FRAME, from: 40_000, height: 100 });
     expect(flights.map(({ row, y1, y2 }) => [row, y1, y2])).toEqual([
       [0, -400, 200],
@@ -278,7 +278,7 @@ describe("the space-time diagram", () => {
   });
 
   test("finds what is pointed at, the end that is closer, and goes along in time", () => {
-    const trace = traced([0, 1, "timeout"], [1_000, 1, "send", 3], [11_000, 3, "receive"]);
+    const trace = traceOf([0, 1, "timeout"], [1_000, 1, "send", 3], [11_000, 3, "receive"]);
     const scene = spaceTime(trace, FRAME);
     const [path] = scene.flights;
     expect(nearest(trace, scene, path!.x1 + 20, path!.y1 + 4)).toBe(1);
@@ -290,23 +290,23 @@ describe("the space-time diagram", () => {
   });
 
   test("of a long run is made of what is in sight", () => {
-    const run = started(3, 1_000_000);
+    const run = runningCluster(3, 1_000_000);
     run.runTo(30_000_000);
     for (let from = 1_000_000; from < 29_000_000; from += 1_000_000) {
-      expect(sizeOf(spaceTime(run.trace, framed(run, { from, usPerPixel: 500 })))).toBeLessThan(120);
+      expect(sizeOf(spaceTime(run.trace, frameOf(run, { from, usPerPixel: 500 })))).toBeLessThan(120);
     }
   });
 });
 
 describe("the drawing", () => {
-  const run = started(5, 1_000_000);
+  const run = runningCluster(5, 1_000_000);
   splitVote(run);
   run.runTo(1_100_000);
   const [first] = [...run.moment.flights.values()];
   if (first !== undefined) run.cluster.duplicate(first.number);
   run.cluster.crash(leaders(run)[0] ?? 1);
   run.runTo(1_300_000);
-  const scene = spaceTime(run.trace, framed(run, { from: 900_000, usPerPixel: 1_000 }));
+  const scene = spaceTime(run.trace, frameOf(run, { from: 900_000, usPerPixel: 1_000 }));
 
   test("has shapes, not only colours: crosses, rings, double lines, labels", () => {
     const shapes = draw(scene, () => false);
@@ -351,11 +351,11 @@ describe("the drawing", () => {
 
 describe("the texts", () => {
   test("of a run is what was elected, committed, lost", () => {
-    const run = started(3, 500_000, { loss: 100, seed: 4 });
-    const told = notesBefore(run.trace, run.trace.length, 200).map(({ text }) => text);
-    expect(told.some((text) => /^\d stands for election in term 1\.$/.test(text))).toBe(true);
-    expect(told.some((text) => /^\d leads term \d\.$/.test(text))).toBe(true);
-    expect(told.some((text) => /lost at/.test(text))).toBe(true);
+    const run = runningCluster(3, 500_000, { loss: 100, seed: 4 });
+    const texts = notesBefore(run.trace, run.trace.length, 200).map(({ text }) => text);
+    expect(texts.some((text) => /^\d stands for election in term 1\.$/.test(text))).toBe(true);
+    expect(texts.some((text) => /^\d leads term \d\.$/.test(text))).toBe(true);
+    expect(texts.some((text) => /lost at/.test(text))).toBe(true);
     const marks = Array.from({ length: run.trace.length }, (_, row) => markOf(run.trace, row));
     expect(new Set(marks)).toContain("timeout");
     expect(

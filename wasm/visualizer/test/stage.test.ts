@@ -9,18 +9,18 @@ import { cellColumns, indexLabels, layOut, rowY } from "../src/model/layout.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable, stageText } from "../src/model/stage.js";
 import { type Token, type Trip, placeTokens, route } from "../src/model/traffic.js";
-import { started } from "./tools.js";
+import { runningCluster } from "./tools.js";
 
 function values(run: Run): (string | undefined)[] {
   return stageTable(run.servers, run.moment, false).rows.map(({ value }) => value);
 }
 
-function pass(run: Run, ms: number): void {
+function runFor(run: Run, ms: number): void {
   run.runTo(run.moment.now + ms * 1_000);
 }
 
 describe("the layout", () => {
-  const rooms = [
+  const stageSizes = [
     [1_800, 760],
     [1_140, 480],
     [560, 470],
@@ -28,29 +28,30 @@ describe("the layout", () => {
     [374, 230],
   ] as const;
 
-  test.each(rooms)("has room for up to nine nodes and their links in %i by %i pixels", (pixelWidth, pixelHeight) => {
-    for (let count = 1; count <= 9; count += 1) {
-      const layout = layOut(pixelWidth, pixelHeight, count);
-      const { width, height, radius, rowHeight, nodeX, log, value, powerX, network } = layout;
-      expect([width * layout.scale, height * layout.scale]).toEqual([
-        expect.closeTo(pixelWidth),
-        expect.closeTo(pixelHeight),
-      ]);
-      expect(rowY(layout, count - 1) + rowHeight / 2).toBeLessThanOrEqual(height);
-      expect(2 * radius).toBeLessThan(rowHeight);
-      const edges = [0, network.x, nodeX - radius, nodeX + radius, log.x, log.x + log.width, value.x, powerX, width];
-      expect(edges).toEqual(edges.toSorted((one, other) => one - other));
-      const corners = route(layout, { caller: 0, callee: count - 1, isResponse: false }, count);
-      expect(Math.min(...corners.map(({ x }) => x))).toBeGreaterThanOrEqual(network.x);
-    }
-  });
+  test.each(stageSizes)(
+    "has room for up to nine nodes and their links in %i by %i pixels",
+    (pixelWidth, pixelHeight) => {
+      for (let count = 1; count <= 9; count += 1) {
+        const layout = layOut(pixelWidth, pixelHeight, count);
+        const { width, height, radius, rowHeight, nodeX, log, value, powerX, network } = layout;
+        expect([width * layout.scale, height * layout.scale]).toEqual([
+          expect.closeTo(pixelWidth),
+          expect.closeTo(pixelHeight),
+        ]);
+        expect(rowY(layout, count - 1) + rowHeight / 2).toBeLessThanOrEqual(height);
+        expect(2 * radius).toBeLessThan(rowHeight);
+        const edges = [0, network.x, nodeX - radius, nodeX + radius, log.x, log.x + log.width, value.x, powerX, width];
+        expect(edges).toEqual(edges.toSorted((one, other) => one - other));
+        const corners = route(layout, { caller: 0, callee: count - 1, isResponse: false }, count);
+        expect(Math.min(...corners.map(({ x }) => x))).toBeGreaterThanOrEqual(network.x);
+      }
+    },
+  );
 
   test("shows the newest entries that fit, and gives commands more room", () => {
     const layout = layOut(374, 490, 5);
-    const [bare, named] = [
-      { command: 0, caption: 0 },
-      { command: 5, caption: 0 },
-    ];
+    const bare = { command: 0, caption: 0 };
+    const named = { command: 5, caption: 0 };
     const [plain, command] = cellColumns(layout, [bare, named]);
     expect(command!.width).toBeGreaterThan(plain!.width);
     expect(cellColumns(layout, Array(12).fill(bare))).toHaveLength(12);
@@ -87,37 +88,41 @@ describe("the layout", () => {
     return Math.abs(one.x - other.x) < (one.width + other.width) / 2 && Math.abs(one.y - other.y) < one.height;
   }
 
-  test.each(rooms)("keeps messages apart, and out of the rows of other nodes, in %i by %i pixels", (width, height) => {
-    for (const count of [3, 5, 7, 9]) {
-      const layout = layOut(width, height, count);
-      for (let caller = 0; caller < count; caller += 1) {
-        for (let share = 0; share <= 1; share += 0.25) {
-          // Two rival candidates, with their requests and the responses.
-          const trips = [false, true].flatMap((isResponse) => [
-            ...broadcast(caller, count, share, isResponse),
-            ...broadcast((caller + 1) % count, count, 0.5, isResponse),
-          ]);
-          const tokens = placeTokens(layout, trips);
-          const misplaced = tokens.filter((token, at) => {
-            const isInRow =
-              Math.abs(token.y - rowY(layout, trips[at]!.callee)) + token.height / 2 <= layout.rowHeight / 2;
-            const isInFront = token.x >= token.width / 2 && token.x + token.width / 2 < layout.nodeX - layout.radius;
-            return !isInRow || !isInFront || tokens.some((other) => other !== token && overlap(token, other));
-          });
-          expect(misplaced).toEqual([]);
+  test.each(stageSizes)(
+    "keeps messages apart, and out of the rows of other nodes, in %i by %i pixels",
+    (width, height) => {
+      for (const count of [3, 5, 7, 9]) {
+        const layout = layOut(width, height, count);
+        for (let caller = 0; caller < count; caller += 1) {
+          for (let share = 0; share <= 1; share += 0.25) {
+            // Two rival candidates, with their requests and the responses.
+            const trips = [false, true].flatMap((isResponse) => [
+              ...broadcast(caller, count, share, isResponse),
+              ...broadcast((caller + 1) % count, count, 0.5, isResponse),
+            ]);
+            const tokens = placeTokens(layout, trips);
+            const misplaced = tokens.filter((token, at) => {
+              const isInRow =
+                Math.abs(token.y - rowY(layout, trips[at]!.callee)) + token.height / 2 <= layout.rowHeight / 2;
+              const isInFront = token.x >= token.width / 2 && token.x + token.width / 2 < layout.nodeX - layout.radius;
+              return !isInRow || !isInFront || tokens.some((other) => other !== token && overlap(token, other));
+            });
+            expect(misplaced).toEqual([]);
+          }
         }
       }
-    }
-  });
+    },
+  );
 
-  test.each(rooms)(
+  test.each(stageSizes)(
     "moves a word along an arrow from its sender to its receiver in %i by %i pixels",
     (width, height) => {
       const layout = layOut(width, height, 7);
       const rowAt = ({ y }: Coordinates): number => Math.floor((y - layout.top) / layout.rowHeight);
       for (const isResponse of [false, true]) {
         const trips = broadcast(2, 7, 0.2, isResponse);
-        const [early, late] = [placeTokens(layout, trips), placeTokens(layout, broadcast(2, 7, 0.8, isResponse))];
+        const early = placeTokens(layout, trips);
+        const late = placeTokens(layout, broadcast(2, 7, 0.8, isResponse));
         for (const [at, trip] of trips.entries()) {
           const corners = route(layout, trip, 7);
           const [start, end] = [corners[0]!, corners.at(-1)!];
@@ -165,13 +170,13 @@ describe("the layout", () => {
 
 describe("the client", () => {
   test("sends a command, which travels, is committed, and is answered", () => {
-    const run = started(3, 500_000);
+    const run = runningCluster(3, 500_000);
     run.send(run.cluster.leader!, run.nextCommands()[0]!);
     const seen: string[] = [];
     for (let ms = 0; ms < 100; ms += 1) {
       const { calls, inFlight } = clientView(run.moment, run.outgoing);
       seen.push(`${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${inFlight.map(({ text }) => text)}`);
-      pass(run, 1);
+      runFor(run, 1);
     }
     expect([...new Set(seen)]).toEqual([
       "x = 7 waiting; x = 7",
@@ -183,7 +188,7 @@ describe("the client", () => {
   });
 
   test("is seen to send again after a step back in time, and in a saved scenario", () => {
-    const run = started(3, 500_000);
+    const run = runningCluster(3, 500_000);
     run.send(run.cluster.leader!, "x = 7");
     const { outgoing } = run;
     while (run.moment.requests.length === 0) stepEvent(run);
@@ -197,50 +202,50 @@ describe("the client", () => {
   });
 
   test("loses a command whose node crashes before it arrives", () => {
-    const run = started(3, 500_000);
+    const run = runningCluster(3, 500_000);
     run.send(run.cluster.leader!, "x = 7");
     run.cluster.crash(run.cluster.leader!);
-    pass(run, 100);
+    runFor(run, 100);
     expect([run.outgoing, run.moment.requests]).toEqual([[], []]);
   });
 });
 
 describe("the value of a node", () => {
   test("is set at once in a cluster of one", () => {
-    const run = started(1, 500_000);
+    const run = runningCluster(1, 500_000);
     run.propose(1, ["x = 7", "x = 8"]);
-    pass(run, 10);
+    runFor(run, 10);
     expect(values(run)).toEqual(["x = 8"]);
   });
 
   test("is never an overwritten command, not even when a snapshot hides its index", () => {
-    const run = started(3, 500_000);
+    const run = runningCluster(3, 500_000);
     const stale = run.cluster.leader!;
     const others = [1, 2, 3].filter((id) => id !== stale);
     run.propose(stale, ["x = 7"]);
-    pass(run, 100);
+    runFor(run, 100);
     run.cluster.partition([stale], others);
     run.propose(stale, ["x = 8"]);
-    pass(run, 1_000);
+    runFor(run, 1_000);
     run.act([`propose ${run.cluster.leader}`]);
-    pass(run, 100);
+    runFor(run, 100);
     for (const id of others) run.cluster.compactLog(id);
     run.cluster.mend();
-    pass(run, 500);
+    runFor(run, 500);
     expect(run.servers.map(({ node }) => node!.log.snapshotPosition.index)).toEqual([5n, 5n, 5n]);
     expect(values(run)).toEqual(["x = 7", "x = 7", "x = 7"]);
   });
 
   test("is lost in a crash, and returns with the leader's next heartbeats", () => {
-    const run = started(3, 500_000);
+    const run = runningCluster(3, 500_000);
     const follower = (run.cluster.leader! % 3) + 1;
     run.propose(run.cluster.leader!, ["x = 7"]);
-    pass(run, 100);
+    runFor(run, 100);
     run.cluster.crash(follower);
     expect(stageText(stageTable(run.servers, run.moment, false).rows, false)).toContain(`${follower} is down`);
     run.cluster.restart(follower);
     expect(values(run)[follower - 1]).toBeUndefined();
-    pass(run, 100);
+    runFor(run, 100);
     expect(stageText(stageTable(run.servers, run.moment, false).rows, false)).toContain(
       `${follower} is follower in term 1, has x = 7`,
     );
@@ -248,25 +253,25 @@ describe("the value of a node", () => {
 });
 
 test("the sentence leads a newcomer from the first value through a crash to the loss of the majority", () => {
-  const run = started(5, 500_000, { seed: 11 });
+  const run = runningCluster(5, 500_000, { seed: 11 });
   /** The sentences of the next simulated second, each with its suggestion. */
-  const told = (): string[] => {
+  const headlines = (): string[] => {
     const all = Array.from({ length: 1_000 }, () => {
       const { says, suggests = "" } = situation(run.servers, run.moment, run.outgoing);
-      pass(run, 1);
+      runFor(run, 1);
       return `${says} ${suggests}`.trimEnd();
     });
     return [...new Set(all)];
   };
   run.send(5, "x = 7");
-  expect(told()).toEqual([
+  expect(headlines()).toEqual([
     "The client sends x = 7 to node 5, the leader.",
     "The leader copies x = 7, and waits for a majority.",
     "A majority has x = 7, so the client gets its answer.",
     "All 5 nodes agree on x = 7. What if the leader crashes? crash",
   ]);
   run.cluster.crash(5);
-  const after = told();
+  const after = headlines();
   const next = run.cluster.leader!;
   expect(after).toEqual([
     "There is no leader. The first node whose timer runs out will ask for votes.",
@@ -274,14 +279,14 @@ test("the sentence leads a newcomer from the first value through a crash to the 
     `Node ${next} leads now, and x = 7 is still there. Send a new value! send`,
   ]);
   run.send(next, "x = 8");
-  expect(told().at(-1)).toBe("The others agree on x = 8, without node 5. restart");
-  for (const id of [1, 2, 3, 4].filter((one) => one !== next).slice(2)) run.cluster.crash(id);
+  expect(headlines().at(-1)).toBe("The others agree on x = 8, without node 5. restart");
+  for (const id of [1, 2, 3, 4].filter((id) => id !== next).slice(2)) run.cluster.crash(id);
   run.cluster.crash(next);
-  expect(told()).toEqual(["With 2 of 5 nodes there is no majority: nothing changes until more are back. restart"]);
+  expect(headlines()).toEqual(["With 2 of 5 nodes there is no majority: nothing changes until more are back. restart"]);
 });
 
 test("the sentence says at once that the leader is cut off from the majority", () => {
-  const run = started(5, 500_000, { seed: 11 });
+  const run = runningCluster(5, 500_000, { seed: 11 });
   const says = () => situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to)).says;
   run.cluster.partition([1, 2], [3, 4, 5]);
   expect(says()).not.toContain("cut off");
@@ -293,10 +298,10 @@ test.each([
   ["crash 1", "restart 1"],
   ["cut 1<->*", "mend"],
 ])("after `%s` and `%s`, the headline says that the node catches up, and not that a client waits", (fault, repair) => {
-  const run = started(5, 500_000, { seed: 11 });
+  const run = runningCluster(5, 500_000, { seed: 11 });
   run.act([fault]);
   run.propose(5, ["x = 7"]);
-  pass(run, 100);
+  runFor(run, 100);
   run.act([repair]);
   expect(situation(run.servers, run.moment, []).says).toBe("Node 1 must catch up with the leader, which has x = 7.");
 });

@@ -55,15 +55,15 @@ describe.each(SAVED)("a file %s", (_, save) => {
 });
 
 test("no-break spaces of a page are spaces in what is no plain text", () => {
-  const page = (text: string): string => text.replaceAll(" ", "\u00A0");
+  const withNoBreakSpaces = (text: string): string => text.replaceAll(" ", "\u00A0");
   const scenario = fileText("recordings/by-hand.txt");
-  expect(replayed(page(scenario))).toEqual(replayed(scenario));
+  expect(replayed(withNoBreakSpaces(scenario))).toEqual(replayed(scenario));
   const recording = fileText("recordings/figure-7.jsonl");
-  expect(parseRecording(page(recording)).map(({ now }) => now)).toEqual(
+  expect(parseRecording(withNoBreakSpaces(recording)).map(({ now }) => now)).toEqual(
     parseRecording(recording).map(({ now }) => now),
   );
-  const [said] = parseRecording('{"at":1,"node":1,"did":"note","text":"flash\u00A0full"}');
-  expect(said!.text).toBe("flash\u00A0full");
+  const [note] = parseRecording('{"at":1,"node":1,"did":"note","text":"flash\u00A0full"}');
+  expect(note!.text).toBe("flash\u00A0full");
 });
 
 test("a recording that a spreadsheet has saved, a line in a cell, is the same", () => {
@@ -78,8 +78,8 @@ test("recordings that were joined are one, with marks and without line ends betw
   const event = (at: number, text = "x"): string => JSON.stringify({ at, node: 1, did: "note", text });
   const expected = parseRecording([event(1, '}{"at":2'), event(2), event(3), event(4)].join("\n"));
   expect(expected[0]!.text).toBe('}{"at":2');
-  for (const joint of ["", "\uFEFF", "\n\uFEFF", "\r", " "]) {
-    const joined = [event(1, '}{"at":2'), event(2)].join("\n") + joint + [event(3), event(4)].join("\n");
+  for (const separator of ["", "\uFEFF", "\n\uFEFF", "\r", " "]) {
+    const joined = [event(1, '}{"at":2'), event(2)].join("\n") + separator + [event(3), event(4)].join("\n");
     expect(parseRecording(joined)).toEqual(expected);
   }
 });

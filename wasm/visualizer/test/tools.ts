@@ -16,7 +16,7 @@ export function fileText(path: string): string {
 }
 
 /** A cluster that has run for `time` microseconds. */
-export function started(size: number, time = 0, options: Partial<ClusterOptions> = {}): Run {
+export function runningCluster(size: number, time = 0, options: Partial<ClusterOptions> = {}): Run {
   const run = new Run();
   run.act(newCluster(size, options));
   run.runTo(time);
@@ -24,7 +24,7 @@ export function started(size: number, time = 0, options: Partial<ClusterOptions>
 }
 
 /** Everything that is visible of a moment. */
-export function picture({ moment }: Run): unknown {
+export function visibleState({ moment }: Run): unknown {
   const { world, outline, flights, timers, work, requests, notes, executed, now, lines } = moment;
   return structuredClone({
     servers: world.servers.map((server) => ({
@@ -50,7 +50,7 @@ export function leaders({ moment }: Run): number[] {
 }
 
 /** All of a run in one picture, or a part of it. */
-export function framed(run: Timeline, part: Partial<Frame> = {}): Frame {
+export function frameOf(run: Timeline, part: Partial<Frame> = {}): Frame {
   const nodes = run.servers.map(({ id }) => Number(id));
   const { now } = run.moment;
   return {

@@ -4,7 +4,7 @@ import type { Run } from "../src/engine/run.js";
 import { electionRestriction } from "../src/lessons/election-restriction.js";
 import { playLesson } from "../src/lessons/play.js";
 import { situation } from "../src/model/situation.js";
-import { started } from "./tools.js";
+import { runningCluster } from "./tools.js";
 
 const headline = (run: Run): string => situation(run.servers, run.moment, []).says;
 
@@ -16,7 +16,7 @@ function afterRefusal(): Run {
 }
 
 function twoLeaders(): Run {
-  const run = started(3, 1_000_000);
+  const run = runningCluster(3, 1_000_000);
   forgetVote(run);
   return run;
 }

@@ -12,17 +12,17 @@ import { logTable } from "../src/model/log.js";
 import { tallies } from "../src/model/majorities.js";
 import { witnessStatuses } from "../src/model/witness.js";
 import { flightText, witnessLabel } from "../src/model/words.js";
-import { fileText, leaders, started } from "./tools.js";
+import { fileText, leaders, runningCluster } from "./tools.js";
 
 function status(run: Timeline): string {
   const statuses = witnessStatuses(run.servers, (from, to) => run.isCut(from, to));
   return statuses.map(({ text }) => text).join();
 }
 
-const RESTS = "Witness 3 rests: it stores no new position while the servers keep up.";
+const IDLE = "Witness 3 rests: it stores no new position while the servers keep up.";
 const STANDS_IN = "Witness 3 stands in for 1: the newest entries are only on the disk of 2.";
 const WAITS = "Server 1 must wait for 2: witness 3 votes only for a server that has entry 6 of term 2.";
-const ALONE = "Witness 3 stands in for 1: it has let 2 go on alone, and would not vote for 1.";
+const GRANTED = "Witness 3 stands in for 1: it has let 2 go on alone, and would not vote for 1.";
 
 describe("the lesson on the witness", () => {
   const { run, marks } = playLesson(witness);
@@ -40,13 +40,13 @@ describe("the lesson on the witness", () => {
       return [witnessed?.index, status(timeline)];
     });
     expect(shown).toEqual([
-      [0n, RESTS],
+      [0n, IDLE],
       [0n, "Witness 3 can stand in for 1."],
       [6n, STANDS_IN],
       [6n, STANDS_IN],
       [6n, WAITS],
-      [6n, RESTS],
-      [14n, ALONE],
+      [6n, IDLE],
+      [14n, GRANTED],
     ]);
     expect(logTable(timeline.servers, new Map(), 24).rows[2]!.witnessed).toMatchObject({
       label: "lets node 2 go on alone from entry 14",
@@ -120,8 +120,8 @@ describe("a leader that goes on alone", () => {
       "lets node 1 go on alone from entry 9",
     ],
     ["crash 3\n", "Witness 3 is down: it has let 1 go on alone", "lets node 1 go on alone from entry 9"],
-    ["mend\ntimeout 1\nsettle\n", RESTS, "has the position of entry 10 in term 1"],
-    ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", RESTS, "has the position of entry 9 in term 1"],
+    ["mend\ntimeout 1\nsettle\n", IDLE, "has the position of entry 10 in term 1"],
+    ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", IDLE, "has the position of entry 9 in term 1"],
   ])("has a status after the other server has passed the position, and %j", (lines, text, label) => {
     for (const timeline of played(lines)) {
       expect([status(timeline), witnessLabel(timeline.servers[2]!)]).toEqual([expect.stringContaining(text), label]);
@@ -130,7 +130,7 @@ describe("a leader that goes on alone", () => {
 });
 
 test("a server also waits for one that is cut off, and the status agrees with who can lead", () => {
-  const run = started(3, 1_000_000, WITH_WITNESS);
+  const run = runningCluster(3, 1_000_000, WITH_WITNESS);
   const first = leaders(run)[0]!;
   const second = 3 - first;
   const play = (...lines: string[]): [string, number[]] => {
@@ -140,7 +140,7 @@ test("a server also waits for one that is cut off, and the status agrees with wh
   };
   expect(play(`cut ${first}<->*`)).toEqual([expect.stringContaining(`stands in for ${first}`), [second]]);
   expect(play("mend", `cut ${second}<->*`)).toEqual([expect.stringContaining(`${first} must wait for ${second}`), []]);
-  expect(play("mend")).toEqual([RESTS, [second]]);
+  expect(play("mend")).toEqual([IDLE, [second]]);
   expect(play("cut 3<->*")).toEqual([expect.stringContaining("Witness 3 is cut off"), [second]]);
   expect(play("crash 3")).toEqual([expect.stringContaining("Witness 3 is down"), [second]]);
   expect(run.moment.broken).toEqual([]);
@@ -155,4 +155,4 @@ test("a leader does not wait if the events of its witness come first", () => {
   expect(status(new Playback(parseRecording(lines.join("\n")), notesBefore))).toBe(STANDS_IN);
 });
 
-test("a cluster without a witness has no status", () => expect(status(started(3, 500_000))).toBe(""));
+test("a cluster without a witness has no status", () => expect(status(runningCluster(3, 500_000))).toBe(""));

@@ -6,19 +6,19 @@ import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { type DrawerName, HANDLES } from "../src/view/drawer-state.js";
 
-export function variable(name: string): string {
+export function requiredEnv(name: string): string {
   const value = process.env[name];
   if (value === undefined) throw new Error(`${name} is not set; cargo xtask e2e does it`);
   return value;
 }
 
 /** The one file, as people open it. */
-export const ADDRESS = pathToFileURL(variable("RAFTBARE_PAGE")).href;
+export const PAGE_URL = pathToFileURL(requiredEnv("RAFTBARE_PAGE")).href;
 
 export const DESKTOP = { viewport: { width: 1380, height: 900 } } as const;
 export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true } as const;
 /** What a browser's bars leave of that screen. */
-export const LOW_PHONE = { ...PHONE, viewport: { width: 390, height: 664 } } as const;
+export const SHORT_PHONE = { ...PHONE, viewport: { width: 390, height: 664 } } as const;
 
 /** For what must work on both: their names, and what they are. */
 export const DEVICES = [
@@ -34,7 +34,7 @@ const drivers: {
   ENGINE: string;
   skipReason(engine: string, features: string[]): string | undefined;
   launch(engine: string, chromiumArgs: string[]): Promise<typeof browser>;
-} = createRequire(import.meta.url)(join(variable("RAFTBARE_ROOT"), "wasm/js/browsers/launch.mjs"));
+} = createRequire(import.meta.url)(join(requiredEnv("RAFTBARE_ROOT"), "wasm/js/browsers/launch.mjs"));
 
 let browser: Pick<Browser, "newContext" | "close">;
 
@@ -42,8 +42,8 @@ let browser: Pick<Browser, "newContext" | "close">;
 export function withBrowser({ isOptimising = IS_LONG } = {}): void {
   beforeAll(async () => {
     // These pages live for seconds, so optimising their code takes longer than it saves.
-    const quick = isOptimising ? "" : " --max-optimized-bytecode-size=0 --no-maglev --liftoff-only";
-    browser = await drivers.launch(drivers.ENGINE, [`--js-flags=--expose-gc${quick}`]);
+    const jitFlags = isOptimising ? "" : " --max-optimized-bytecode-size=0 --no-maglev --liftoff-only";
+    browser = await drivers.launch(drivers.ENGINE, [`--js-flags=--expose-gc${jitFlags}`]);
   });
   afterAll(() => browser?.close());
   beforeEach(({ task, skip }) => {
@@ -61,26 +61,26 @@ declare module "vitest" {
 /** The options of a test that needs features of `wasm/js/browsers/limits.mjs`. */
 export const needs = (...features: string[]) => ({ meta: { needs: features } });
 
-type Options = Parameters<Browser["newContext"]>[0];
+type ContextOptions = Parameters<Browser["newContext"]>[0];
 
 export const ALL_DRAWERS = HANDLES;
-const USUAL_DRAWERS = HANDLES.filter((name) => name !== "Diagram" && name !== "Break it");
+const DEFAULT_DRAWERS = HANDLES.filter((name) => name !== "Diagram" && name !== "Break it");
 
-interface Beginning {
+interface PageSetup {
   /** By default, a calm cluster of five. */
   readonly hash?: string;
   readonly isPaused?: boolean;
-  readonly address?: string;
+  readonly url?: string;
   readonly drawers?: readonly DrawerName[];
   /** Whether a lecture must keep the size of the viewport. */
-  readonly keepsSize?: boolean;
+  readonly keepsViewport?: boolean;
 }
 
 /** Opens the page and its drawers, and makes a journey. Fails on any error that the page shows. */
-export async function visit(
-  options: Options,
-  journey: (page: Page) => Promise<void>,
-  { address, hash = address ? "" : "#cluster=5", isPaused = true, drawers = USUAL_DRAWERS, keepsSize }: Beginning = {},
+export async function withPage(
+  options: ContextOptions,
+  body: (page: Page) => Promise<void>,
+  { url, hash = url ? "" : "#cluster=5", isPaused = true, drawers = DEFAULT_DRAWERS, keepsViewport }: PageSetup = {},
 ): Promise<void> {
   const context = await browser.newContext({ acceptDownloads: true, ...options });
   const page = await context.newPage();
@@ -89,14 +89,14 @@ export async function visit(
   page.on("console", (entry) => ["error", "warning"].includes(entry.type()) && errors.push(entry.text()));
   try {
     // In full screen, Firefox ignores the emulated viewport. Without this method, a lecture stays in the window.
-    if (keepsSize && drivers.ENGINE === "firefox") {
+    if (keepsViewport && drivers.ENGINE === "firefox") {
       await page.addInitScript("delete Element.prototype.requestFullscreen");
     }
-    await page.goto((address ?? ADDRESS) + hash);
+    await page.goto((url ?? PAGE_URL) + hash);
     await page.locator(".stage .node").first().waitFor();
     if (isPaused) await pause(page);
-    await open(page, drawers);
-    await journey(page);
+    await openDrawers(page, drawers);
+    await body(page);
     expect(errors).toEqual([]);
   } finally {
     await context.close();
@@ -104,7 +104,7 @@ export async function visit(
 }
 
 /** Opens drawers, and waits until the stage has made room for them. */
-export async function open(page: Page, names: readonly string[]): Promise<void> {
+export async function openDrawers(page: Page, names: readonly string[]): Promise<void> {
   // A lesson hides the handles that it has not used.
   const more = page.locator('.handles [aria-label="More controls"]');
   if (names.length > 0 && (await more.count()) > 0) await more.dispatchEvent("click");
@@ -115,7 +115,7 @@ export async function open(page: Page, names: readonly string[]): Promise<void> 
 }
 
 /** Follows a link within the page. */
-export async function goTo(page: Page, hash: string): Promise<void> {
+export async function goToHash(page: Page, hash: string): Promise<void> {
   await page.evaluate(async (hash) => {
     location.hash = hash;
     await new Promise((resolve) => addEventListener("hashchange", resolve, { once: true }));
@@ -134,7 +134,7 @@ export async function shownTime(page: Page): Promise<number> {
 }
 
 /** The roles in the picture, by node. */
-export async function roles(page: Page): Promise<Record<string, string>> {
+export async function rolesByNode(page: Page): Promise<Record<string, string>> {
   const nodes = page.locator(".stage .node");
   const found = await nodes.evaluateAll((all) =>
     all.map((node) => [
@@ -145,14 +145,14 @@ export async function roles(page: Page): Promise<Record<string, string>> {
   return Object.fromEntries(found);
 }
 
-export async function leader(page: Page): Promise<string> {
-  const found = Object.entries(await roles(page)).find(([, role]) => role === "leader");
+export async function leaderId(page: Page): Promise<string> {
+  const found = Object.entries(await rolesByNode(page)).find(([, role]) => role === "leader");
   expect(found, "somebody leads").toBeDefined();
   return found![0];
 }
 
 /** Steps by this many events. Clicks of the mouse would take several times as long. */
-export async function stepOn(page: Page, events: number): Promise<void> {
+export async function stepEvents(page: Page, events: number): Promise<void> {
   const button = page.locator('[aria-label="On by an event"]');
   for (let steps = 0; steps < events; steps += 1) await button.dispatchEvent("click");
 }
@@ -161,12 +161,12 @@ export async function stepOn(page: Page, events: number): Promise<void> {
 export async function stepUntil(page: Page, condition: () => Promise<boolean>, max = 400): Promise<void> {
   for (let steps = 0; steps < max; steps += 1) {
     if (await condition()) return;
-    await stepOn(page, 1);
+    await stepEvents(page, 1);
   }
   throw new Error(`not so after ${max} events: ${condition}`);
 }
 
-export async function select(page: Page, id: string | number): Promise<void> {
+export async function selectNode(page: Page, id: string | number): Promise<void> {
   await page
     .getByRole("group", { name: "Select a node" })
     .getByRole("button", { name: String(id), exact: true })
@@ -174,11 +174,11 @@ export async function select(page: Page, id: string | number): Promise<void> {
 }
 
 /** The card with the options of the nodes. */
-export function options(page: Page): Locator {
+export function optionsPanel(page: Page): Locator {
   return page.getByRole("region", { name: "Options" });
 }
 
-export function events(page: Page): Promise<string> {
+export function eventLogText(page: Page): Promise<string> {
   return page.getByRole("log").innerText();
 }
 
@@ -188,7 +188,7 @@ interface SavedFile {
 }
 
 /** Presses a button that gives a file, and reads the file. */
-export async function downloadBy(page: Page, name: string): Promise<SavedFile> {
+export async function downloadFile(page: Page, name: string): Promise<SavedFile> {
   // The shorter limit, so that the error says why if the button cannot be pressed.
   const press = () => page.getByRole("button", { name, exact: true }).click({ timeout: 20_000 });
   if (drivers.ENGINE === "firefox") return interceptDownload(page, press);
@@ -198,7 +198,7 @@ export async function downloadBy(page: Page, name: string): Promise<SavedFile> {
 
 /** Playwright misses Firefox's downloads of blobs, so this takes the file from the link that the page clicks. */
 async function interceptDownload(page: Page, press: () => Promise<void>): Promise<SavedFile> {
-  const offer = await page.evaluateHandle(() => ({
+  const interception = await page.evaluateHandle(() => ({
     saved: new Promise<SavedFile>((resolve) => {
       URL.createObjectURL = (blob: Blob) => {
         HTMLAnchorElement.prototype.click = async function () {
@@ -209,20 +209,20 @@ async function interceptDownload(page: Page, press: () => Promise<void>): Promis
     }),
   }));
   await press();
-  return offer.evaluate(({ saved }) => saved);
+  return interception.evaluate(({ saved }) => saved);
 }
 
 /** Saves the scenario as people do, and keeps it for the Rust side to play. */
-export async function save(page: Page, name: string): Promise<string> {
-  const { text } = await downloadBy(page, "Save");
-  const folder = variable("RAFTBARE_SCENARIOS");
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, `${name}.txt`), text);
+export async function saveScenario(page: Page, name: string): Promise<string> {
+  const { text } = await downloadFile(page, "Save");
+  const directory = requiredEnv("RAFTBARE_SCENARIOS");
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, `${name}.txt`), text);
   return text;
 }
 
 /** All problems that axe finds, also minor ones. */
-export async function problems(page: Page): Promise<string[]> {
+export async function accessibilityViolations(page: Page): Promise<string[]> {
   const source = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
   await page.evaluate(source);
   const { violations } = await page.evaluate<{

@@ -1,52 +1,61 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { HANDLES } from "../src/view/drawer-state.js";
-import { ADDRESS, DESKTOP, LOW_PHONE, goTo, needs, problems, visit, withBrowser } from "./tools.js";
+import {
+  PAGE_URL,
+  DESKTOP,
+  SHORT_PHONE,
+  goToHash,
+  needs,
+  accessibilityViolations,
+  withPage,
+  withBrowser,
+} from "./harness.js";
 
 withBrowser();
 
 /** With reduced motion, a step is at its end at once. */
-const STILL = { ...DESKTOP, reducedMotion: "reduce" } as const;
+const REDUCED_MOTION = { ...DESKTOP, reducedMotion: "reduce" } as const;
 
 const button = (page: Page, name: string | RegExp) =>
   page.getByRole("button", { name, exact: typeof name === "string" });
 const hash = (page: Page) => page.evaluate("location.hash");
-const handles = (page: Page) => page.locator(".handles [aria-expanded]").allTextContents();
+const drawerTabs = (page: Page) => page.locator(".handles [aria-expanded]").allTextContents();
 
 /** The controls beside the stage, without the words of the glossary. */
-const controls = (page: Page) => page.locator(":is(button:not(.term), input, select):visible").count();
+const countControls = (page: Page) => page.locator(":is(button:not(.term), input, select):visible").count();
 
 async function press(page: Page, keys: string): Promise<void> {
   for (const key of keys) await page.keyboard.press(key);
 }
 
 test("the first lesson has few controls, later ones bring in what they use, and the playground has all", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
-      const counts = [await controls(page)];
+      const counts = [await countControls(page)];
       for (let step = 0; step < 8; step += 1) {
         await press(page, "n");
-        counts.push(await controls(page));
+        counts.push(await countControls(page));
       }
       expect(counts).toEqual([6, 9, 8, 9, 8, 8, 8, 8, 10]);
-      await goTo(page, "#lesson=election&step=8");
-      expect(await handles(page)).toEqual([]);
+      await goToHash(page, "#lesson=election&step=8");
+      expect(await drawerTabs(page)).toEqual([]);
       await press(page, "n");
-      expect(await handles(page)).toEqual(["Node"]);
-      await goTo(page, "#lesson=log-repair");
-      expect(await handles(page)).toEqual(expect.arrayContaining(["Node", "Network"]));
+      expect(await drawerTabs(page)).toEqual(["Node"]);
+      await goToHash(page, "#lesson=log-repair");
+      expect(await drawerTabs(page)).toEqual(expect.arrayContaining(["Node", "Network"]));
       await button(page, "More controls").click();
-      expect(await handles(page)).toEqual(HANDLES);
+      expect(await drawerTabs(page)).toEqual(HANDLES);
       await button(page, "Fewer controls").click();
       await button(page, "Leave the lesson").click();
-      expect(await handles(page)).toEqual(HANDLES);
+      expect(await drawerTabs(page)).toEqual(HANDLES);
     },
     { hash: "#lesson=agreement", drawers: [] },
   ));
 
 test("time never runs on in the first lesson without a button that pauses it", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       await button(page, "Switch node 2 off").click();
@@ -60,14 +69,14 @@ test("time never runs on in the first lesson without a button that pauses it", (
   ));
 
 test("the stage shows the count of the step, and the run of a lesson does not solve its exercise", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       const count = () => page.locator(".majorities").textContent();
       expect(await count()).toMatch(/x = 7.*3 of 5, a majority, not committed$/);
-      await goTo(page, "#lesson=partition&step=4");
+      await goToHash(page, "#lesson=partition&step=4");
       expect(await count()).toMatch(/x = 7.*2 of 5.*x = 8.*3 of 5/);
-      await goTo(page, "#lesson=figure-8&step=6");
+      await goToHash(page, "#lesson=figure-8&step=6");
       for (let event = 0; event < 3; event += 1) await page.keyboard.press("ArrowRight");
       expect(await hash(page)).toBe("#lesson=figure-8&step=6");
     },
@@ -75,34 +84,34 @@ test("the stage shows the count of the step, and the run of a lesson does not so
   ));
 
 test("the browser's Back button returns through steps and lessons, each of which has one entry", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
-      const entries = () => page.evaluate<number>("history.length");
-      const go = async (by: number, wanted: string | RegExp): Promise<void> => {
+      const historyLength = () => page.evaluate<number>("history.length");
+      const goInHistory = async (by: number, wanted: string | RegExp): Promise<void> => {
         await page.evaluate((by) => history.go(by), by);
         await expect.poll(() => page.locator(".prompter").innerText()).toMatch(wanted);
       };
-      const before = await entries();
+      const before = await historyLength();
       await button(page, "Learn").click();
       await button(page, /Electing a leader/).click();
       await press(page, "nnbnbbnn");
       await button(page, "Leave the lesson").click();
       await press(page, "ppp");
       await expect.poll(() => hash(page)).toMatch(/^#s=/);
-      expect(await entries()).toBe(before + 4);
-      await go(-1, "3 of 9");
-      await go(-1, "2 of 9");
-      await go(-2, "This is Raft");
-      await go(1, "1 of 9");
-      expect(await entries()).toBe(before + 4);
+      expect(await historyLength()).toBe(before + 4);
+      await goInHistory(-1, "3 of 9");
+      await goInHistory(-1, "2 of 9");
+      await goInHistory(-2, "This is Raft");
+      await goInHistory(1, "1 of 9");
+      expect(await historyLength()).toBe(before + 4);
     },
     { hash: "", drawers: [] },
   ));
 
 test("a link is followed while the page is about to put its run into the address", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       await page.evaluate(async () => {
         document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "p", bubbles: true }));
@@ -118,7 +127,7 @@ test("a link is followed while the page is about to put its run into the address
   ));
 
 test("a link is followed while the time runs", () =>
-  visit(
+  withPage(
     DESKTOP,
     async (page) => {
       await button(page, "Play").click();
@@ -134,14 +143,14 @@ test("a link is followed while the time runs", () =>
   ));
 
 test("? lists the keys, which rest while the list is open", needs("native-keys"), () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       await button(page, "Next").focus();
       await press(page, "?");
       const list = page.getByRole("dialog", { name: "Keys" });
       expect(await list.innerText()).toContain("Page Down");
-      expect(await problems(page)).toEqual([]);
+      expect(await accessibilityViolations(page)).toEqual([]);
       await press(page, "n");
       await page.keyboard.press("Escape");
       await page.locator("dialog").waitFor({ state: "detached" });
@@ -154,43 +163,43 @@ test("? lists the keys, which rest while the list is open", needs("native-keys")
 );
 
 test("the focus stays near a button that disappears or is disabled", needs("native-keys"), () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
-      const enter = async (name: string | RegExp, key = "Enter"): Promise<void> => {
+      const activate = async (name: string | RegExp, key = "Enter"): Promise<void> => {
         await button(page, name).focus();
         await page.keyboard.press(key);
       };
-      const leaves = async (name: string | RegExp, part: string, key?: string): Promise<void> => {
-        await enter(name, key);
+      const expectFocusAfter = async (name: string | RegExp, part: string, key?: string): Promise<void> => {
+        await activate(name, key);
         const focused = () => page.evaluate("document.activeElement.getAttribute('aria-label')");
         await expect.poll(focused, { message: String(name), timeout: 10_000 }).toBe(part);
       };
-      await leaves("Crash the leader", "Playground");
-      await leaves("Restart", "Playground");
-      await enter("Logs");
-      await leaves("Close the drawer Logs", "Drawers");
-      await enter("Node");
-      await leaves("Snapshot", "Drawers", "Escape");
-      await enter("Learn");
-      await leaves(/One value on three/, "Lesson");
+      await expectFocusAfter("Crash the leader", "Playground");
+      await expectFocusAfter("Restart", "Playground");
+      await activate("Logs");
+      await expectFocusAfter("Close the drawer Logs", "Drawers");
+      await activate("Node");
+      await expectFocusAfter("Snapshot", "Drawers", "Escape");
+      await activate("Learn");
+      await expectFocusAfter(/One value on three/, "Lesson");
       await press(page, "n");
-      await leaves("The code", "Lesson", "n");
+      await expectFocusAfter("The code", "Lesson", "n");
       await press(page, "b");
-      await leaves("Back", "Lesson");
-      await goTo(page, "#lesson=agreement&step=9");
-      await leaves("How?", "Lesson");
-      await leaves("Play", "Lesson", "b");
-      await leaves("Leave the lesson", "Playground");
-      await leaves("Lecture", "Lesson");
+      await expectFocusAfter("Back", "Lesson");
+      await goToHash(page, "#lesson=agreement&step=9");
+      await expectFocusAfter("How?", "Lesson");
+      await expectFocusAfter("Play", "Lesson", "b");
+      await expectFocusAfter("Leave the lesson", "Playground");
+      await expectFocusAfter("Lecture", "Lesson");
     },
     { hash: "", drawers: [] },
   ),
 );
 
 test("in an exercise, the key for the power lets the time go on, even with reduced motion", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       await press(page, "1c");
       expect(await button(page, "Pause").count()).toBe(1);
@@ -200,8 +209,8 @@ test("in an exercise, the key for the power lets the time go on, even with reduc
   ));
 
 test("an address with an unknown lesson says so, and offers the lessons", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       expect(await page.locator(".message").innerText()).toContain("“paxos”");
       expect(await page.getByRole("navigation", { name: "Lessons" }).count()).toBe(1);
@@ -210,8 +219,8 @@ test("an address with an unknown lesson says so, and offers the lessons", () =>
   ));
 
 test("on a phone, figure 8 shows the buttons of each chosen message, and says when to start over", () =>
-  visit(
-    LOW_PHONE,
+  withPage(
+    SHORT_PHONE,
     async (page) => {
       await button(page, "Messages").click();
       for (const name of [/^1 → 2/, /^1 → 3/]) {
@@ -231,35 +240,35 @@ test("on a phone, figure 8 shows the buttons of each chosen message, and says wh
   ));
 
 test("log repair tells rejections from acknowledgements, and Shift+Space goes back in a lecture", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       expect(await page.locator(".flight.reply .token").count()).toBe(3);
       await page.keyboard.press("Shift+Space");
       expect(await hash(page)).toContain("step=3");
-      await goTo(page, "#lesson=log-repair&step=6");
+      await goToHash(page, "#lesson=log-repair&step=6");
       expect(await page.locator(".flight.reply .token").count()).toBe(0);
     },
     { hash: "#lesson=log-repair&step=4&lecture", drawers: [] },
   ));
 
 test("the page links the paper, and the manual only if its site names one", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       const target = (name: string | RegExp) => page.getByRole("link", { name }).getAttribute("href");
       expect(await page.locator("a").allTextContents()).toEqual(["Raft paper"]);
       await page.evaluate(() => document.head.insertAdjacentHTML("beforeend", '<link rel="help" href="../a.html">'));
       await button(page, "Learn").click();
       expect(await target(/^In Search of an Understandable/)).toBe(await target("Raft paper"));
-      expect(await target("The manual")).toBe(new URL("../a.html", ADDRESS).href);
+      expect(await target("The manual")).toBe(new URL("../a.html", PAGE_URL).href);
     },
     { drawers: [] },
   ));
 
 test("in a lecture, Page Down goes on while a list in a drawer has the focus", () =>
-  visit(
-    STILL,
+  withPage(
+    REDUCED_MOTION,
     async (page) => {
       await page.locator(".members select").first().focus();
       await page.keyboard.press("PageDown");

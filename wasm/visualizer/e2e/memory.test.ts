@@ -1,17 +1,18 @@
 import { expect, test } from "vitest";
-import { ALL_DRAWERS, DESKTOP, IS_LONG, leader, open, needs, visit, withBrowser } from "./tools.js";
+import { ALL_DRAWERS, DESKTOP, IS_LONG, leaderId, openDrawers, needs, withPage, withBrowser } from "./harness.js";
 
 withBrowser({ isOptimising: true });
 
 const MINUTES = IS_LONG ? 10 : 1;
-/** Simulated seconds. */
-const [BEGIN, END] = [60, 60 + 60 * MINUTES];
+/** The simulated seconds at which the page is measured. */
+const BEGIN = 60;
+const END = BEGIN + 60 * MINUTES;
 /** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
 const MAX_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
 test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behind`, needs("devtools"), () =>
-  visit(DESKTOP, async (page) => {
-    await open(page, ALL_DRAWERS);
+  withPage(DESKTOP, async (page) => {
+    await openDrawers(page, ALL_DRAWERS);
     const session = await page.context().newCDPSession(page);
     const measure = async (): Promise<{ nodes: number; listeners: number; bytes: number }> => {
       await session.send("HeapProfiler.collectGarbage");
@@ -35,6 +36,6 @@ test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behi
     expect(after.nodes).toBeLessThan(before.nodes * 1.2 + 200);
     expect(after.listeners).toBeLessThan(before.listeners * 1.2 + 20);
     expect(after.bytes - before.bytes).toBeLessThan(MAX_BYTES);
-    await leader(page);
+    await leaderId(page);
   }),
 );
