@@ -58,7 +58,7 @@ function fakeSerial(): void {
     readable: ReadableStream | null = null;
     writable: WritableStream | null = null;
     constructor(readonly number: number) {}
-    async controllers(): Promise<void> {
+    async open(): Promise<void> {
       if (!(await page.writeToBoard(this.number, ""))) throw new Error("Failed to open serial port.");
       this.readable = new ReadableStream({ start: (controller) => void controllers.set(this.number, controller) });
       const write = async (bytes: Uint8Array) =>
