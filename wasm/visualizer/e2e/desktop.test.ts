@@ -115,7 +115,7 @@ test("a message is inspected, dropped, delayed, doubled, held and released", () 
     await flights.getByRole("button", { name: "Deliver now" }).click();
     expect(await items.count()).toBe(count - 1);
     await page.locator(".stage .flight").last().click();
-    expect(await flights.locator(".chosen").count()).toBe(1);
+    expect(await flights.locator(".message-details").count()).toBe(1);
     await saveScenario(page, "messages-by-hand");
   }));
 
@@ -149,13 +149,13 @@ test("a partition leaves a stale leader; one way only is possible too", () =>
     await selectNode(page, oldLeader);
     await page.getByRole("button", { name: "Propose", exact: true }).click();
     await network.getByRole("button", { name: "Mend all" }).click();
-    expect(await page.locator(".stage .unheard").count()).toBe(0);
+    expect(await page.locator(".stage .unreachable").count()).toBe(0);
     await stepUntil(page, async () =>
       (await page.getByRole("region", { name: "Client requests" }).innerText()).includes("rejected"),
     );
     expect(await eventLogText(page)).toMatch(new RegExp(`${oldLeader} no longer leads: it has seen the later term`));
     await network.getByRole("button", { name: "Cut 1 to 2" }).click();
-    expect(await page.locator(".stage .node:has(.unheard) .id").allTextContents()).toEqual(["2"]);
+    expect(await page.locator(".stage .node:has(.unreachable) .id").allTextContents()).toEqual(["2"]);
     await saveScenario(page, "a-stale-leader");
   }));
 
@@ -242,7 +242,7 @@ test("a forgotten vote ends in two leaders, with a way to just before", () =>
     await page.getByRole("button", { name: "Two leaders" }).click();
     const guarantees = page.getByRole("region", { name: "Guarantees" });
     expect(await guarantees.innerText()).toMatch(/✕ Election Safety[^✓]*\d and \d lead term 2/);
-    expect(await page.locator(".more").innerText()).toContain("planted bug, “Forget the vote”");
+    expect(await page.locator(".explanation").innerText()).toContain("planted bug, “Forget the vote”");
     expect(await eventLogText(page)).toMatch(
       /1 leads term 2 with the votes of 1 and 3[\s\S]*2 leads term 2 with the votes of 2 and 3/,
     );

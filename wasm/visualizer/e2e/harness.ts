@@ -106,9 +106,9 @@ export async function withPage(
 /** Opens drawers, and waits until the stage has made room for them. */
 export async function openDrawers(page: Page, names: readonly string[]): Promise<void> {
   // A lesson hides the handles that it has not used.
-  const more = page.locator('.handles [aria-label="More controls"]');
+  const more = page.locator('.drawer-tabs [aria-label="More controls"]');
   if (names.length > 0 && (await more.count()) > 0) await more.dispatchEvent("click");
-  await page.locator('.handles [aria-expanded="false"]').evaluateAll(async (handles: HTMLElement[], names) => {
+  await page.locator('.drawer-tabs [aria-expanded="false"]').evaluateAll(async (handles: HTMLElement[], names) => {
     for (const handle of handles) if (names.includes(handle.textContent!)) handle.click();
     for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
   }, names);

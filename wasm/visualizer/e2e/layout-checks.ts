@@ -54,7 +54,7 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
     function messageProblems(message: Element): string[] {
       const [name, from, to] = /^(\d+) to (\d+)/.exec(message.querySelector("title")!.textContent!)!;
       const nodeAt = (y: number): string | undefined =>
-        queryAll(".node .band")
+        queryAll(".node .row-background")
           .find((background) => Math.abs(y - centreY(background)) <= background.getBoundingClientRect().height / 2 + 2)
           ?.parentElement?.querySelector(".id")?.textContent;
       const hasArrow = (queryAll(".route") as SVGPathElement[]).some((path) => {
@@ -74,15 +74,17 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
 
     function measure(): string[] {
       const stage = document.querySelector<SVGSVGElement>(".stage")!;
-      const says = document.querySelector(".says")!;
+      const says = document.querySelector(".headline")!;
       const scale = stage.getScreenCTM()!.a;
-      const problems = visibilityProblems(says, says.closest(".prompter")!).map((problem) => `the sentence ${problem}`);
+      const problems = visibilityProblems(says, says.closest(".narration")!).map(
+        (problem) => `the sentence ${problem}`,
+      );
       for (const element of queryAll(".node :is(.shape, .log, .title, .value-box), .client")) {
         problems.push(
           ...visibilityProblems(element, stage).map((problem) => `${element.getAttribute("class")} ${problem}`),
         );
       }
-      for (const element of queryAll(".majorities, .handles button, .prompter .row")) {
+      for (const element of queryAll(".majorities, .drawer-tabs button, .narration .row")) {
         problems.push(
           ...visibilityProblems(element, element.parentElement!).map(
             (problem) => `"${element.textContent}" ${problem}`,
@@ -91,8 +93,9 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
       }
       if (anyOverlap(".token .tag", -2)) problems.push("messages cover each other");
       problems.push(...queryAll(".flight").flatMap(messageProblems));
-      if (anyOverlap(".heads-of-stage text", 4)) problems.push("indexes run together");
-      if (queryAll(".node").length === 0 || queryAll(".node .shelf").length === 0) problems.push("there is no log");
+      if (anyOverlap(".column-headers text", 4)) problems.push("indexes run together");
+      if (queryAll(".node").length === 0 || queryAll(".node .log-background").length === 0)
+        problems.push("there is no log");
       if (queryAll(".node .body").some((body) => body.getBoundingClientRect().height < MIN_NODE_PX))
         problems.push("small nodes");
       const sizes = queryAll(".node :is(.role, .text, .value-box text)").map((text) => getComputedStyle(text).fontSize);

@@ -38,7 +38,7 @@ test.each([20, 120, 1_020])("on a phone, the indexes of %i entries touch neither
   return withPage(
     PHONE,
     async (page) => {
-      const indexes = await page.locator(".heads-of-stage text").allTextContents();
+      const indexes = await page.locator(".column-headers text").allTextContents();
       expect(Number(indexes.at(-2))).toBeGreaterThanOrEqual(count);
       expect(await layoutProblems(page)).toEqual([]);
     },
@@ -89,7 +89,7 @@ test("the code has room for 70 characters, and opens at its marked lines", () =>
 
 /** The positions of the page's parts. */
 function boundingBoxes(page: Page): Promise<string[]> {
-  return page.locator("section, .node .band").evaluateAll((elements) =>
+  return page.locator("section, .node .row-background").evaluateAll((elements) =>
     elements.map((element) => {
       const { left, top, width, height } = element.getBoundingClientRect();
       return `${element.getAttribute("aria-label")}: ${left},${top} ${width}x${height}`;

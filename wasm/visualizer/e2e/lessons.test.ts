@@ -105,7 +105,7 @@ async function completeLesson(page: Page, name: string): Promise<void> {
   expect(await panel.getByRole("heading").innerText()).toContain(title);
   const seen = new Set<string>();
   for (const _ of steps) {
-    seen.add(await panel.locator(".says").innerText());
+    seen.add(await panel.locator(".headline").innerText());
     await button(page, "Next").click();
   }
   expect(seen.size).toBe(steps.length);
@@ -189,7 +189,7 @@ test.each([
     DESKTOP,
     async (page) => {
       await button(page, exit).click();
-      expect(await page.locator(".more").innerText()).toContain("This is Raft");
+      expect(await page.locator(".explanation").innerText()).toContain("This is Raft");
       expect(Object.values(await rolesByNode(page)).sort()).toEqual([...Array(4).fill("follower"), "leader"]);
       await button(page, "Crash the leader").click();
       await page.getByLabel("Speed").selectOption("0.2");
@@ -258,9 +258,9 @@ test("a word is explained on request, and the code is that of the core", needs("
     DESKTOP,
     async (page) => {
       await button(page, "leader").click();
-      expect(await page.locator(".meaning:popover-open").innerText()).toMatch(/^leader: The one node that decides/);
+      expect(await page.locator(".definition:popover-open").innerText()).toMatch(/^leader: The one node that decides/);
       await page.keyboard.press("Escape");
-      expect(await page.locator(".meaning:popover-open").count()).toBe(0);
+      expect(await page.locator(".definition:popover-open").count()).toBe(0);
       await button(page, "Next").click();
       await button(page, "The code").click();
       const { excerpt, lines } = LESSONS.find(({ name }) => name === "election")!.steps[1]!.code!;
@@ -297,7 +297,7 @@ test.each([
   withPage(
     DESKTOP,
     async (page) => {
-      const secondLine = page.locator(".lesson .more");
+      const secondLine = page.locator(".lesson .explanation");
       expect(await secondLine.innerText()).not.toMatch(caveat);
       await button(page, "Switch node 5 off").click();
       await expect.poll(() => secondLine.innerText()).toMatch(caveat);

@@ -20,7 +20,7 @@ const REDUCED_MOTION = { ...DESKTOP, reducedMotion: "reduce" } as const;
 const button = (page: Page, name: string | RegExp) =>
   page.getByRole("button", { name, exact: typeof name === "string" });
 const hash = (page: Page) => page.evaluate("location.hash");
-const drawerTabs = (page: Page) => page.locator(".handles [aria-expanded]").allTextContents();
+const drawerTabs = (page: Page) => page.locator(".drawer-tabs [aria-expanded]").allTextContents();
 
 /** The controls beside the stage, without the words of the glossary. */
 const countControls = (page: Page) => page.locator(":is(button:not(.term), input, select):visible").count();
@@ -90,7 +90,7 @@ test("the browser's Back button returns through steps and lessons, each of which
       const historyLength = () => page.evaluate<number>("history.length");
       const goInHistory = async (by: number, wanted: string | RegExp): Promise<void> => {
         await page.evaluate((by) => history.go(by), by);
-        await expect.poll(() => page.locator(".prompter").innerText()).toMatch(wanted);
+        await expect.poll(() => page.locator(".narration").innerText()).toMatch(wanted);
       };
       const before = await historyLength();
       await button(page, "Learn").click();
@@ -232,9 +232,9 @@ test("on a phone, figure 8 shows the buttons of each chosen message, and says wh
         expect(isInView, String(name)).toBe(true);
         await button(page, "Release").click();
       }
-      expect(await page.locator(".more").innerText()).not.toContain("Start over");
+      expect(await page.locator(".explanation").innerText()).not.toContain("Start over");
       await button(page, "Switch node 1 off").click();
-      expect(await page.locator(".more").innerText()).toContain("Start over");
+      expect(await page.locator(".explanation").innerText()).toContain("Start over");
     },
     { hash: "#lesson=figure-8&step=7", drawers: [] },
   ));

@@ -35,7 +35,7 @@ async function replicateAndCrash(page: Page): Promise<void> {
 async function renderedState(page: Page): Promise<unknown> {
   await page.mouse.move(0, 0);
   const plot = await page
-    .locator(".strip svg > *")
+    .locator(".diagram-viewport svg > *")
     .evaluateAll((all) => all.map((element) => `${element.getAttribute("points") ?? ""}${element.textContent}`));
   // A recording has no commands, so this compares each entry's node, position and colour.
   const logs = await page

@@ -58,10 +58,10 @@ test("what is pointed at stands out here and on the stage, and a click goes ther
     const end = await shownTime(page);
     await viewport(page).scrollIntoViewIfNeeded();
     const box = (await viewport(page).locator("svg").boundingBox())!;
-    expect(await page.locator(".stage .pointed-at").count()).toBe(0);
+    expect(await page.locator(".stage .highlight").count()).toBe(0);
     // Somewhere on the way down a message is passed.
     let y = box.y + 20;
-    const isPointing = async (): Promise<boolean> => (await page.locator(".stage path.pointed-at").count()) === 1;
+    const isPointing = async (): Promise<boolean> => (await page.locator(".stage path.highlight").count()) === 1;
     for (; y < box.y + 340 && !(await isPointing()); y += 3) await page.mouse.move(box.x + box.width * 0.4, y);
     expect(await isPointing()).toBe(true);
     expect(await caption(page).innerText()).toMatch(/^[\d.]+ s: \d to \d: .*\(sent at /);
@@ -72,7 +72,7 @@ test("what is pointed at stands out here and on the stage, and a click goes ther
     expect(clickedTime).toBeLessThan(end);
     expect(await caption(page).innerText()).toContain(`${clickedTime.toFixed(3)} s: `);
     await page.mouse.move(5, 5);
-    expect(await page.locator(".stage .pointed-at").count()).toBe(0);
+    expect(await page.locator(".stage .highlight").count()).toBe(0);
   }));
 
 test("a message that is pointed at on the stage stands out in the diagram", () =>
@@ -95,16 +95,16 @@ test.each([
     // While there are none, the list says so, without a button.
     const buttons = flights.getByRole("listitem").getByRole("button");
     await stepUntil(page, async () => (await buttons.count()) > 0, 20);
-    expect(await page.locator(".stage .pointed-at").count()).toBe(0);
+    expect(await page.locator(".stage .highlight").count()).toBe(0);
     const height = (): Promise<number> => page.evaluate("document.documentElement.scrollHeight");
     const before = await height();
     await buttons.first().focus();
-    await expect.poll(() => page.locator(".stage path.pointed-at").count()).toBe(1);
+    await expect.poll(() => page.locator(".stage path.highlight").count()).toBe(1);
     expect(await height()).toBe(before);
     await page.getByRole("log").getByRole("button").first().focus();
     await expect.poll(() => caption(page).innerText()).toMatch(/knows up to index|leads term|\d to \d/);
     await page.getByRole("button", { name: "Play", exact: true }).focus();
-    await expect.poll(() => page.locator(".stage .pointed-at").count()).toBe(0);
+    await expect.poll(() => page.locator(".stage .highlight").count()).toBe(0);
   }),
 );
 
@@ -141,7 +141,7 @@ test("nodes and kinds are left out", () =>
       .getByRole("checkbox", { name: `node ${first}` })
       .uncheck();
     expect(await eventListText(page)).not.toMatch(/I lead in term 1/);
-    expect(await diagram(page).locator(".heads text").allTextContents()).not.toContain(first);
+    expect(await diagram(page).locator(".node-labels text").allTextContents()).not.toContain(first);
   }));
 
 test("the list goes to an event, too", needs("touch"), () =>
@@ -164,7 +164,7 @@ test("a long stretch is drawn as pixels, follows the time, and is scrolled back"
     while (await zoomOut.isEnabled()) await zoomOut.click();
     expect(await viewport(page).locator("canvas").count()).toBe(1);
     const paintedPixels = `(() => {
-      const canvas = document.querySelector(".strip canvas");
+      const canvas = document.querySelector(".diagram-viewport canvas");
       const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
       return data.filter((value, at) => at % 4 === 3 && value > 0).length;
     })()`;

@@ -20,7 +20,7 @@ withBrowser();
 const PROJECTOR = { viewport: { width: 1_280, height: 720 }, reducedMotion: "reduce" } as const;
 
 const values = (page: Page) => page.locator(".value-box text").allTextContents();
-const headlineText = async (page: Page) => (await page.locator(".says").innerText()).replaceAll("\u00A0", " ");
+const headlineText = async (page: Page) => (await page.locator(".headline").innerText()).replaceAll("\u00A0", " ");
 const expectHeadline = (page: Page, text: string | RegExp) =>
   expect.poll(() => headlineText(page), { timeout: 60_000 }).toMatch(text);
 const hash = (page: Page) => page.evaluate("location.hash");
@@ -121,7 +121,7 @@ test("an entry in flight has an arrow from the leader, and no line from the clie
         .evaluateAll((all: SVGPathElement[]) =>
           all.map((path) => path.getPointAtLength(0).matrixTransform(path.getScreenCTM()!).y),
         );
-      const { y, height } = (await page.locator(".node.leader .band").boundingBox())!;
+      const { y, height } = (await page.locator(".node.leader .row-background").boundingBox())!;
       expect(starts.map((start) => start > y && start < y + height)).toEqual(Array(4).fill(true));
       expect(await page.locator(".flight .token").allTextContents()).toEqual(Array(4).fill("x = 7"));
       expect(await page.locator(".stage .line").count()).toBe(0);
@@ -135,12 +135,12 @@ test("the lesson on log repair shows how the next index goes back, and the match
     async (page) => {
       const node = page.locator(".stage .node").nth(2);
       const left = async (selector: string, at = 0) => (await node.locator(selector).nth(at).boundingBox())!.x;
-      expect(await node.locator(".aside").allTextContents()).toEqual(["match 0", "next 11"]);
+      expect(await node.locator(".annotation").allTextContents()).toEqual(["match 0", "next 11"]);
       await goToHash(page, "#lesson=log-repair&step=5");
-      expect(await node.locator(".aside").allTextContents()).toEqual(["match 4", "next 5"]);
+      expect(await node.locator(".annotation").allTextContents()).toEqual(["match 4", "next 5"]);
       expect(Math.abs((await left(".progress .next")) - (await left(".cell", 4)))).toBeLessThan(5);
       await goToHash(page, "#lesson=log-repair&step=7");
-      expect(await node.locator(".aside").allTextContents()).toEqual(["match 11", "next 12"]);
+      expect(await node.locator(".annotation").allTextContents()).toEqual(["match 11", "next 12"]);
     },
     { hash: "#lesson=log-repair&step=3", drawers: [] },
   ));
@@ -150,8 +150,8 @@ test("a partition is a line between its sides, and each node names the nodes tha
     PROJECTOR,
     async (page) => {
       const texts = [...Array(3).fill("cut off from 4, 5"), ...Array(2).fill("cut off from 1, 2, 3")];
-      expect(await page.locator(".unheard").allTextContents()).toEqual(texts);
-      expect(await page.locator(".node:has(.wall) .id").allTextContents()).toEqual(["4"]);
+      expect(await page.locator(".unreachable").allTextContents()).toEqual(texts);
+      expect(await page.locator(".node:has(.partition-line) .id").allTextContents()).toEqual(["4"]);
     },
     { hash: "#lesson=partition&step=4", drawers: [] },
   ));
@@ -165,7 +165,7 @@ test("a node has a round mark for the keyboard's focus, and never the square of 
       expect(await outline()).toBe("none");
       for (const _ of ["its power button", "the next node"]) await page.keyboard.press("Tab");
       expect(await outline()).toBe("none");
-      expect(await page.locator(":focus circle.halo").isVisible()).toBe(true);
+      expect(await page.locator(":focus circle.focus-ring").isVisible()).toBe(true);
     },
     { drawers: [] },
   ),
@@ -181,7 +181,7 @@ test("a teacher gives the first three lessons with the keys of a presenter", () 
         for (let at = 0; at <= steps.length; at += 1) {
           expect(await hash(page)).toBe(`#lesson=${name}${at === 0 ? "" : `&step=${at + 1}`}&lecture`);
           const size = await page
-            .locator(".says")
+            .locator(".headline")
             .evaluate((element) => Number.parseFloat(getComputedStyle(element).fontSize));
           // A twentieth of the picture's height; an exercise shares its room with the controls.
           expect(size).toBeGreaterThanOrEqual(at < steps.length ? 36 : 26);
@@ -250,15 +250,15 @@ test.each(DEVICES)("on %s, a waiting read shows its count, and heartbeats that e
     device,
     async (page) => {
       expect(await page.locator(".majorities").textContent()).toMatch(/leader 1.*1 of 3, 2 needed/);
-      expect(await page.locator(".unheard").last().textContent()).toBe("cut off from 1");
+      expect(await page.locator(".unreachable").last().textContent()).toBe("cut off from 1");
       const [partitionY, ...routeEnds] = await page
-        .locator(".wall, .blocked-route")
+        .locator(".partition-line, .blocked-route")
         .evaluateAll((paths: SVGPathElement[]) =>
           paths.map((path) => path.getPointAtLength(path.getTotalLength()).matrixTransform(path.getScreenCTM()!).y),
         );
       expect(routeEnds).toEqual(Array(2).fill(expect.closeTo(partitionY!, 0)));
 
-      const upperLeader = (await page.locator(".leader .band").first().boundingBox())!;
+      const upperLeader = (await page.locator(".leader .row-background").first().boundingBox())!;
       expect(partitionY! - upperLeader.y - upperLeader.height).toBeGreaterThan(3);
     },
     { hash: "#lesson=reads&step=5", drawers: [] },

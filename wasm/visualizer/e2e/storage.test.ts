@@ -32,7 +32,7 @@ const pendingWrites = (page: Page) => listText(page, "Writes in progress");
 const withheldMessages = (page: Page) => listText(page, "Held back until stored");
 const nodeEvents = (page: Page) => listText(page, "Events of this node");
 const nodeRow = (page: Page, id: string) => page.locator(".stage .node").nth(Number(id) - 1);
-const diskIcon = (page: Page, id: string) => nodeRow(page, id).locator(".drum");
+const diskIcon = (page: Page, id: string) => nodeRow(page, id).locator(".disk-icon");
 const matchIndexCell = (page: Page, id: string) => page.locator(`.logs .match [data-node="${id}"]`);
 const proposeAtLeader = (page: Page) => page.getByRole("button", { name: "Client: propose" }).click();
 
@@ -40,9 +40,9 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
   withPage(device, async (page) => {
     const leader = await leaderId(page);
     const follower = leader === "2" ? "3" : "2";
-    expect(await page.locator(".drum").count()).toBe(0);
+    expect(await page.locator(".disk-icon").count()).toBe(0);
     await enableOption(page, /Asynchronous storage/);
-    expect(await page.locator(".drum").count()).toBe(5);
+    expect(await page.locator(".disk-icon").count()).toBe(5);
     await selectNode(page, follower);
     await freezeButton(page).click();
     expect(await freezeButton(page).innerText()).toBe("Thaw the disk");
@@ -50,7 +50,7 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
     await stepUntil(page, async () => (await diskIcon(page, follower).locator("text").first().innerHTML()) === "1");
     expect(await pendingWrites(page)).toBe("entry 3 (x = 7)");
     expect(await withheldMessages(page)).toBe("that it has entry 3");
-    expect(await diskIcon(page, follower).getAttribute("class")).toMatch(/busy stuck/);
+    expect(await diskIcon(page, follower).getAttribute("class")).toMatch(/busy frozen/);
     expect(await page.locator("svg.stage").getAttribute("aria-label")).toMatch(
       new RegExp(`${follower} is follower in term 1, 1 pending write, its disk frozen`),
     );

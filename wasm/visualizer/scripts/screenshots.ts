@@ -37,14 +37,14 @@ function screenshotTest(
 /** The first leader has crashed, and the next one copies a new value. */
 async function afterCrash(page: Page): Promise<void> {
   await button(page, "Crash the leader").click();
-  await stepUntil(page, async () => (await page.locator(".says").innerText()).includes("still there"));
+  await stepUntil(page, async () => (await page.locator(".headline").innerText()).includes("still there"));
   await stepUntil(page, async () => (await page.locator(".flight").count()) === 0);
   await button(page, "Send x = 8").click();
   const time = page.getByRole("slider", { name: "Time", exact: true });
   const sent = Number(await time.inputValue());
-  await stepUntil(page, async () => (await page.locator(".says").innerText()).includes("gets its answer"));
+  await stepUntil(page, async () => (await page.locator(".headline").innerText()).includes("gets its answer"));
   await time.fill(String(sent + 14_000));
-  await page.locator(".says").click();
+  await page.locator(".headline").click();
 }
 
 screenshotTest("stage", [1_280, 720, "light"], "", afterCrash);

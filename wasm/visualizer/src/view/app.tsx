@@ -36,9 +36,9 @@ export function App() {
       <Header />
       <main>
         <Prompter />
-        <section class="theatre" aria-label="The cluster">
+        <section class="stage-panel" aria-label="The cluster">
           <Stage />
-          <div class="footnotes">
+          <div class="stage-footer">
             <Majorities />
             <WitnessStatuses />
           </div>

@@ -106,7 +106,7 @@ export function Drawers() {
 
 export function Handles() {
   return (
-    <nav class="handles" aria-label="Drawers">
+    <nav class="drawer-tabs" aria-label="Drawers">
       {HANDLES.filter((name) => hasContent(name) && hasHandle(name)).map((name) => (
         <button
           key={name}

@@ -64,7 +64,7 @@ export function Flights() {
         Messages in flight <small>{flights.length}</small>
       </h2>
       {selected && (
-        <div class="chosen" ref={chosen}>
+        <div class="message-details" ref={chosen}>
           <p>
             <b>
               {selected.from} → {selected.to}

@@ -11,7 +11,7 @@ let focused: Focused | undefined;
 function remember(control: Element): void {
   const parts = [control.parentElement?.closest("section, nav")];
   // A drawer that closes leaves the focus at the handles. The list of lessons has no handle.
-  if (control.closest(".drawer:not([data-drawer=Lessons])")) parts.push(document.querySelector(".handles"));
+  if (control.closest(".drawer:not([data-drawer=Lessons])")) parts.push(document.querySelector(".drawer-tabs"));
   focused = {
     control,
     parts: parts.filter((part) => part instanceof Element),
@@ -27,7 +27,7 @@ function restoreFocus(): void {
   if (focused === undefined) return;
   const { control, parts, hasRing } = focused;
   if (!control.matches(":disabled") && !(document.activeElement === document.body && isGone(control))) return;
-  const part = parts.find((one) => !isGone(one)) ?? document.querySelector(".prompter");
+  const part = parts.find((one) => !isGone(one)) ?? document.querySelector(".narration");
   if (!(part instanceof HTMLElement)) return;
   if (!part.hasAttribute("tabindex")) {
     part.tabIndex = -1;

@@ -5,13 +5,13 @@ function Term({ marked, id }: { marked: string; id: string }) {
   const [, shown = "", word = shown, punctuation] = /^\[\[([^|\]]*)(?:\|(.*))?\]\](.?)$/.exec(marked)!;
   return (
     <>
-      <span class="unbroken">
+      <span class="no-wrap">
         <button type="button" class="term" popovertarget={id} title="What is that?">
           {shown}
         </button>
         {punctuation}
       </span>
-      <span id={id} popover="auto" class="meaning">
+      <span id={id} popover="auto" class="definition">
         <b>{word}</b>: {GLOSSARY[word]}
       </span>
     </>

@@ -11,16 +11,17 @@ function More({ step }: { step: Step }) {
   const caveat = state.runCaveat.value;
   if (state.isDone.value) {
     return (
-      <p class="more">
+      <p class="explanation">
         {state.lesson.value!.exercise.done} {caveat}
       </p>
     );
   }
-  if (caveat !== undefined && state.isUnscripted.value && !state.isExercise.value) return <p class="more">{caveat}</p>;
-  if (state.isLost.value) return <p class="more">That no longer works from here. Press “Start over”.</p>;
+  if (caveat !== undefined && state.isUnscripted.value && !state.isExercise.value)
+    return <p class="explanation">{caveat}</p>;
+  if (state.isLost.value) return <p class="explanation">That no longer works from here. Press “Start over”.</p>;
   if (state.isExercise.value && !isAsked) {
     return (
-      <p class="more">
+      <p class="explanation">
         <button type="button" class="plain" onClick={() => ask(true)}>
           How?
         </button>
@@ -28,7 +29,7 @@ function More({ step }: { step: Step }) {
     );
   }
   return (
-    <p class="more">
+    <p class="explanation">
       <Caption text={step.more} name="more" />
     </p>
   );
@@ -96,13 +97,13 @@ export function LessonPanel() {
   const step = state.step.value;
   if (lesson === undefined || step === undefined) return null;
   return (
-    <section class={state.isExercise.value ? "prompter lesson exercise" : "prompter lesson"} aria-label="Lesson">
+    <section class={state.isExercise.value ? "narration lesson exercise" : "narration lesson"} aria-label="Lesson">
       <Head lesson={lesson} step={step} />
-      <div class="words" aria-live="polite">
+      <div class="narration-text" aria-live="polite">
         {state.isDone.value ? (
-          <p class="says done">✓ Done!</p>
+          <p class="headline done">✓ Done!</p>
         ) : (
-          <p class="says" key={`says ${step.says}`}>
+          <p class="headline" key={`says ${step.says}`}>
             <Caption text={step.says} name="says" />
           </p>
         )}

@@ -79,10 +79,10 @@ function More({ showsBoards }: { showsBoards: boolean }) {
 export function LiveBar() {
   const showsBoards = recording.value?.live === "boards";
   return (
-    <section class="prompter live" aria-label="Running cluster">
-      <div class="words">
+    <section class="narration live" aria-label="Running cluster">
+      <div class="narration-text">
         <Situation />
-        <p class="more" aria-live="polite">
+        <p class="explanation" aria-live="polite">
           <More showsBoards={showsBoards} />
         </p>
       </div>

@@ -18,9 +18,12 @@ function MajorityRow({ majority, tally }: { majority: Majority; tally: Tally }) 
   return (
     <div class="majority">
       {name !== "voters" && <span class="name">{name}</span>}
-      <span class="pips" aria-hidden="true">
+      <span class="tally-voters" aria-hidden="true">
         {voters.map((id) => (
-          <span key={id} class={`pip${have.includes(id) ? " full" : ""}${witnesses.has(id) ? " witness" : ""}`}>
+          <span
+            key={id}
+            class={`tally-voter${have.includes(id) ? " agreed" : ""}${witnesses.has(id) ? " witness" : ""}`}
+          >
             {id}
           </span>
         ))}
@@ -39,7 +42,7 @@ export function Majorities() {
   return (
     <div class="majorities">
       {shownTallies.value.map((tally) => (
-        <div key={tally.text} class="question">
+        <div key={tally.text} class="tally">
           <span>{tally.text}</span>
           {tally.majorities.map((majority) => (
             <MajorityRow key={majority.name} majority={majority} tally={tally} />

@@ -23,10 +23,10 @@ const subtitle = computed(() => {
 export function Playground() {
   const classOf = (act: typeof suggestion.value): string => (suggestion.value === act ? "main" : "");
   return (
-    <section class="prompter playground" aria-label="Playground">
-      <div class="words">
+    <section class="narration playground" aria-label="Playground">
+      <div class="narration-text">
         <Situation />
-        <p class="more">{subtitle.value}</p>
+        <p class="explanation">{subtitle.value}</p>
       </div>
       <div class="row">
         <button type="button" class={`send ${classOf("send")}`} disabled={!hasLeader.value} onClick={send}>

@@ -7,7 +7,7 @@ export function SimulationControls({ children }: { children: ComponentChildren }
   if (recording.value?.live) return null;
   const isOff = recording.value !== undefined;
   return (
-    <fieldset class="acts" disabled={isOff} title={isOff ? readOnly.value : undefined}>
+    <fieldset class="simulation-controls" disabled={isOff} title={isOff ? readOnly.value : undefined}>
       {children}
     </fieldset>
   );

@@ -9,10 +9,10 @@ export function RecordingBar() {
   if (recording.value.live) return <LiveBar />;
   const { name, playback } = recording.value;
   return (
-    <section class="prompter" aria-label="Recording">
-      <div class="words">
+    <section class="narration" aria-label="Recording">
+      <div class="narration-text">
         <Situation />
-        <p class="more">
+        <p class="explanation">
           <b>{name}</b>: {playback.length} events of {servers.value.length} nodes in {seconds(playback.end)}.{" "}
           {readOnly.value}
         </p>

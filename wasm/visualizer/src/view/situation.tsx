@@ -18,7 +18,7 @@ export const suggestion = computed(() => shownSituation.value.suggests);
 /** The state of the cluster in one sentence. */
 export function Situation() {
   return (
-    <p class="says" aria-live={isPlaying.value && (fixedSpeed.value ?? 0) >= READABLE ? "off" : "polite"}>
+    <p class="headline" aria-live={isPlaying.value && (fixedSpeed.value ?? 0) >= READABLE ? "off" : "polite"}>
       {says.value}
     </p>
   );

@@ -87,7 +87,7 @@ function Plot() {
   const Pen = sizeOf(shown) > CROWDED ? CanvasPlot : SvgPlot;
   return (
     <div translate={false}>
-      <svg class="heads" width={shown.width} height={HEAD} aria-hidden="true">
+      <svg class="node-labels" width={shown.width} height={HEAD} aria-hidden="true">
         {drawHeads(shown).map(
           (head) =>
             head.type === "text" && (
@@ -99,14 +99,14 @@ function Plot() {
       </svg>
       <div
         ref={scroller}
-        class="strip"
+        class="diagram-viewport"
         tabIndex={0}
         role="group"
         aria-label="Space-time diagram. Time runs down. Up and down arrows go from event to event, Enter goes there."
         onScroll={onScroll}
         onKeyDown={onKey}
       >
-        <div class="tall" ref={(element) => void element?.style.setProperty("height", `${wholeHeight()}px`)}>
+        <div class="scroll-content" ref={(element) => void element?.style.setProperty("height", `${wholeHeight()}px`)}>
           {/* biome-ignore lint/a11y: the strip around this element handles the keyboard. */}
           <div
             class="sticky"
@@ -132,12 +132,12 @@ function List() {
   const { trace } = view.value;
   const rows = rowsOf(scene.value).slice(0, MAX_LISTED);
   return (
-    <details class="listed" open={isListed.value} onToggle={(event) => (isListed.value = event.currentTarget.open)}>
+    <details class="event-list" open={isListed.value} onToggle={(event) => (isListed.value = event.currentTarget.open)}>
       <summary>The same as a list</summary>
       {isListed.value && (
         <ol aria-label="Events in sight">
           {rows.map((row) => (
-            <li key={row} class={isSame(trace, row, focusedRow.value) ? "pointed" : ""}>
+            <li key={row} class={isSame(trace, row, focusedRow.value) ? "highlighted" : ""}>
               <button
                 type="button"
                 class="time"

@@ -14,7 +14,7 @@ export function PendingWrites({ server }: { server: ServerState }) {
   const { writes } = server;
   const heldBack = withheld(server);
   return (
-    <div class="on-the-way">
+    <div class="pending-writes">
       <h3>Writes in progress</h3>
       <ol aria-label="Writes in progress" tabIndex={0}>
         {writes.length === 0 && <li class="faint">nothing</li>}

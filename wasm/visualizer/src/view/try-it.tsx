@@ -15,7 +15,7 @@ function twoLeaders(): void {
 /** Runs that are hard to make by hand. */
 export function TryIt() {
   return (
-    <section class="card try" aria-label="Demonstrations">
+    <section class="card demos" aria-label="Demonstrations">
       <h2>Try it</h2>
       <button type="button" onClick={split} title="Stops the leader and lets two nodes stand at once">
         Split the vote

@@ -19,12 +19,12 @@ export function Client() {
     <g class="client">
       <g transform={`translate(${client.x} ${client.y})`}>
         <g
-          class="person"
+          class="client-icon"
           transform={isNarrow ? "scale(0.5)" : ""}
           {...pressable("Let the client send a command", send)}
         >
           <title>Send a command</title>
-          <circle class="catch" r={36} />
+          <circle class="hit-area" r={36} />
           <circle cy={-17} r={15} />
           <path d="M -29 31 v -6 a 22 22 0 0 1 22 -22 h 14 a 22 22 0 0 1 22 22 v 6 z" />
         </g>

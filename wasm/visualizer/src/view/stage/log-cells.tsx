@@ -147,7 +147,7 @@ export function LogCells({ row }: { row: StageRow }) {
       {row.witnessed ? (
         <Position {...row.witnessed} />
       ) : (
-        <rect class="shelf" x={log.x} y={-cellHeight / 2} width={log.width} height={cellHeight} rx={7} />
+        <rect class="log-background" x={log.x} y={-cellHeight / 2} width={log.width} height={cellHeight} rx={7} />
       )}
       {isBehind && (
         <text class="behind" x={log.x + 8}>

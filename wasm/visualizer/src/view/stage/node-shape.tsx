@@ -31,7 +31,7 @@ function crownAt(radius: number): string {
 /** A drum with the number of pending writes; dashed, with a cross, if the disk is frozen. */
 export function Drum({ disk: { writes, isFrozen } }: { disk: DiskStatus }) {
   const { nodeX, radius } = layout.value;
-  const classes = ["drum", writes > 0 ? "busy" : "", isFrozen ? "stuck" : ""].join(" ");
+  const classes = ["disk-icon", writes > 0 ? "busy" : "", isFrozen ? "frozen" : ""].join(" ");
   return (
     <g class={classes} transform={`translate(${nodeX + radius - 2} ${radius - 16})`}>
       <title>{`${writes || "no"} pending ${writes === 1 ? "write" : "writes"}${isFrozen ? "; frozen" : ""}`}</title>
@@ -46,7 +46,7 @@ export function Drum({ disk: { writes, isFrozen } }: { disk: DiskStatus }) {
 export function NodeShape({ row, radius }: { row: StageRow; radius: number }) {
   return (
     <>
-      <circle class="halo" r={radius + 9} />
+      <circle class="focus-ring" r={radius + 9} />
       <Body row={row} radius={radius} />
       <text class="id" y={row.role === "leader" ? radius * 0.4 : 0} font-size={radius * 0.95}>
         {row.id}

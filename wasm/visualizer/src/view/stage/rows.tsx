@@ -16,7 +16,7 @@ export function Heads() {
   const { top, log, value, isNarrow } = layout.value;
   const labels = isSimplified.value ? [] : indexLabels(layout.value, columns.value);
   return (
-    <g class="heads-of-stage" transform={`translate(0 ${top - 7})`} aria-hidden="true">
+    <g class="column-headers" transform={`translate(0 ${top - 7})`} aria-hidden="true">
       <text x={log.x + (isSimplified.value ? 24 : isNarrow ? -6 : -14)}>log</text>
       {labels.map(([index, x]) => (
         <text key={index} x={x}>
@@ -73,12 +73,12 @@ function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
         </tspan>
       )}
       {cut.length > 0 && (
-        <tspan class="aside unheard" dx={gap}>
+        <tspan class="annotation unreachable" dx={gap}>
           {partition}
         </tspan>
       )}
-      {progress && <tspan class="aside match" dx={gap}>{`match ${progress.match}`}</tspan>}
-      {progress && <tspan class="aside next" dx={gap}>{`next ${progress.next}`}</tspan>}
+      {progress && <tspan class="annotation match" dx={gap}>{`match ${progress.match}`}</tspan>}
+      {progress && <tspan class="annotation next" dx={gap}>{`next ${progress.next}`}</tspan>}
     </text>
   );
 }
@@ -89,7 +89,7 @@ function Row({ row, at }: { row: StageRow; at: number }) {
   const classes = ["node", row.role, `term-${termColour(row.term)}`, row.membership];
   if (row.isPreCandidate) classes.push("pre-candidate");
   if (row.witnessed) classes.push("witness");
-  if (step.value?.nodes?.includes(row.id)) classes.push("in-step");
+  if (step.value?.nodes?.includes(row.id)) classes.push("discussed");
   const left = nodeX - radius - (isNarrow ? 3 : 5);
   const bandHeight = Math.min(rowHeight - 2, cellHeight + (isNarrow ? 32 : 46));
   // Arrows between connected nodes can pass an isolated node, so the partition does not extend across them.
@@ -100,9 +100,9 @@ function Row({ row, at }: { row: StageRow; at: number }) {
   };
   return (
     <g class={classes.join(" ")} transform={`translate(0 ${rowY(layout.value, at)})`}>
-      <rect class="band" x={left} y={-bandHeight / 2} width={width - left - 2} height={bandHeight} rx={14} />
+      <rect class="row-background" x={left} y={-bandHeight / 2} width={width - left - 2} height={bandHeight} rx={14} />
       {cut.includes(ids.value[at - 1]!) && (
-        <path class="wall" d={`M ${partitionLeft} ${-rowHeight / 2} H ${width - 4}`} />
+        <path class="partition-line" d={`M ${partitionLeft} ${-rowHeight / 2} H ${width - 4}`} />
       )}
       <g class="shape" transform={`translate(${nodeX} 0)`} {...pressable(`Show node ${row.id}`, select)}>
         <NodeShape row={row} radius={radius} />

@@ -76,7 +76,7 @@ function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token
       <title>{`${from} to ${to}: ${payloadText(payload, witnesses.has(from) || witnesses.has(to), commands)}`}</title>
       {trip.word === undefined ? (
         <>
-          <circle class="catch" r={token.height / 2} />
+          <circle class="hit-area" r={token.height / 2} />
           <HeartOrDot payload={payload} />
         </>
       ) : (
@@ -134,7 +134,7 @@ function tripOfClientMessage({ node, share, text, kind }: ClientMessage): Trip {
 function Arrows({ trips }: { trips: readonly Trip[] }) {
   const arrows = (hasLabel: boolean) => {
     const paths = new Set(trips.filter(({ word }) => (word !== undefined) === hasLabel).map(pathOf));
-    return [...paths].map((path, at) => <path key={at} class={hasLabel ? "route loud" : "route"} d={path} />);
+    return [...paths].map((path, at) => <path key={at} class={hasLabel ? "route labelled" : "route"} d={path} />);
   };
   return (
     <g>
@@ -206,7 +206,7 @@ export function PointedAt() {
   const ends = pointedEnds();
   if (ends === undefined || rowOf(ends.to) < 0) return null;
   const { from, to, isResponse } = ends;
-  if (from !== undefined) return <path class="pointed-at" d={pathOf(exchangeOf(from, to, isResponse))} />;
+  if (from !== undefined) return <path class="highlight" d={pathOf(exchangeOf(from, to, isResponse))} />;
   const { nodeX, radius } = layout.value;
-  return <circle class="pointed-at" cx={nodeX} cy={rowY(layout.value, rowOf(to))} r={radius + 10} />;
+  return <circle class="highlight" cx={nodeX} cy={rowY(layout.value, rowOf(to))} r={radius + 10} />;
 }
