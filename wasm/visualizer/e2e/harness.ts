@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, expect } from "vitest";
-import { type DrawerName, HANDLES } from "../src/view/drawer-state.js";
+import { type DrawerName, DRAWER_TABS } from "../src/view/drawer-state.js";
 
 export function requiredEnv(name: string): string {
   const value = process.env[name];
@@ -63,8 +63,8 @@ export const needs = (...features: string[]) => ({ meta: { needs: features } });
 
 type ContextOptions = Parameters<Browser["newContext"]>[0];
 
-export const ALL_DRAWERS = HANDLES;
-const DEFAULT_DRAWERS = HANDLES.filter((name) => name !== "Diagram" && name !== "Break it");
+export const ALL_DRAWERS = DRAWER_TABS;
+const DEFAULT_DRAWERS = DRAWER_TABS.filter((name) => name !== "Diagram" && name !== "Break it");
 
 interface PageSetup {
   /** By default, a calm cluster of five. */

@@ -74,9 +74,9 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
 
     function measure(): string[] {
       const stage = document.querySelector<SVGSVGElement>(".stage")!;
-      const says = document.querySelector(".headline")!;
+      const headline = document.querySelector(".headline")!;
       const scale = stage.getScreenCTM()!.a;
-      const problems = visibilityProblems(says, says.closest(".narration")!).map(
+      const problems = visibilityProblems(headline, headline.closest(".narration")!).map(
         (problem) => `the sentence ${problem}`,
       );
       for (const element of queryAll(".node :is(.shape, .log, .title, .value-box), .client")) {

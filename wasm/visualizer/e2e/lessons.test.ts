@@ -100,7 +100,7 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
 
 /** Reads all captions, does the exercise, and lets time pass until it is done. */
 async function completeLesson(page: Page, name: string): Promise<void> {
-  const { steps, exercise, title } = LESSONS.find((one) => one.name === name)!;
+  const { steps, exercise, title } = LESSONS.find((lesson) => lesson.name === name)!;
   const panel = page.getByRole("region", { name: "Lesson", exact: true });
   expect(await panel.getByRole("heading").innerText()).toContain(title);
   const seen = new Set<string>();
@@ -111,7 +111,7 @@ async function completeLesson(page: Page, name: string): Promise<void> {
   expect(seen.size).toBe(steps.length);
   expect(await panel.innerText()).toContain(`${steps.length + 1} of ${steps.length + 1}`);
   await panel.getByText("How?").click();
-  expect((await panel.innerText()).replaceAll("\u00A0", " ")).toContain(exercise.more);
+  expect((await panel.innerText()).replaceAll("\u00A0", " ")).toContain(exercise.explanation);
   // On a phone, the drawer for the exercise waits for a tap.
   const opener = panel.getByRole("button", { name: /^Show/, expanded: false });
   if ((await opener.count()) > 0) await opener.click();

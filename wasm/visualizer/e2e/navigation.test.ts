@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { HANDLES } from "../src/view/drawer-state.js";
+import { DRAWER_TABS } from "../src/view/drawer-state.js";
 import {
   PAGE_URL,
   DESKTOP,
@@ -46,10 +46,10 @@ test("the first lesson has few controls, later ones bring in what they use, and 
       await goToHash(page, "#lesson=log-repair");
       expect(await drawerTabs(page)).toEqual(expect.arrayContaining(["Node", "Network"]));
       await button(page, "More controls").click();
-      expect(await drawerTabs(page)).toEqual(HANDLES);
+      expect(await drawerTabs(page)).toEqual(DRAWER_TABS);
       await button(page, "Fewer controls").click();
       await button(page, "Leave the lesson").click();
-      expect(await drawerTabs(page)).toEqual(HANDLES);
+      expect(await drawerTabs(page)).toEqual(DRAWER_TABS);
     },
     { hash: "#lesson=agreement", drawers: [] },
   ));

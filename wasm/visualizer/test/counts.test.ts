@@ -20,8 +20,8 @@ function scenes(lesson: Lesson) {
     const plain = (text: string): string => text.replaceAll(/\[\[([^|\]]*)[^\]]*\]\]/g, "$1").toLowerCase();
     return {
       step,
-      says: plain(step.says),
-      text: plain(`${step.says} ${step.more}`),
+      headline: plain(step.headline),
+      text: plain(`${step.headline} ${step.explanation}`),
       tallies: counted(step.counts ?? [], run.servers, run.moment),
       rows: stageTable(run.servers, run.moment, false).rows,
       calls: clientView(run.moment, run.outgoing).calls.map(({ command, outcome }) => `${command} ${outcome}`),
@@ -51,15 +51,15 @@ describe.each(LESSONS)("in each step of $name", (lesson) => {
   });
 
   test("the stage shows each count of the text", () => {
-    for (const { step, says, text, tallies } of all) {
+    for (const { step, headline, text, tallies } of all) {
       const majorities = tallies.flatMap((tally) => tally.majorities);
       const shown = majorities.map(({ have, voters }) => `${NUMBERS[have.length]} of ${NUMBERS[voters.length]}`);
       for (const [count] of text.matchAll(new RegExp(`${NUMBER} of ${NUMBER}`, "g"))) {
         expect(shown, text).toContain(count);
       }
-      const [, votes] = new RegExp(`(?<!of )${NUMBER} votes`).exec(says) ?? [];
+      const [, votes] = new RegExp(`(?<!of )${NUMBER} votes`).exec(headline) ?? [];
       if (votes !== undefined) expect(shown.join(), text).toContain(`${votes} of`);
-      if (step.plot !== undefined && /majorit/.test(says)) expect(shown, text).not.toEqual([]);
+      if (step.script !== undefined && /majorit/.test(headline)) expect(shown, text).not.toEqual([]);
     }
   });
 });

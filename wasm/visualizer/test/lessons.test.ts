@@ -42,9 +42,9 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
 
   test("shows each step long enough to be seen, and not for long", () => {
     const times = marks.map(({ time }) => time);
-    for (const [at, { plot, speed = 0.025 }] of steps.entries()) {
+    for (const [at, { script, speed = 0.025 }] of steps.entries()) {
       const seconds = at === 0 ? 2 : (times[at]! - times[at - 1]!) / 1e6 / speed;
-      if (plot !== undefined && at < lesson.steps.length) expect(seconds, `step ${at}`).toBeGreaterThan(0.5);
+      if (script !== undefined && at < lesson.steps.length) expect(seconds, `step ${at}`).toBeGreaterThan(0.5);
       expect(seconds, `step ${at}`).toBeLessThan(10);
     }
   });
@@ -67,11 +67,11 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
   });
 
   test("says one short sentence in each step, and explains its words", () => {
-    for (const { says, more } of steps) {
-      for (const [, marked = ""] of `${says} ${more}`.matchAll(/\[\[(.*?)\]\]/g)) {
+    for (const { headline, explanation } of steps) {
+      for (const [, marked = ""] of `${headline} ${explanation}`.matchAll(/\[\[(.*?)\]\]/g)) {
         expect(GLOSSARY).toHaveProperty([marked.split("|").at(-1)!]);
       }
-      const plain = says.replaceAll(/\[\[([^|\]]*)[^\]]*\]\]/g, "$1");
+      const plain = headline.replaceAll(/\[\[([^|\]]*)[^\]]*\]\]/g, "$1");
       expect(plain).toMatch(/^[^.?!]{20,84}[.?]$/);
     }
   });
@@ -127,7 +127,8 @@ test("the lesson on disks shows what it says: what is on disks is counted, whose
 });
 
 test("the glossary, and the sentences that a lecture shows, state the rules of §5.4", () => {
-  const lecture = (name: string) => LESSONS.find((lesson) => lesson.name === name)!.steps.map(({ says }) => says);
+  const lecture = (name: string) =>
+    LESSONS.find((lesson) => lesson.name === name)!.steps.map(({ headline }) => headline);
   expect(GLOSSARY.commit).toContain("own term");
   expect(lecture("figure-8")).toContainEqual(expect.stringMatching(/commits.*only.*own term/));
   expect(lecture("election-restriction")).toContainEqual(expect.stringMatching(/newer.*last term.*length/));

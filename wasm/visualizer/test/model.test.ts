@@ -30,9 +30,9 @@ describe("the log table", () => {
   test("shows terms, what is committed, and what differs from the leader", () => {
     const { rows, from, to, last } = logTable(diverged.servers, NONE, 24);
     expect([from, to, last]).toEqual([1, 6, 6]);
-    const [one, two, three] = rows;
-    expect([one!.isLeader, two!.isLeader]).toEqual([true, false]);
-    expect([two!.match, one!.match]).toEqual([6, undefined]);
+    const [guarantee, two, three] = rows;
+    expect([guarantee!.isLeader, two!.isLeader]).toEqual([true, false]);
+    expect([two!.match, guarantee!.match]).toEqual([6, undefined]);
     expect([...three!.cells.values()].map(({ term }) => term)).toEqual([0, 1, 1, 2, 2, 2]);
     expect([...three!.cells.values()].map(({ isDivergent }) => isDivergent)).toEqual([
       false,
@@ -42,8 +42,8 @@ describe("the log table", () => {
       true,
       true,
     ]);
-    expect([...one!.cells.values()].map(({ isCommitted }) => isCommitted)).toEqual(Array(6).fill(true));
-    expect(one!.cells.get(6)!.kind).toBe("term");
+    expect([...guarantee!.cells.values()].map(({ isCommitted }) => isCommitted)).toEqual(Array(6).fill(true));
+    expect(guarantee!.cells.get(6)!.kind).toBe("term");
   });
 
   test("has a window, which ends where one wants", () => {
@@ -140,7 +140,7 @@ describe("words", () => {
   test("sort what is broken into figure 3 and the rest", () => {
     const broken = (property: string, isFatal: boolean) => ({ property, detail: "so", line: 3, isFatal });
     const { figure3, others } = guarantees([broken("Persist before send", false), broken("Log Matching", true)]);
-    expect(figure3.filter((one) => one.broken).map(({ name }) => name)).toEqual(["Log Matching"]);
+    expect(figure3.filter((guarantee) => guarantee.broken).map(({ name }) => name)).toEqual(["Log Matching"]);
     expect(others.map(({ property }) => property)).toEqual(["Persist before send"]);
   });
 });

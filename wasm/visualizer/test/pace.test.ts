@@ -45,9 +45,9 @@ function playFrames(count: number): void {
 function headlineDurations(): number[] {
   const durations = new Map<string, number>();
   for (let elapsed = 0; elapsed < 30_000; elapsed += FRAME_MS) {
-    const { says, suggests } = situation(view.value.servers, view.value.moment, branch.value.run.outgoing);
+    const { headline, suggests } = situation(view.value.servers, view.value.moment, branch.value.run.outgoing);
     if (suggests !== undefined) break;
-    durations.set(says, (durations.get(says) ?? 0) + FRAME_MS);
+    durations.set(headline, (durations.get(headline) ?? 0) + FRAME_MS);
     playFrames(1);
   }
   return [...durations.values()];

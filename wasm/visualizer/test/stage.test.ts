@@ -257,9 +257,9 @@ test("the sentence leads a newcomer from the first value through a crash to the 
   /** The sentences of the next simulated second, each with its suggestion. */
   const headlines = (): string[] => {
     const all = Array.from({ length: 1_000 }, () => {
-      const { says, suggests = "" } = situation(run.servers, run.moment, run.outgoing);
+      const { headline, suggests = "" } = situation(run.servers, run.moment, run.outgoing);
       runFor(run, 1);
-      return `${says} ${suggests}`.trimEnd();
+      return `${headline} ${suggests}`.trimEnd();
     });
     return [...new Set(all)];
   };
@@ -287,11 +287,11 @@ test("the sentence leads a newcomer from the first value through a crash to the 
 
 test("the sentence says at once that the leader is cut off from the majority", () => {
   const run = runningCluster(5, 500_000, { seed: 11 });
-  const says = () => situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to)).says;
+  const headline = () => situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to)).headline;
   run.cluster.partition([1, 2], [3, 4, 5]);
-  expect(says()).not.toContain("cut off");
+  expect(headline()).not.toContain("cut off");
   run.cluster.partition([1, 2, 3], [4, 5]);
-  expect(says()).toMatch(/^Node 5 .*cut off/);
+  expect(headline()).toMatch(/^Node 5 .*cut off/);
 });
 
 test.each([
@@ -303,7 +303,9 @@ test.each([
   run.propose(5, ["x = 7"]);
   runFor(run, 100);
   run.act([repair]);
-  expect(situation(run.servers, run.moment, []).says).toBe("Node 1 must catch up with the leader, which has x = 7.");
+  expect(situation(run.servers, run.moment, []).headline).toBe(
+    "Node 1 must catch up with the leader, which has x = 7.",
+  );
 });
 
 test("a message has no sender's badge beside a number", () => {

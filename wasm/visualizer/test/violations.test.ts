@@ -6,7 +6,7 @@ import { playLesson } from "../src/lessons/play.js";
 import { situation } from "../src/model/situation.js";
 import { runningCluster } from "./tools.js";
 
-const headline = (run: Run): string => situation(run.servers, run.moment, []).says;
+const headline = (run: Run): string => situation(run.servers, run.moment, []).headline;
 
 /** The run in which nodes 2 and 3 have just refused node 5, which lacks the committed x = 8. */
 function afterRefusal(): Run {

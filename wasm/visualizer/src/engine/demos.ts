@@ -37,18 +37,18 @@ export function drainActions(run: Run, id: number): void {
 export function forgetVote(run: Run): void {
   const all = [...run.moment.outline];
   const leader = all.find(([, node]) => node?.role === "leader")?.[0];
-  const [one, voter] = all.map(([id]) => id).filter((id) => id !== leader);
-  if (leader === undefined || one === undefined || voter === undefined) return;
+  const [rival, voter] = all.map(([id]) => id).filter((id) => id !== leader);
+  if (leader === undefined || rival === undefined || voter === undefined) return;
   const timeout = (id: number): void => {
     run.act([`timeout ${id}`]);
     drainActions(run, id);
   };
-  run.act(["flaw * VoteNotStored", `cut ${one}<->${leader}`, `crash ${leader}`, `restart ${leader}`, "lose"]);
+  run.act(["flaw * VoteNotStored", `cut ${rival}<->${leader}`, `crash ${leader}`, `restart ${leader}`, "lose"]);
   drainActions(run, leader);
-  timeout(one);
+  timeout(rival);
   timeout(leader);
   // The old leader's vote of the old term is what the voter finds on its disk, so its call comes last.
-  for (const id of [one, leader]) {
+  for (const id of [rival, leader]) {
     run.act([`deliver ${id}->${voter} next`]);
     drainActions(run, voter);
     run.act([`crash ${voter}`, `restart ${voter}`, `deliver ${voter}->${id} next`]);

@@ -1,5 +1,5 @@
 import { Cluster, type ClusterState } from "raftbare/simulator";
-import { type Event, formatEvent, withAlone, withStates } from "./recording.js";
+import { type Event, formatEvent, withGrant, withStates } from "./recording.js";
 import type { Run } from "./run.js";
 import type { Trace } from "./trace.js";
 
@@ -42,7 +42,7 @@ function changes({ world, witnesses }: Readonly<ClusterState>, shown: Map<number
     const id = Number(now.split(" ", 1)[0]);
     const witness = witnesses.has(id) || undefined;
     const alone = witness && world.server(BigInt(id))?.alone;
-    const text = withAlone(now, alone);
+    const text = withGrant(now, alone);
     if (now === `${id} down`) {
       shown.delete(id);
     } else if (shown.get(id) !== text) {

@@ -11,7 +11,7 @@ import { withCommand } from "./commands.js";
 import { flawLabel } from "./flaws.js";
 import type { Moment } from "./moment.js";
 import { addNote } from "./notes.js";
-import { END, isAlone, isWitnessed, narrateWitnesses, positionFor } from "./witness.js";
+import { END, isStoredUnderGrant, isWitnessed, narrateWitnesses, positionFor } from "./witness.js";
 
 /** A line and its results. */
 interface StepContext {
@@ -59,7 +59,7 @@ export function narrate(moment: Moment, step: Step): void {
 }
 
 function reasonToCommit(moment: Moment, { currentTerm, commitIndex }: NodeSummary): string {
-  if (isAlone(moment, currentTerm, commitIndex))
+  if (isStoredUnderGrant(moment, currentTerm, commitIndex))
     return "it goes on alone, so its own disk and a reply of the witness are enough";
   const counts = isWitnessed(moment, currentTerm, commitIndex);
   return counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
@@ -127,11 +127,11 @@ function reasonToStepDown({ line, played }: StepContext, id: number, before: Nod
   if (before.role !== "leader") return `term ${term} has a leader`;
   if (!isTimeoutOf(line, id)) return "it is no longer a member";
   const isReported = played.details.some(
-    (one) =>
-      one.type === "nodeEvent" &&
-      Number(one.node) === id &&
-      one.event?.type === "steppedDown" &&
-      one.event.reason === "storage-stalled",
+    (detail) =>
+      detail.type === "nodeEvent" &&
+      Number(detail.node) === id &&
+      detail.event?.type === "steppedDown" &&
+      detail.event.reason === "storage-stalled",
   );
   if (isReported) return "its own disk has not reported for too long";
   // Only a node with the option `events` reports which of the two it is.
@@ -183,7 +183,7 @@ function narrateMessage(moment: Moment, { before }: StepContext, message: Messag
 
 function narrateVoteRequest(
   moment: Moment,
-  was: NodeSummary,
+  previous: NodeSummary,
   call: Extract<Message, { type: "requestVoteCall" }>,
   to: number,
   from: number,
@@ -196,12 +196,13 @@ function narrateVoteRequest(
     addNote(moment, "vote", [to, from], `${to} ${what}: ${why}.`);
   };
   const alone = moment.records.get(to)?.alone;
-  const last = positionFor({ lastPosition: was.lastPosition, alone }, call.from);
+  const last = positionFor({ lastPosition: previous.lastPosition, alone }, call.from);
   const isNewer = LogPosition.compare(last, call.lastPosition) > 0;
-  if (call.term < was.currentTerm) return refuse(`term ${call.term} is over, and it is in term ${was.currentTerm}`);
-  const knowsLeader = was.role === "leader" || was.leaderId !== undefined;
+  if (call.term < previous.currentTerm)
+    return refuse(`term ${call.term} is over, and it is in term ${previous.currentTerm}`);
+  const knowsLeader = previous.role === "leader" || previous.leaderId !== undefined;
   if (knowsLeader && (isPreVote || node.currentTerm < call.term)) {
-    return refuse(was.role === "leader" ? "it is the leader" : `it hears the leader ${was.leaderId}`);
+    return refuse(previous.role === "leader" ? "it is the leader" : `it hears the leader ${previous.leaderId}`);
   }
   if (isPreVote && !isNewer) {
     return addNote(moment, "vote", [to, from], `${to} would vote for ${from} in term ${call.term}.`);
@@ -237,27 +238,27 @@ function narrateVoteReply(
 }
 
 /** Explains what received entries have replaced, or why they were rejected. */
-function narrateAppend(moment: Moment, { lastPosition: was }: NodeSummary, to: number, from: number): void {
+function narrateAppend(moment: Moment, { lastPosition: previous }: NodeSummary, to: number, from: number): void {
   const now = moment.world.server(BigInt(to))?.node?.log;
   if (now === undefined) return;
   const { lastPosition } = now;
-  const isKept = now.entries.contains(was) || now.snapshotPosition.index >= was.index;
+  const isKept = now.entries.contains(previous) || now.snapshotPosition.index >= previous.index;
   if (!isKept) {
     addNote(
       moment,
       "log",
       [to, from],
-      `${to} drops its entries that differ from those of the leader ${from}, up to ${moment.commands.get(formatPosition(was)) ?? formatPosition(was)}.`,
+      `${to} drops its entries that differ from those of the leader ${from}, up to ${moment.commands.get(formatPosition(previous)) ?? formatPosition(previous)}.`,
     );
-  } else if (lastPosition.index === was.index) {
+  } else if (lastPosition.index === previous.index) {
     addNote(moment, "log", [to, from], `${to} rejects entries from ${from}: it is missing the entry before them.`);
   }
 }
 
 /** Explains an action of a user, or a random fault. */
 function narrateIntervention(moment: Moment, { line, flight, played, before }: StepContext): void {
-  const [verb, one = ""] = line.split(" ");
-  const ids = one.split(",").map(Number);
+  const [verb, argument = ""] = line.split(" ");
+  const ids = argument.split(",").map(Number);
   switch (verb) {
     case "crash":
     case "tear":
@@ -280,13 +281,13 @@ function narrateIntervention(moment: Moment, { line, flight, played, before }: S
         addNote(moment, "network", [flight.from, flight.to], `A message of ${flight.from} to ${flight.to} was lost.`)
       );
     case "cut":
-      return addNote(moment, "network", [], `From now on, messages over ${one} are lost.`);
+      return addNote(moment, "network", [], `From now on, messages over ${argument} are lost.`);
     case "mend":
       return addNote(
         moment,
         "network",
         [],
-        one === "" ? "All links work again." : `Messages over ${one} arrive again.`,
+        argument === "" ? "All links work again." : `Messages over ${argument} arrive again.`,
       );
     case "snapshot":
       return narrateSnapshot(moment, ids[0]!, responseOf(played));
@@ -297,7 +298,7 @@ function narrateIntervention(moment: Moment, { line, flight, played, before }: S
         moment,
         "client",
         [],
-        `Options of ${one === "*" ? "all" : list(ids)} from now on: ${line.split(" ").slice(2).join(" ")}.`,
+        `Options of ${argument === "*" ? "all" : list(ids)} from now on: ${line.split(" ").slice(2).join(" ")}.`,
       );
     case "flaw":
       return addNote(

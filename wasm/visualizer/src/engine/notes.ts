@@ -4,8 +4,8 @@ import type { Moment, Note } from "./moment.js";
 export const MAX_NOTES = 120;
 
 /** Returns the list with one more element, without the oldest ones if there are more than `max`. */
-export function newest<T>(list: readonly T[], one: T, max: number): readonly T[] {
-  return [...list.slice(Math.max(0, list.length + 1 - max)), one];
+export function newest<T>(list: readonly T[], element: T, max: number): readonly T[] {
+  return [...list.slice(Math.max(0, list.length + 1 - max)), element];
 }
 
 /** Adds a text about an event. */

@@ -6,11 +6,11 @@ const SWITCHES: readonly Switch[] = ["neverLeads", "refusesLostTail", "asynchron
 
 /** Returns the options that all given nodes have in common. */
 export function commonOptions(all: readonly NodeOptions[]): NodeOptions {
-  const on = SWITCHES.filter((name) => all.every((one) => one[name])).map((name) => [name, true]);
+  const enabled = SWITCHES.filter((name) => all.every((options) => options[name])).map((name) => [name, true]);
   const silentTimeouts = common(all.map(({ stableLeadership }) => stableLeadership?.silentTimeouts));
-  const campaignDelay = common(all.map((one) => one.campaignDelay));
+  const campaignDelay = common(all.map((options) => options.campaignDelay));
   return {
-    ...Object.fromEntries(on),
+    ...Object.fromEntries(enabled),
     ...(silentTimeouts !== undefined && { stableLeadership: { silentTimeouts } }),
     ...(campaignDelay !== undefined && { campaignDelay }),
   };

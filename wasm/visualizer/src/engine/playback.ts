@@ -12,7 +12,7 @@ import {
 } from "raftbare/simulator";
 import { arrivalOfLost } from "./flight.js";
 import { type ReceivedVotes, type Note, startMoment } from "./moment.js";
-import { type Event, parseNode, payloadOf, withAlone } from "./recording.js";
+import { type Event, parseNode, payloadOf, withGrant } from "./recording.js";
 import { MAX_NOTES } from "./notes.js";
 import type { VisibleMoment, Timeline } from "./timeline.js";
 import { type MessageKind, type NodeStatus, Trace } from "./trace.js";
@@ -65,7 +65,7 @@ export class Playback implements Timeline {
     for (const event of events) {
       const line = this.#events.push(event) - 1;
       const { at, node, did, to, text } = event;
-      const now = event.now === undefined ? undefined : withAlone(event.now, event.alone);
+      const now = event.now === undefined ? undefined : withGrant(event.now, event.alone);
       if (event.witness) this.trace.witnesses.add(node);
       const isKnown = this.#nodesWithState.has(node);
       const state = now === undefined ? (isKnown ? undefined : inferStatus(event)) : { ...parseNode(now)!, now };

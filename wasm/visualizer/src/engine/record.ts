@@ -2,7 +2,7 @@ import { type Action, LogPosition, formatAction, formatPosition } from "raftbare
 import { commandsText, spanOfAction } from "./commands.js";
 import type { ExecutedAction, Moment, NodeEvent, Request } from "./moment.js";
 import { newest, addNote } from "./notes.js";
-import { isAlone, isWitnessed } from "./witness.js";
+import { isStoredUnderGrant, isWitnessed } from "./witness.js";
 
 /** How many records of each kind are kept. Older records are reached by seeking. */
 const MAX_ACTIONS = 24;
@@ -115,7 +115,7 @@ function recordStatus(
   const subject = named === undefined ? `${what} ${where}` : `${named} ${isOne ? "is" : "are"}`;
   const [it, its] = isOne ? ["it", "its"] : ["them", "their"];
   const { term, index } = last.position!;
-  const stored = isAlone(moment, term, index)
+  const stored = isStoredUnderGrant(moment, term, index)
     ? `a leader that goes on alone has stored ${it}`
     : `a majority has stored ${it}${isWitnessed(moment, term, index) ? `, or ${its} position` : ""}`;
   const why = status === "committed" ? stored : `entries of another leader took ${its} place`;

@@ -70,7 +70,7 @@ export function formatEvent({ at, node, did, to, text, now, witness, alone }: Ev
 const NODE = /^(\d+) (follower|candidate|leader) t(\d+) vote (\d+|-) commit (\d+) (snapshot .*?)(?: alone (\d+))?$/;
 
 /** Appends to the text of a witness the leader that it lets go on alone. */
-export function withAlone(now: string, alone: number | bigint | undefined): string {
+export function withGrant(now: string, alone: number | bigint | undefined): string {
   return alone === undefined ? now : `${now} alone ${alone}`;
 }
 

@@ -38,7 +38,7 @@ const MEANINGS = new Map([
 
 /** Explains a violation in a clause. Other failures, such as that of a scenario's `expect` line, keep their detail. */
 export function explainViolation({ property, detail }: Violation, commands: Commands): string {
-  const rewrite = REWRITES.find((one) => one.detail.test(detail));
+  const rewrite = REWRITES.find((rule) => rule.detail.test(detail));
   if (rewrite === undefined) return MEANINGS.get(property) ?? detail;
   return detail
     .replace(rewrite.detail, rewrite.text)

@@ -51,7 +51,7 @@ export function isWitnessed({ records }: Moment, term: bigint, index: bigint): b
 }
 
 /** Returns whether a leader that goes on alone is the only running server with the entry at this position. */
-export function isAlone({ records, outline }: Moment, term: bigint, index: bigint): boolean {
+export function isStoredUnderGrant({ records, outline }: Moment, term: bigint, index: bigint): boolean {
   return [...records.values()].some(({ lastPosition, alone }) => {
     if (alone === undefined || lastPosition.term !== term || lastPosition.index >= index) return false;
     const others = [...outline].filter(([id]) => id !== Number(alone));

@@ -72,5 +72,5 @@ export function lastTerms(term: bigint, ...ids: number[]): (moment: Moment) => b
 
 /** All running nodes have applied this command last. */
 export function allHave(value: string): (moment: Moment) => boolean {
-  return (moment) => [...moment.outline.values()].every((one) => !one || valueAt(moment, one.applied) === value);
+  return (moment) => [...moment.outline.values()].every((state) => !state || valueAt(moment, state.applied) === value);
 }

@@ -28,7 +28,7 @@ export function cluster(size: number, options: Partial<ClusterOptions>): Cue {
 export function fromDisks(disks: readonly Disk[]): Cue {
   const ids = disks.map((_, at) => at + 1).join();
   const lines = disks.map(({ term, vote = "-", log }, at) => {
-    const entries = log.map((one, index) => (one === log[index - 1] ? "cmd" : `term(${one})`));
+    const entries = log.map((entryTerm, index) => (entryTerm === log[index - 1] ? "cmd" : `term(${entryTerm})`));
     return `restart ${at + 1} t${term} vote ${vote} snapshot {${ids}} log 0/0[${entries.join(" ")}]`;
   });
   return (run) => run.act([`manual ${ids}`, ...lines]);
@@ -71,12 +71,12 @@ export function until(...conditions: readonly ((moment: Moment) => boolean)[]): 
 }
 
 /** Waits for as long as an answer takes to the client. */
-export const answer: Cue = (run) => run.runTo(run.moment.now + clientLatency(run.moment));
+export const waitForClient: Cue = (run) => run.runTo(run.moment.now + clientLatency(run.moment));
 
 /** The client sends a command, or this number of its next ones. Waits until they have arrived. */
 export function send(to: number, what: `x = ${number}` | number): Cue {
   return (run) => {
-    answer(run);
+    waitForClient(run);
     run.propose(to, typeof what === "number" ? run.nextCommands(what) : [what]);
   };
 }
@@ -84,7 +84,7 @@ export function send(to: number, what: `x = ${number}` | number): Cue {
 /** The client sends a read, for which the node calls `read_index`. Waits until it has arrived. */
 export function read(to: number): Cue {
   return (run) => {
-    answer(run);
+    waitForClient(run);
     run.act([`read ${to}`]);
   };
 }
@@ -92,7 +92,7 @@ export function read(to: number): Cue {
 /** Like {@link read}, but the node answers at once, from its own state. */
 export function readLocally(to: number): Cue {
   return (run) => {
-    answer(run);
+    waitForClient(run);
     run.act([`show ${to}`]);
   };
 }

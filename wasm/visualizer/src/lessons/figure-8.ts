@@ -5,7 +5,7 @@ import repair from "core:node/leader.rs/repair_follower";
 import becomeLeader from "core:node.rs/become_leader";
 import type { Moment } from "../engine/moment.js";
 import {
-  answer,
+  waitForClient,
   crash,
   fromDisks,
   hold,
@@ -50,10 +50,11 @@ export const figure8: Lesson = {
   section: "§5.4.2, figure 8",
   steps: [
     {
-      says: "Two [[leaders|leader]] have crashed, and left different [[commands|command]] at index 3.",
-      more: "In [[term]] 2, node 1 got x = 7 to two of five nodes. Then node 5 led term 3, and stored x = 8 alone. The [[client]] has no answer for either.",
+      headline: "Two [[leaders|leader]] have crashed, and left different [[commands|command]] at index 3.",
+      explanation:
+        "In [[term]] 2, node 1 got x = 7 to two of five nodes. Then node 5 led term 3, and stored x = 8 alone. The [[client]] has no answer for either.",
       counts: [{ entry: "x = 7" }],
-      plot: [
+      script: [
         // No timer fires early, and the leader rarely repeats itself.
         settings({ seed: 8, heartbeat: 1_000_000, election: [20_000_000, 30_000_000] }),
         fromDisks(Array.from({ length: 5 }, () => ({ term: 1, log: [1] }))),
@@ -79,19 +80,19 @@ export const figure8: Lesson = {
       nodes: [1, 5],
     },
     {
-      says: "Node 1 is back, and wins the election for term 4.",
-      more: "Like every new leader, it adds an [[entry]] of its own term to its [[log]], and begins to send it.",
+      headline: "Node 1 is back, and wins the election for term 4.",
+      explanation: "Like every new leader, it adds an [[entry]] of its own term to its [[log]], and begins to send it.",
       counts: [{ votesFor: 1 }],
-      plot: [restart(1), timeOut(1), until(has("leader", 1), (moment) => calls(moment, 2).length === 1)],
+      script: [restart(1), timeOut(1), until(has("leader", 1), (moment) => calls(moment, 2).length === 1)],
       nodes: [1],
       speed: 0.01,
       code: { excerpt: becomeLeader, lines: ["EntryRef::Term"] },
     },
     {
-      says: "The old x = 7 reaches node 3, so a [[majority]] has it: three of five.",
-      more: "The network is slow. The leader's new entry is still on its way to nodes 2 and 3.",
+      headline: "The old x = 7 reaches node 3, so a [[majority]] has it: three of five.",
+      explanation: "The network is slow. The leader's new entry is still on its way to nodes 2 and 3.",
       counts: [OLD_ENTRY],
-      plot: [
+      script: [
         lose(1, 4, 5),
         truncate(1, 2, 0),
         until((moment) => calls(moment, 3).some(({ text }) => text.includes("prev 1/1[term(2)"))),
@@ -106,18 +107,20 @@ export const figure8: Lesson = {
       code: { excerpt: repair, lines: ["Repair::Entries", "available.since(position)"] },
     },
     {
-      says: "Three of five have x = 7, so why does node 1 not [[commit]] it?",
-      more: "It is of term 2, and voters compare last terms. Node 5 ends with term 3, so nodes 2 and 3 would still [[vote]] for it: their copies protect nothing.",
+      headline: "Three of five have x = 7, so why does node 1 not [[commit]] it?",
+      explanation:
+        "It is of term 2, and voters compare last terms. Node 5 ends with term 3, so nodes 2 and 3 would still [[vote]] for it: their copies protect nothing.",
       counts: [OLD_ENTRY],
       nodes: [1, 2, 3],
       drawer: "Logs",
       code: { excerpt: commit, lines: ["index < leader.term_start()", "=> self.commit_index,"] },
     },
     {
-      says: "If node 1 crashes now, node 5 wins without x = 7, because its last term is later.",
-      more: "At its second try, even nodes that have x = 7 vote for it. Its last entry is of term 3, and theirs are of term 2.",
+      headline: "If node 1 crashes now, node 5 wins without x = 7, because its last term is later.",
+      explanation:
+        "At its second try, even nodes that have x = 7 vote for it. Its last entry is of term 3, and theirs are of term 2.",
       counts: [{ entry: "x = 7" }, { votesFor: 5 }],
-      plot: [
+      script: [
         crash(1),
         release(1, 2, 3),
         loseAll,
@@ -133,19 +136,26 @@ export const figure8: Lesson = {
       code: { excerpt: vote, lines: ["is_up_to_date"] },
     },
     {
-      says: "x = 7 is overwritten, so a leader commits by majority only entries of its own term.",
-      more: "Had node 1 answered the client, a committed write would be lost. An older entry is committed only together with one of the leader's term.",
+      headline: "x = 7 is overwritten, so a leader commits by majority only entries of its own term.",
+      explanation:
+        "Had node 1 answered the client, a committed write would be lost. An older entry is committed only together with one of the leader's term.",
       counts: [{ entry: "x = 7" }],
       // The heartbeat tells node 1, and so the client, what has become of x = 7.
-      plot: [restart(1), until(lastTerms(5n, 1, 2, 3, 4), commits(5, 4)), timeOut(5), until(allHave("x = 8")), answer],
+      script: [
+        restart(1),
+        until(lastTerms(5n, 1, 2, 3, 4), commits(5, 4)),
+        timeOut(5),
+        until(allHave("x = 8")),
+        waitForClient,
+      ],
       nodes: [1, 2, 3],
       speed: 0.025,
       code: { excerpt: takeOver, lines: ["log.overwrite"] },
     },
   ],
   exercise: {
-    says: "Your turn, back before the crash: save x = 7 by letting the entry of term 4 arrive.",
-    more: "Under “Messages”, choose each of the two messages from node 1, and press “Release”. Then press Play.",
+    headline: "Your turn, back before the crash: save x = 7 by letting the entry of term 4 arrive.",
+    explanation: "Under “Messages”, choose each of the two messages from node 1, and press “Release”. Then press Play.",
     counts: [OLD_ENTRY, NEW_ENTRY],
     from: 3,
     nodes: [1],

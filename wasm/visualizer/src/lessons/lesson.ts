@@ -22,11 +22,11 @@ export type Drawer = "Node" | "Logs" | "Messages" | "Network" | "Setup";
 /** Texts are plain English; `[[term]]` and `[[shown|term]]` are explained in the glossary. */
 export interface Step {
   /** The one sentence of the step. A lecture shows only this, in two large lines. */
-  readonly says: string;
+  readonly headline: string;
   /** More for those who read alone: what a teacher would add. */
-  readonly more: string;
+  readonly explanation: string;
   /** Events during this step. */
-  readonly plot?: readonly Cue[];
+  readonly script?: readonly Cue[];
   /** What the stage counts: exactly what the texts discuss. An exercise without counts follows what the user does. */
   readonly counts?: readonly Count[];
   readonly code?: Code;

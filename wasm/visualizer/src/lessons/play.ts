@@ -17,10 +17,10 @@ export interface PlayedLesson {
 export function playLesson(lesson: Lesson): PlayedLesson {
   const run = new Run();
   const marks: Mark[] = [];
-  for (const { plot = [] } of stepsOf(lesson)) {
+  for (const { script = [] } of stepsOf(lesson)) {
     // The last event of a step and the first one of the next step have different times.
     if (marks.length > 0) run.runTo(run.moment.now + 1);
-    for (const cue of plot) cue(run);
+    for (const cue of script) cue(run);
     // The page plays a step up to a time, so all lines of that time belong to the step.
     run.runTo(run.moment.now);
     marks.push({ lines: run.moment.lines, time: run.moment.now });

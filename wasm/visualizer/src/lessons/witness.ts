@@ -4,7 +4,7 @@ import follow from "core:witness/voter.rs/follow";
 import { LogPosition } from "raftbare/simulator";
 import { WITH_WITNESS } from "../engine/new-cluster.js";
 import type { Moment } from "../engine/moment.js";
-import { answer, cluster, crash, loseAll, restart, send, timeOut, until, wait } from "./cues.js";
+import { waitForClient, cluster, crash, loseAll, restart, send, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { allAre, commits, has, isNoted } from "./conditions.js";
 
@@ -23,67 +23,77 @@ export const witness: Lesson = {
   section: "not in the paper; builds on §5.4.1",
   steps: [
     {
-      says: "Two servers need a third voter, but it can be tiny: a [[witness]].",
-      more: "A [[majority]] of two is both, so the loss of either server would stop everything. Node 3, the square, votes without having the data.",
-      plot: [cluster(3, { ...WITH_WITNESS, seed: 3 }), timeOut(1), until(has("leader", 1)), wait(150)],
+      headline: "Two servers need a third voter, but it can be tiny: a [[witness]].",
+      explanation:
+        "A [[majority]] of two is both, so the loss of either server would stop everything. Node 3, the square, votes without having the data.",
+      script: [cluster(3, { ...WITH_WITNESS, seed: 3 }), timeOut(1), until(has("leader", 1)), wait(150)],
       nodes: [3],
     },
     {
-      says: "The witness stores only its [[term]], its [[vote]], and the [[position]] of one [[entry]].",
-      more: "So far it needs no position. It has no [[log]] and no [[commands|command]], so a microcontroller is large enough for it.",
+      headline: "The witness stores only its [[term]], its [[vote]], and the [[position]] of one [[entry]].",
+      explanation:
+        "So far it needs no position. It has no [[log]] and no [[commands|command]], so a microcontroller is large enough for it.",
       nodes: [3],
       drawer: "Node",
     },
     {
-      says: "While both servers store x = 7 and x = 8, the witness rests.",
-      more: "The servers are a majority. The witness gets only [[heartbeats|heartbeat]] and writes nothing, so it is never ahead of a server.",
+      headline: "While both servers store x = 7 and x = 8, the witness rests.",
+      explanation:
+        "The servers are a majority. The witness gets only [[heartbeats|heartbeat]] and writes nothing, so it is never ahead of a server.",
       counts: [{ entry: "x = 8", knownTo: 1 }],
-      plot: [send(1, "x = 7"), send(1, "x = 8"), until(allAre("committed"), commits(2, 4)), wait(20)],
+      script: [send(1, "x = 7"), send(1, "x = 8"), until(allAre("committed"), commits(2, 4)), wait(20)],
       nodes: [3],
       code: { excerpt: position, lines: ["do_servers_keep_up"] },
     },
     {
-      says: "The [[leader]] crashes, and the witness votes for the other server.",
-      more: "Server 2 has all entries, and the witness knows of no newer one.",
+      headline: "The [[leader]] crashes, and the witness votes for the other server.",
+      explanation: "Server 2 has all entries, and the witness knows of no newer one.",
       counts: [{ votesFor: 2 }],
-      plot: [crash(1), until(has("leader", 2))],
+      script: [crash(1), until(has("leader", 2))],
       nodes: [2, 3],
       speed: 0.05,
     },
     {
-      says: "The witness stands in for server 1: it stores the position of x = 9.",
-      more: "That counts for the majority, so the command is [[committed|commit]].",
+      headline: "The witness stands in for server 1: it stores the position of x = 9.",
+      explanation: "That counts for the majority, so the command is [[committed|commit]].",
       counts: [{ entry: "x = 9", knownTo: 2 }],
-      plot: [until(commits(2, 5)), send(2, "x = 9"), until(allAre("committed")), answer],
+      script: [until(commits(2, 5)), send(2, "x = 9"), until(allAre("committed")), waitForClient],
       nodes: [3, 2],
       code: { excerpt: follow, lines: ["is_its_entry &&", "keep_only"] },
     },
     {
-      says: "This has a price: x = 9 is on one [[disk]] only.",
-      more: "If the disk of server 2 is destroyed now, the command is lost. The witness has its position, but not its content.",
+      headline: "This has a price: x = 9 is on one [[disk]] only.",
+      explanation:
+        "If the disk of server 2 is destroyed now, the command is lost. The witness has its position, but not its content.",
       counts: [{ entry: "x = 9" }],
       nodes: [2],
     },
     {
-      says: "If server 1 returns alone, the witness refuses to vote for it.",
-      more: "The witness knows a newer position. Server 1 must wait: as the leader, it would overwrite a committed command.",
-      plot: [crash(2), loseAll, restart(1), until(isNoted(/3 would not vote for 1: it has stored/)), wait(100)],
+      headline: "If server 1 returns alone, the witness refuses to vote for it.",
+      explanation:
+        "The witness knows a newer position. Server 1 must wait: as the leader, it would overwrite a committed command.",
+      script: [crash(2), loseAll, restart(1), until(isNoted(/3 would not vote for 1: it has stored/)), wait(100)],
       nodes: [1, 3],
       speed: 0.05,
       code: { excerpt: preVote, lines: ["is_up_to_date"] },
     },
     {
-      says: "Server 2 returns, is elected, and copies the missing entries to server 1.",
-      more: "No command was lost, and the witness rests again.",
-      plot: [restart(2), until(has("leader", 2), commits(1, 7)), wait(20)],
+      headline: "Server 2 returns, is elected, and copies the missing entries to server 1.",
+      explanation: "No command was lost, and the witness rests again.",
+      script: [restart(2), until(has("leader", 2), commits(1, 7)), wait(20)],
       nodes: [2, 1],
       speed: 0.1,
     },
     {
-      says: "To spare its flash, the witness lets a busy leader go on alone.",
-      more: "After six positions, it stores that once. Then it only replies, which counts for new entries, such as x = 19. Meanwhile, it would not vote for server 1.",
+      headline: "To spare its flash, the witness lets a busy leader go on alone.",
+      explanation:
+        "After six positions, it stores that once. Then it only replies, which counts for new entries, such as x = 19. Meanwhile, it would not vote for server 1.",
       counts: [{ entry: "x = 19", knownTo: 2 }],
-      plot: [crash(1), ...Array.from({ length: 10 }, () => [send(2, 1), until(allAre("committed"))]).flat(), answer],
+      script: [
+        crash(1),
+        ...Array.from({ length: 10 }, () => [send(2, 1), until(allAre("committed"))]).flat(),
+        waitForClient,
+      ],
       nodes: [3, 2],
       speed: 0.2,
       code: { excerpt: follow, lines: ["self.alone = "] },
@@ -91,8 +101,9 @@ export const witness: Lesson = {
   ],
   exercise: {
     from: 7,
-    says: "Your turn, with both servers back: stop server 1, and get a command committed.",
-    more: "Press the power button of node 1. Then click on the client. The leader waits some heartbeats for server 1.",
+    headline: "Your turn, with both servers back: stop server 1, and get a command committed.",
+    explanation:
+      "Press the power button of node 1. Then click on the client. The leader waits some heartbeats for server 1.",
     nodes: [1],
     speed: 0.1,
     isDone: standsIn,

@@ -22,12 +22,12 @@ export function markOf(trace: Trace, row: number): MarkKind | undefined {
   if (trace.witnesses.has(trace.node(row)) && before !== undefined) {
     return trace.text(before) === trace.text(row) ? undefined : "note";
   }
-  const was = before === undefined ? undefined : trace.state(before);
-  const is = trace.state(row);
-  const hasChanged = was?.role !== is.role || was.term !== is.term;
-  if (is.role === "leader" && hasChanged) return "leader";
-  if (is.role === "candidate" && hasChanged) return trace.isPreCandidate(row) ? "pre-vote" : "election";
-  return is.commit > (was?.commit ?? is.commit) ? "commit" : undefined;
+  const previous = before === undefined ? undefined : trace.state(before);
+  const current = trace.state(row);
+  const hasChanged = previous?.role !== current.role || previous.term !== current.term;
+  if (current.role === "leader" && hasChanged) return "leader";
+  if (current.role === "candidate" && hasChanged) return trace.isPreCandidate(row) ? "pre-vote" : "election";
+  return current.commit > (previous?.commit ?? current.commit) ? "commit" : undefined;
 }
 
 /** A row in words. */

@@ -170,7 +170,7 @@ function drawMessage({ kind, term, end, isCopy, isLate, x1, y1, x2, y2 }: Path, 
   const x = x1 + (x2 - x1) * share;
   const y = y1 + (y2 - y1) * share;
   const facts = [isCopy ? "×2" : "", isLate ? "late" : "", end === "lost" ? "lost" : ""];
-  const text = facts.filter((one) => one !== "").join(" ");
+  const text = facts.filter((fact) => fact !== "").join(" ");
   const shape = drawKind(kind, x, y, colourOf(term), stroke);
   return text === "" ? [shape] : [shape, label(x + 8, y - 5, text, stroke, { isBold: true, hasHalo: true })];
 }

@@ -22,7 +22,10 @@ export function guarantees(broken: readonly Broken[]): {
   readonly others: readonly Broken[];
 } {
   return {
-    figure3: FIGURE_3.map((one) => ({ ...one, broken: broken.find(({ property }) => property === one.name) })),
+    figure3: FIGURE_3.map((guarantee) => ({
+      ...guarantee,
+      broken: broken.find(({ property }) => property === guarantee.name),
+    })),
     others: broken.filter(({ property }) => FIGURE_3.every(({ name }) => name !== property)),
   };
 }

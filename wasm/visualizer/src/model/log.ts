@@ -84,9 +84,12 @@ function witnessed(witness: ServerState, servers: readonly ServerState[], from: 
   const { term, index } = witness.disk.log.lastPosition;
   const leader = servers.find(({ id }) => id === witness.alone);
   const entries = leader?.disk.log.entries;
-  const answered = leader?.node?.currentTerm === term ? leader.node.matchIndexes.get(witness.id) : undefined;
+  const matchIndex = leader?.node?.currentTerm === term ? leader.node.matchIndexes.get(witness.id) : undefined;
   const indexes = Array.from({ length: Math.max(0, to - from + 1) }, (_, at) => from + at);
-  const counted = indexes.filter((it) => it > index && it <= (answered ?? it) && entries?.getTerm(BigInt(it)) === term);
+  const counted = indexes.filter(
+    (shownIndex) =>
+      shownIndex > index && shownIndex <= (matchIndex ?? shownIndex) && entries?.getTerm(BigInt(shownIndex)) === term,
+  );
   return { term, index, label: witnessLabel(witness), counted };
 }
 
@@ -134,9 +137,9 @@ function cellAt(
   const entry = entries.getEntry(at);
   const term = entries.getTerm(at);
   if (entry === undefined || term === undefined) return undefined;
-  const known = leader?.node?.log;
-  const leading = known?.entries.getEntry(at) === undefined ? undefined : known.entries.getTerm(at);
-  const isBeyond = known !== undefined && at > known.lastPosition.index;
+  const leaderLog = leader?.node?.log;
+  const leaderTerm = leaderLog?.entries.getEntry(at) === undefined ? undefined : leaderLog.entries.getTerm(at);
+  const isBeyond = leaderLog !== undefined && at > leaderLog.lastPosition.index;
   return {
     index,
     term: Number(term),
@@ -145,7 +148,7 @@ function cellAt(
     voters: entry.type === "clusterConfig" ? votersOf(entry.config) : [],
     isCommitted: index <= commit,
     isUnstored: isInMemory && disk.log.entries.getTerm(at) !== term,
-    isDivergent: known !== undefined && (isBeyond || (leading !== undefined && leading !== term)),
+    isDivergent: leaderLog !== undefined && (isBeyond || (leaderTerm !== undefined && leaderTerm !== term)),
     isDropped: !isInMemory,
   };
 }

@@ -64,8 +64,8 @@ export function acknowledgements(
     return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= index;
   };
   const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
-  const isAlone = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);
-  const text = isAlone
+  const hasGrant = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);
+  const text = hasGrant
     ? `Voters that count for ${name} of leader ${leader.id}`
     : `As far as leader ${leader.id} knows, ${name} is ${verb} by`;
   const counted = majorities(config, has);

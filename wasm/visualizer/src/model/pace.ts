@@ -22,8 +22,8 @@ function situationOf(run: Run): Situation {
 }
 
 /** Headlines that differ only in their numbers, as in a burst of commands, need to be read only once. */
-function wordingOf({ says }: Situation): string {
-  return says.replaceAll(/\d+/g, "");
+function wordingOf({ headline }: Situation): string {
+  return headline.replaceAll(/\d+/g, "");
 }
 
 /** Plays a copy of the run, and returns the time at which its wording changes, unless that is after `horizon`. */

@@ -7,7 +7,7 @@ import { currentConfig } from "./membership.js";
 
 /** The state of a cluster in one sentence, and the action that a newcomer should try next. */
 export interface Situation {
-  readonly says: string;
+  readonly headline: string;
   readonly suggests?: "send" | "crash" | "restart";
 }
 
@@ -18,27 +18,28 @@ export function situation(
   isCut: Timeline["isCut"] = () => false,
 ): Situation {
   const broken = moment.broken.find(({ isFatal }) => isFatal);
-  if (broken !== undefined) return { says: violationText(broken, moment.commands) };
+  if (broken !== undefined) return { headline: violationText(broken, moment.commands) };
   const voters = [...(currentConfig(servers)?.voters ?? [])];
   const down = servers.filter(({ id, node }) => node === undefined && voters.includes(id));
   const running = voters.length - down.length;
   const leader = currentLeader(servers);
-  const goesOnAlone = servers.some(({ alone }) => alone !== undefined && alone === leader?.id);
-  if (down.length > 0 && 2 * running <= voters.length && !goesOnAlone) {
-    const says = `With ${running} of ${voters.length} nodes there is no majority: nothing changes until more are back.`;
-    return { says, suggests: "restart" };
+  const hasGrant = servers.some(({ alone }) => alone !== undefined && alone === leader?.id);
+  if (down.length > 0 && 2 * running <= voters.length && !hasGrant) {
+    const headline = `With ${running} of ${voters.length} nodes there is no majority: nothing changes until more are back.`;
+    return { headline, suggests: "restart" };
   }
   const leaders = servers.filter(({ node }) => node?.role === "leader");
-  if (leaders.length > 1) return { says: `${nodes(leaders, "Nodes")} believe that they lead. The later term wins.` };
-  if (leader === undefined) return { says: election(servers, moment) };
+  if (leaders.length > 1)
+    return { headline: `${nodes(leaders, "Nodes")} believe that they lead. The later term wins.` };
+  if (leader === undefined) return { headline: election(servers, moment) };
   const own = Number(leader.id);
   const isLinked = (id: bigint): boolean => id === leader.id || !(isCut(own, Number(id)) || isCut(Number(id), own));
   const linked = voters.filter(isLinked);
   if (linked.length < voters.length && 2 * linked.length <= voters.length) {
-    return { says: `Node ${own} still leads, but is cut off from the majority, so it cannot commit.` };
+    return { headline: `Node ${own} still leads, but is cut off from the majority, so it cannot commit.` };
   }
   const [sent] = outgoing;
-  if (sent !== undefined) return { says: `The client sends ${sent.command} to node ${sent.to}, the leader.` };
+  if (sent !== undefined) return { headline: `The client sends ${sent.command} to node ${sent.to}, the leader.` };
   return leadership(leader, servers, moment, isLinked);
 }
 
@@ -84,15 +85,19 @@ function leadership(
   const last = log.lastPosition;
   if (commitIndex < last.index) {
     const command = moment.commands.get(`${last.term}/${last.index}`);
-    if (command !== undefined) return { says: `The leader copies ${command}, and waits for a majority.` };
+    if (command !== undefined) return { headline: `The leader copies ${command}, and waits for a majority.` };
   }
   const down = servers.filter(({ node }) => node === undefined);
   const without = down.length === 0 ? "" : `, without ${nodes(down, "nodes")}`;
   const value = valueAt(moment, leader.applied);
-  if (value === undefined) return { says: `Node ${leader.id} leads term ${last.term}${without}.`, suggests: "send" };
+  if (value === undefined)
+    return { headline: `Node ${leader.id} leads term ${last.term}${without}.`, suggests: "send" };
   const isNew = moment.commands.get(`${last.term}/${last.index}`) === value;
   if (!isNew)
-    return { says: `Node ${leader.id} leads now, and ${value} is still there. Send a new value!`, suggests: "send" };
+    return {
+      headline: `Node ${leader.id} leads now, and ${value} is still there. Send a new value!`,
+      suggests: "send",
+    };
 
   const running = servers.filter(({ node, isWitness }) => node !== undefined && !isWitness);
   const holders = running.filter(({ applied }) => valueAt(moment, applied) === value);
@@ -100,15 +105,15 @@ function leadership(
     (server) => !holders.includes(server) && matchIndexes.has(server.id) && isLinked(server.id),
   );
   if (behind.length > 0) {
-    if (isJustCommitted(moment)) return { says: `A majority has ${value}, so the client gets its answer.` };
-    return { says: `${nodes(behind, "Nodes")} must catch up with the leader, which has ${value}.` };
+    if (isJustCommitted(moment)) return { headline: `A majority has ${value}, so the client gets its answer.` };
+    return { headline: `${nodes(behind, "Nodes")} must catch up with the leader, which has ${value}.` };
   }
   if (down.length > 0 && holders.length < running.length)
-    return { says: `Node ${leader.id} leads, and has ${value}.`, suggests: "restart" };
-  if (down.length > 0) return { says: `The others agree on ${value}${without}.`, suggests: "restart" };
+    return { headline: `Node ${leader.id} leads, and has ${value}.`, suggests: "restart" };
+  if (down.length > 0) return { headline: `The others agree on ${value}${without}.`, suggests: "restart" };
   const who =
     holders.length === servers.length ? `All ${servers.length} nodes agree on` : `Node ${leader.id} leads, and has`;
-  return { says: `${who} ${value}. What if the leader crashes?`, suggests: "crash" };
+  return { headline: `${who} ${value}. What if the leader crashes?`, suggests: "crash" };
 }
 
 /** `node 1`, or `nodes 1, 2 and 3`. */

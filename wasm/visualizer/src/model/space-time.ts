@@ -232,7 +232,7 @@ const TICK_GAP = 56;
 
 function ticks({ from, usPerPixel, height }: Frame, yOf: Y): Scene["ticks"] {
   const min = TICK_GAP * usPerPixel;
-  const step = Math.min(...TICKS_US.filter((one) => one >= min), 1e9);
+  const step = Math.min(...TICKS_US.filter((interval) => interval >= min), 1e9);
   const begin = Math.max(0, Math.ceil(from / step)) * step;
   const count = Math.max(0, Math.floor((from + height * usPerPixel - begin) / step) + 1);
   return Array.from({ length: count }, (_, at) => {

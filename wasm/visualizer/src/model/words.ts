@@ -33,8 +33,8 @@ export function positionText({ term, index }: LogPosition): string {
 /** The position of a witness, and the leader that it lets go on alone in its current term. */
 export function witnessLabel({ alone, disk }: ServerState): string {
   const { term, index } = disk.log.lastPosition;
-  const isAlone = alone !== undefined && term === disk.currentTerm;
-  return isAlone ? `lets node ${alone} go on alone from entry ${index}` : `has ${positionText({ term, index })}`;
+  const hasGrant = alone !== undefined && term === disk.currentTerm;
+  return hasGrant ? `lets node ${alone} go on alone from entry ${index}` : `has ${positionText({ term, index })}`;
 }
 
 /** A message in the notation. In the reply of a witness, the word `end` replaces the highest index. */

@@ -1,6 +1,6 @@
 import { Branches } from "./branches.js";
 import { showsBranches, timeControls } from "./controls.js";
-import { Drawers, Handles } from "./drawers.js";
+import { Drawers, DrawerTabs } from "./drawers.js";
 import { Header } from "./header.js";
 import { KeysDialog } from "./keys-dialog.js";
 import { isLecture } from "./lecture.js";
@@ -15,7 +15,7 @@ import { PlayOnly, Transport } from "./transport.js";
 import { WitnessStatuses } from "./witness.js";
 
 /** The sentence above the stage, with its buttons. */
-function Prompter() {
+function Narration() {
   if (recording.value !== undefined) return <RecordingBar />;
   return lesson.value === undefined ? <Playground /> : <LessonPanel />;
 }
@@ -35,7 +35,7 @@ export function App() {
     <div class={isLecture.value ? "page lecture" : "page"}>
       <Header />
       <main>
-        <Prompter />
+        <Narration />
         <section class="stage-panel" aria-label="The cluster">
           <Stage />
           <div class="stage-footer">
@@ -49,7 +49,7 @@ export function App() {
         {time === "all" && <Transport />}
       </main>
       <Drawers />
-      {!isLecture.value && <Handles />}
+      {!isLecture.value && <DrawerTabs />}
       <KeysDialog />
     </div>
   );

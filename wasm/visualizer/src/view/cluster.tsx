@@ -10,8 +10,8 @@ type MemberRole = "voter" | "non-voter" | "none";
 const wanted = signal<ReadonlyMap<number, MemberRole>>(new Map());
 
 function currentRole(id: number, config: ClusterConfig | undefined): MemberRole {
-  const is = membership(config, BigInt(id));
-  return is === "voter" || is === "leaving" ? "voter" : is === "non-voter" ? "non-voter" : "none";
+  const current = membership(config, BigInt(id));
+  return current === "voter" || current === "leaving" ? "voter" : current === "non-voter" ? "non-voter" : "none";
 }
 
 /** Proposes the chosen membership, through joint consensus if the voters change. */
@@ -23,8 +23,8 @@ function change(config: ClusterConfig): void {
     return;
   }
   const roles = new Map(ids.map((id) => [id, wanted.value.get(id) ?? currentRole(id, config)]));
-  const of = (role: MemberRole): bigint[] => ids.filter((id) => roles.get(id) === role).map(BigInt);
-  const voters = of("voter");
+  const idsWithRole = (role: MemberRole): bigint[] => ids.filter((id) => roles.get(id) === role).map(BigInt);
+  const voters = idsWithRole("voter");
   if (voters.length === 0) {
     message.value = "A cluster needs a voter.";
     return;
@@ -32,7 +32,7 @@ function change(config: ClusterConfig): void {
   const old = [...config.voters];
   const isSame = old.length === voters.length && old.every((id) => voters.includes(id));
   const newVoters = isSame ? [] : voters;
-  const nonVoters = of("non-voter").filter((id) => !old.includes(id));
+  const nonVoters = idsWithRole("non-voter").filter((id) => !old.includes(id));
   act(({ cluster }) => {
     cluster.proposeConfig(Number(leader.id), new ClusterConfig({ voters: old, newVoters, nonVoters }));
   });

@@ -22,7 +22,7 @@ const usedDrawers = computed((): readonly (DrawerName | undefined)[] => {
   return [...earlier, ...stepsOf(open).slice(0, stepIndex.value + 1)].map(({ drawer }) => drawer);
 });
 
-export function hasHandle(name: DrawerName): boolean {
+export function hasTab(name: DrawerName): boolean {
   return showsAll.value || usedDrawers.value.includes(name) || drawers.value.includes(name);
 }
 

@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
 
 /** The drawers that have a handle, in the order in which they are shown. */
-export const HANDLES = [
+export const DRAWER_TABS = [
   "Node",
   "Events",
   "Logs",
@@ -13,17 +13,17 @@ export const HANDLES = [
   "Files",
 ] as const;
 
-export type DrawerName = "Lessons" | "Code" | (typeof HANDLES)[number];
+export type DrawerName = "Lessons" | "Code" | (typeof DRAWER_TABS)[number];
 
 /** The open drawers, the newest last. */
 export const drawers = signal<readonly DrawerName[]>([]);
 
 export function openDrawer(name: DrawerName): void {
-  drawers.value = [...drawers.value.filter((one) => one !== name), name];
+  drawers.value = [...drawers.value.filter((drawer) => drawer !== name), name];
 }
 
 export function closeDrawer(name: DrawerName): void {
-  drawers.value = drawers.value.filter((one) => one !== name);
+  drawers.value = drawers.value.filter((drawer) => drawer !== name);
 }
 
 export function toggleDrawer(name: DrawerName): void {

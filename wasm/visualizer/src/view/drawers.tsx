@@ -2,8 +2,8 @@ import type { ComponentChild } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { BreakIt } from "./break-it.js";
 import { ClusterPanel } from "./cluster.js";
-import { hasHandle, isInLesson, wantsAll } from "./controls.js";
-import { type DrawerName, drawers, HANDLES, toggleDrawer } from "./drawer-state.js";
+import { hasTab, isInLesson, wantsAll } from "./controls.js";
+import { type DrawerName, drawers, DRAWER_TABS, toggleDrawer } from "./drawer-state.js";
 import { Feed } from "./feed.js";
 import { Flights } from "./flights.js";
 import { CodePanel } from "./lesson-code.js";
@@ -104,10 +104,10 @@ export function Drawers() {
   );
 }
 
-export function Handles() {
+export function DrawerTabs() {
   return (
     <nav class="drawer-tabs" aria-label="Drawers">
-      {HANDLES.filter((name) => hasContent(name) && hasHandle(name)).map((name) => (
+      {DRAWER_TABS.filter((name) => hasContent(name) && hasTab(name)).map((name) => (
         <button
           key={name}
           type="button"

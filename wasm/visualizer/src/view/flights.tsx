@@ -16,29 +16,29 @@ function typeName({ payload }: Flight): string {
 }
 
 function Buttons({ flight }: { flight: Flight }) {
-  const does = (what: "deliver" | "lose" | "duplicate" | "hold" | "release") => (): void =>
+  const handlerFor = (what: "deliver" | "lose" | "duplicate" | "hold" | "release") => (): void =>
     act(({ cluster }) => cluster[what](flight.number));
   return (
     <span class="row">
       {flight.isHeld ? (
-        <button type="button" onClick={does("release")}>
+        <button type="button" onClick={handlerFor("release")}>
           Release
         </button>
       ) : (
         <>
-          <button type="button" onClick={does("deliver")}>
+          <button type="button" onClick={handlerFor("deliver")}>
             Deliver now
           </button>
-          <button type="button" class="bad" onClick={does("lose")}>
+          <button type="button" class="bad" onClick={handlerFor("lose")}>
             Drop
           </button>
           <button type="button" onClick={() => act(({ cluster }) => cluster.delay(flight.number, DELAY_US))}>
             Delay 50 ms
           </button>
-          <button type="button" onClick={does("duplicate")}>
+          <button type="button" onClick={handlerFor("duplicate")}>
             Duplicate
           </button>
-          <button type="button" onClick={does("hold")}>
+          <button type="button" onClick={handlerFor("hold")}>
             Hold
           </button>
         </>

@@ -27,7 +27,7 @@ function restoreFocus(): void {
   if (focused === undefined) return;
   const { control, parts, hasRing } = focused;
   if (!control.matches(":disabled") && !(document.activeElement === document.body && isGone(control))) return;
-  const part = parts.find((one) => !isGone(one)) ?? document.querySelector(".narration");
+  const part = parts.find((ancestor) => !isGone(ancestor)) ?? document.querySelector(".narration");
   if (!(part instanceof HTMLElement)) return;
   if (!part.hasAttribute("tabindex")) {
     part.tabIndex = -1;

@@ -20,7 +20,7 @@ interface Binding {
 export const areKeysListed = signal(false);
 
 /** An action on the time, which also shows the controls of the time if a lesson has hidden them. */
-function ofTime(action: () => void): () => void {
+function revealingTimeControls(action: () => void): () => void {
   return () => {
     hasMovedTime.value = true;
     action();
@@ -34,23 +34,26 @@ function power(): void {
 }
 
 export const BINDINGS: readonly Binding[] = [
-  { label: "Space", text: "play or pause", actions: { " ": ofTime(togglePlay) } },
+  { label: "Space", text: "play or pause", actions: { " ": revealingTimeControls(togglePlay) } },
   {
     label: "+ -",
     text: "faster, slower",
-    actions: { "+": ofTime(() => changeSpeed(1)), "-": ofTime(() => changeSpeed(-1)) },
+    actions: { "+": revealingTimeControls(() => changeSpeed(1)), "-": revealingTimeControls(() => changeSpeed(-1)) },
   },
   {
     label: "→ ←",
     text: "on or back by an event",
-    actions: { ArrowRight: ofTime(() => step(steps.stepEvent)), ArrowLeft: ofTime(() => step(steps.backEvent)) },
+    actions: {
+      ArrowRight: revealingTimeControls(() => step(steps.stepEvent)),
+      ArrowLeft: revealingTimeControls(() => step(steps.backEvent)),
+    },
   },
   {
     label: "Shift → ←",
     text: "on or back by an action",
     actions: {
-      "Shift+ArrowRight": ofTime(() => step(steps.stepAction)),
-      "Shift+ArrowLeft": ofTime(() => step(steps.backAction)),
+      "Shift+ArrowRight": revealingTimeControls(() => step(steps.stepAction)),
+      "Shift+ArrowLeft": revealingTimeControls(() => step(steps.backAction)),
     },
   },
   { label: "1 to 9", text: "select a node" },
@@ -76,7 +79,7 @@ function lectureKeys(): Actions {
 }
 
 /** Returns whether the focused element handles the key itself. */
-function isTaken(event: KeyboardEvent): boolean {
+function isHandledByTarget(event: KeyboardEvent): boolean {
   const target = event.target as HTMLElement;
   if (event.ctrlKey || event.metaKey || event.altKey || areKeysListed.value) return true;
   // A presenter's remote sends these keys, wherever the focus is.
@@ -95,7 +98,7 @@ function nameOf({ key, shiftKey }: KeyboardEvent): string {
 
 export function startKeys(): void {
   addEventListener("keydown", (event) => {
-    if (isTaken(event)) return;
+    if (isHandledByTarget(event)) return;
     const node = Number(event.key);
     const name = nameOf(event);
     const keys = isLecture.value ? lectureKeys() : KEYS;

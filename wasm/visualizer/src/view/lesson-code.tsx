@@ -2,9 +2,9 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { step } from "./lesson-state.js";
 
 /** A line of Rust. If it is too long, it continues further indented, and a comment at its end moves down whole. */
-function Line({ text, matters }: { text: string; matters: boolean }) {
+function Line({ text, isHighlighted }: { text: string; isHighlighted: boolean }) {
   const [, code = text, comment] = /^(.*\S )(\/\/ .*)$/.exec(text) ?? [];
-  const Tag = matters ? "mark" : "span";
+  const Tag = isHighlighted ? "mark" : "span";
   return (
     <Tag class={/^ *\/\//.test(text) ? "line comment" : "line"} style={{ "--indent": `${text.search(/\S|$/) + 4}ch` }}>
       {code}
@@ -29,7 +29,7 @@ export function CodePanel() {
   }, [code]);
   if (code === undefined) return null;
   const { file, name, lines } = code.excerpt;
-  const matters = (text: string): boolean => code.lines.some((part) => text.includes(part));
+  const isHighlighted = (text: string): boolean => code.lines.some((part) => text.includes(part));
   return (
     <section class="card code" aria-label="The code">
       <h2>
@@ -40,7 +40,7 @@ export function CodePanel() {
       </p>
       <pre translate={false} ref={listing} tabIndex={0}>
         {lines.map(({ number, text }) => (
-          <Line key={number} text={text} matters={matters(text)} />
+          <Line key={number} text={text} isHighlighted={isHighlighted(text)} />
         ))}
       </pre>
     </section>

@@ -9,19 +9,19 @@ export function LessonList() {
         Learn Raft <small>a few minutes each</small>
       </h2>
       <ol>
-        {LESSONS.map((one, at) => (
-          <li key={one.name}>
+        {LESSONS.map((listed, at) => (
+          <li key={listed.name}>
             <button
               type="button"
-              aria-current={lesson.value === one ? "true" : undefined}
-              onClick={() => openLesson(one)}
+              aria-current={lesson.value === listed ? "true" : undefined}
+              onClick={() => openLesson(listed)}
             >
               <b>
-                {at + 1} {one.title}
+                {at + 1} {listed.title}
               </b>{" "}
               <small>
-                {one.section}
-                {finished.value.has(one.name) && " ✓ done"}
+                {listed.section}
+                {finished.value.has(listed.name) && " ✓ done"}
               </small>
             </button>
           </li>

@@ -6,8 +6,8 @@ import { Caption } from "./lesson-caption.js";
 import * as state from "./lesson-state.js";
 
 /** The second line: more about the step, or the hint of an exercise on request. */
-function More({ step }: { step: Step }) {
-  const [isAsked, ask] = useState(false);
+function Explanation({ step }: { step: Step }) {
+  const [showsHint, setShowsHint] = useState(false);
   const caveat = state.runCaveat.value;
   if (state.isDone.value) {
     return (
@@ -19,10 +19,10 @@ function More({ step }: { step: Step }) {
   if (caveat !== undefined && state.isUnscripted.value && !state.isExercise.value)
     return <p class="explanation">{caveat}</p>;
   if (state.isLost.value) return <p class="explanation">That no longer works from here. Press “Start over”.</p>;
-  if (state.isExercise.value && !isAsked) {
+  if (state.isExercise.value && !showsHint) {
     return (
       <p class="explanation">
-        <button type="button" class="plain" onClick={() => ask(true)}>
+        <button type="button" class="plain" onClick={() => setShowsHint(true)}>
           How?
         </button>
       </p>
@@ -30,14 +30,14 @@ function More({ step }: { step: Step }) {
   }
   return (
     <p class="explanation">
-      <Caption text={step.more} name="more" />
+      <Caption text={step.explanation} name="explanation" />
     </p>
   );
 }
 
 function Buttons({ step }: { step: Step }) {
   const isExercise = state.isExercise.value;
-  const isStill = !isExercise && (step.plot === undefined || state.stepIndex.value === 0);
+  const hasNothingToReplay = !isExercise && (step.script === undefined || state.stepIndex.value === 0);
   const following = state.nextLesson();
   const isEnd = isExercise && following === undefined;
   return (
@@ -45,7 +45,7 @@ function Buttons({ step }: { step: Step }) {
       <button type="button" onClick={state.back} disabled={state.stepIndex.value === 0} title="b">
         Back
       </button>
-      <button type="button" onClick={state.again} disabled={isStill}>
+      <button type="button" onClick={state.again} disabled={hasNothingToReplay}>
         {isExercise ? "Start over" : "Again"}
       </button>
       <button
@@ -103,11 +103,11 @@ export function LessonPanel() {
         {state.isDone.value ? (
           <p class="headline done">✓ Done!</p>
         ) : (
-          <p class="headline" key={`says ${step.says}`}>
-            <Caption text={step.says} name="says" />
+          <p class="headline" key={`headline ${step.headline}`}>
+            <Caption text={step.headline} name="headline" />
           </p>
         )}
-        <More key={step.says} step={step} />
+        <Explanation key={step.headline} step={step} />
       </div>
       <Buttons step={step} />
     </section>

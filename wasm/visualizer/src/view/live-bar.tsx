@@ -52,8 +52,8 @@ const processes = computedByValue(() =>
 function Servers() {
   return (
     <div class="processes">
-      {processes.value.map((one) => (
-        <Buttons key={one.id} {...one} />
+      {processes.value.map((process) => (
+        <Buttons key={process.id} {...process} />
       ))}
     </div>
   );

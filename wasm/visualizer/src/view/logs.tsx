@@ -12,11 +12,11 @@ const LENGTH = 24;
 const lastShown = signal<number | undefined>(undefined);
 
 /** With more nodes than this, commands are written without spaces. */
-const MAX_ROOMY = 5;
+const MAX_NODES_WITH_SPACES = 5;
 
 /** An entry as on the stage: its command, or what Raft has it for, or else its term. */
 function Entry({ cell, command }: { cell: Cell; command: string | undefined }) {
-  const isTight = view.value.ids.length > MAX_ROOMY;
+  const isTight = view.value.ids.length > MAX_NODES_WITH_SPACES;
   const text = isTight ? command?.replace(" = ", "=") : command;
   return (
     <span class={isTight ? "tight" : ""}>

@@ -2,12 +2,12 @@ import { signal } from "@preact/signals";
 import { act, timeline, view } from "./store.js";
 
 /** Which side a node is on, for a partition into two groups. */
-const right = signal<ReadonlySet<number>>(new Set());
+const selectedSide = signal<ReadonlySet<number>>(new Set());
 
 function toggleSide(id: number): void {
-  const next = new Set(right.value);
+  const next = new Set(selectedSide.value);
   if (!next.delete(id)) next.add(id);
-  right.value = next;
+  selectedSide.value = next;
 }
 
 /** Which links work: a row for each sender, a column for each receiver. */
@@ -57,23 +57,23 @@ function Matrix() {
 
 export function Network() {
   const { ids } = view.value;
-  const far = ids.filter((id) => right.value.has(id));
-  const near = ids.filter((id) => !right.value.has(id));
+  const selected = ids.filter((id) => selectedSide.value.has(id));
+  const others = ids.filter((id) => !selectedSide.value.has(id));
   return (
     <section class="card network" aria-label="Network">
       <h2>Network</h2>
       <p>Cut or restore each link separately, in either direction. Or choose one side of a partition:</p>
       <div class="row" role="group" aria-label="One side of the partition">
         {ids.map((id) => (
-          <button type="button" key={id} aria-pressed={right.value.has(id)} onClick={() => toggleSide(id)}>
+          <button type="button" key={id} aria-pressed={selectedSide.value.has(id)} onClick={() => toggleSide(id)}>
             {id}
           </button>
         ))}
         <button
           type="button"
           class="bad"
-          disabled={far.length === 0 || near.length === 0}
-          onClick={() => act(({ cluster }) => cluster.partition(near, far))}
+          disabled={selected.length === 0 || others.length === 0}
+          onClick={() => act(({ cluster }) => cluster.partition(others, selected))}
         >
           Split off
         </button>

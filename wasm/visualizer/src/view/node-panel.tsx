@@ -224,14 +224,14 @@ function ServerPanel({ server }: { server: ServerState }) {
 export function NodePanel() {
   const { servers, ids } = view.value;
   const id = selectedNode.value ?? ids[0];
-  const server = servers.find((one) => Number(one.id) === id);
+  const server = servers.find((server) => Number(server.id) === id);
   if (server === undefined) return null;
   return (
     <section class="card node-panel" aria-label="Selected node">
       <div class="tabs" role="group" aria-label="Select a node">
-        {ids.map((one) => (
-          <button type="button" key={one} aria-pressed={one === id} onClick={() => (selectedNode.value = one)}>
-            {one}
+        {ids.map((tabId) => (
+          <button type="button" key={tabId} aria-pressed={tabId === id} onClick={() => (selectedNode.value = tabId)}>
+            {tabId}
           </button>
         ))}
       </div>

@@ -48,12 +48,12 @@ function optionsText(options: NodeOptions): string {
 export function OptionsPanel() {
   const { moment } = view.value;
   const ids = view.value.ids.filter((id) => !moment.witnesses.has(id));
-  const of = (id: number): NodeOptions => moment.options.get(id) ?? {};
-  const one = editedNode.value !== undefined && ids.includes(editedNode.value) ? editedNode.value : undefined;
-  const current = one === undefined ? commonOptions(ids.map(of)) : of(one);
+  const optionsOf = (id: number): NodeOptions => moment.options.get(id) ?? {};
+  const editedId = editedNode.value !== undefined && ids.includes(editedNode.value) ? editedNode.value : undefined;
+  const current = editedId === undefined ? commonOptions(ids.map(optionsOf)) : optionsOf(editedId);
   const silentTimeouts = current.stableLeadership?.silentTimeouts;
   const change = (changed: Partial<NodeOptions>): void => {
-    act(({ cluster }) => cluster.setNodeOptions({ ...current, ...changed }, one));
+    act(({ cluster }) => cluster.setNodeOptions({ ...current, ...changed }, editedId));
   };
   return (
     <section class="card options" aria-label="Options">
@@ -62,7 +62,7 @@ export function OptionsPanel() {
       <label>
         Options of{" "}
         <select
-          value={String(one ?? "*")}
+          value={String(editedId ?? "*")}
           onChange={(event) =>
             (editedNode.value = event.currentTarget.value === "*" ? undefined : Number(event.currentTarget.value))
           }
@@ -76,7 +76,7 @@ export function OptionsPanel() {
         </select>
       </label>
       <fieldset>
-        <legend>{one === undefined ? "On all nodes" : `On node ${one}`}</legend>
+        <legend>{editedId === undefined ? "On all nodes" : `On node ${editedId}`}</legend>
         <label>
           <input
             type="checkbox"
@@ -127,7 +127,7 @@ export function OptionsPanel() {
       <ul class="faint" aria-label="Options of each node">
         {ids.map((id) => (
           <li key={id}>
-            <b>{id}</b> {optionsText(of(id))}
+            <b>{id}</b> {optionsText(optionsOf(id))}
           </li>
         ))}
       </ul>

@@ -23,16 +23,21 @@ function rowOfElement(target: EventTarget | null): number | undefined {
   return line === undefined ? undefined : rowOfLine(Number(line));
 }
 
-function on(event: Event): void {
+function highlight(event: Event): void {
   focusedRow.value = rowOfElement(event.target);
 }
 
-function off(): void {
+function clearHighlight(): void {
   focusedRow.value = undefined;
 }
 
 /** Event handlers for a container of such elements. The pointer and the keyboard focus both highlight a row. */
-export const pointing = { onPointerOver: on, onPointerLeave: off, onFocusIn: on, onFocusOut: off };
+export const pointing = {
+  onPointerOver: highlight,
+  onPointerLeave: clearHighlight,
+  onFocusIn: highlight,
+  onFocusOut: clearHighlight,
+};
 
 interface Ends {
   readonly from: number | undefined;

@@ -4,13 +4,13 @@ import { fixedSpeed } from "./speed.js";
 import { isPlaying, timeline, view } from "./store.js";
 
 /** From this speed on, nobody can listen to every change. */
-const READABLE = 0.5;
+const MIN_UNANNOUNCED_SPEED = 0.5;
 
 export const shownSituation = computed(() => {
   const shown = timeline.value;
   return situation(view.value.servers, view.value.moment, shown.outgoing, (from, to) => shown.isCut(from, to));
 });
-const says = computed(() => shownSituation.value.says);
+const headline = computed(() => shownSituation.value.headline);
 
 /** The action that a newcomer should try next. */
 export const suggestion = computed(() => shownSituation.value.suggests);
@@ -18,8 +18,11 @@ export const suggestion = computed(() => shownSituation.value.suggests);
 /** The state of the cluster in one sentence. */
 export function Situation() {
   return (
-    <p class="headline" aria-live={isPlaying.value && (fixedSpeed.value ?? 0) >= READABLE ? "off" : "polite"}>
-      {says.value}
+    <p
+      class="headline"
+      aria-live={isPlaying.value && (fixedSpeed.value ?? 0) >= MIN_UNANNOUNCED_SPEED ? "off" : "polite"}
+    >
+      {headline.value}
     </p>
   );
 }

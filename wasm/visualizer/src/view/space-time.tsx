@@ -84,7 +84,7 @@ function Plot() {
     const { scrollTop } = scroller.current!;
     if (Math.abs(scrollTop - shownTop()) > 2) scrollTo(scrollTop);
   };
-  const Pen = sizeOf(shown) > CROWDED ? CanvasPlot : SvgPlot;
+  const Renderer = sizeOf(shown) > CROWDED ? CanvasPlot : SvgPlot;
   return (
     <div translate={false}>
       <svg class="node-labels" width={shown.width} height={HEAD} aria-hidden="true">
@@ -119,7 +119,7 @@ function Plot() {
               if (row !== undefined) goToRow(row);
             }}
           >
-            <Pen shapes={shapes} width={shown.width} height={shown.height} />
+            <Renderer shapes={shapes} width={shown.width} height={shown.height} />
           </div>
         </div>
       </div>

@@ -182,8 +182,8 @@ export function showBranch(id: number): void {
 /** Forgets a branch, unless it is the only one. */
 export function dropBranch(id: number): void {
   if (branches.value.length < 2) return;
-  const gone = branches.value.find((one) => one.id === id);
-  const rest = branches.value.filter((one) => one.id !== id);
+  const gone = branches.value.find((known) => known.id === id);
+  const rest = branches.value.filter((known) => known.id !== id);
   batch(() => {
     if (currentId.value === id) currentId.value = rest.at(-1)!.id;
     branches.value = rest;

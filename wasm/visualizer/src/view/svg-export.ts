@@ -18,7 +18,7 @@ const MARGIN = 10;
 /** A drawing of the page as a file that needs no style sheet. */
 export function svgFile(drawn: SVGSVGElement, background: string): string {
   const copy = drawn.cloneNode(true) as SVGSVGElement;
-  const [originals, copies] = [drawn, copy].map((one) => [one, ...one.querySelectorAll<SVGElement>("*")]);
+  const [originals, copies] = [drawn, copy].map((root) => [root, ...root.querySelectorAll<SVGElement>("*")]);
   copies!.forEach((element, at) => {
     const style = getComputedStyle(originals![at]!);
     for (const name of STYLES) element.setAttribute(name, style.getPropertyValue(name));

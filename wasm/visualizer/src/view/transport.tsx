@@ -127,9 +127,9 @@ export function Transport() {
             onChange={({ currentTarget: { value } }) => chooseSpeed(value === "auto" ? undefined : Number(value))}
           >
             <option value="auto">Auto</option>
-            {SPEEDS.map((one) => (
-              <option key={one} value={String(one)}>
-                {speedText(one)}
+            {SPEEDS.map((speed) => (
+              <option key={speed} value={String(speed)}>
+                {speedText(speed)}
               </option>
             ))}
           </select>

@@ -4,7 +4,7 @@ import { prefersReducedMotion } from "./motion.js";
 import { act, isPlaying, message, moment, selectedNode, stopAt, view } from "./store.js";
 
 /** Lets time pass, so that the result of an action is seen. An exercise needs that result even with reduced motion. */
-function playOn(): void {
+function resume(): void {
   stopAt.value = undefined;
   if (!prefersReducedMotion() || isExercise.value) isPlaying.value = true;
 }
@@ -24,7 +24,7 @@ function leader(): number | undefined {
 /** Crashes or restarts a node, and goes on. */
 export function switchPower(id: number): void {
   togglePower(id);
-  playOn();
+  resume();
 }
 
 export function crashLeader(): void {
@@ -42,7 +42,7 @@ export function send(): void {
   if (id === undefined) return;
   if (prefersReducedMotion()) return proposeToLeader();
   act((run) => run.send(id, run.nextCommands()[0]!));
-  playOn();
+  resume();
 }
 
 /** The leader gets commands at once. */

@@ -29,7 +29,7 @@ function crownAt(radius: number): string {
 }
 
 /** A drum with the number of pending writes; dashed, with a cross, if the disk is frozen. */
-export function Drum({ disk: { writes, isFrozen } }: { disk: DiskStatus }) {
+export function DiskIcon({ disk: { writes, isFrozen } }: { disk: DiskStatus }) {
   const { nodeX, radius } = layout.value;
   const classes = ["disk-icon", writes > 0 ? "busy" : "", isFrozen ? "frozen" : ""].join(" ");
   return (

@@ -7,12 +7,12 @@ import { openDrawer } from "../drawer-state.js";
 import { isSimplified, step } from "../lesson-state.js";
 import { recording, selectedNode } from "../store.js";
 import { LogCells } from "./log-cells.js";
-import { Drum, NodeShape } from "./node-shape.js";
+import { DiskIcon, NodeShape } from "./node-shape.js";
 import { pressable } from "./pressable.js";
 import { columns, ids, layout, showsProgress, table, unreachable } from "./scene.js";
 
 /** The titles of the columns, and the index above each entry. */
-export function Heads() {
+export function ColumnHeaders() {
   const { top, log, value, isNarrow } = layout.value;
   const labels = isSimplified.value ? [] : indexLabels(layout.value, columns.value);
   return (
@@ -107,7 +107,7 @@ function Row({ row, at }: { row: StageRow; at: number }) {
       <g class="shape" transform={`translate(${nodeX} 0)`} {...pressable(`Show node ${row.id}`, select)}>
         <NodeShape row={row} radius={radius} />
       </g>
-      {row.disk && <Drum disk={row.disk} />}
+      {row.disk && <DiskIcon disk={row.disk} />}
       <Title row={row} cut={cut} />
       <LogCells row={row} />
       {!row.witnessed && <Value row={row} />}

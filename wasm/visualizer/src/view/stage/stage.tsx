@@ -4,7 +4,7 @@ import { pointing } from "../pointing.js";
 import { recording } from "../store.js";
 import { Client } from "./client.js";
 import { Timers } from "./node-shape.js";
-import { Heads, Rows } from "./rows.js";
+import { ColumnHeaders, Rows } from "./rows.js";
 import { layout, stageSize, table } from "./scene.js";
 import { PointedAt, Traffic } from "./traffic.js";
 
@@ -32,7 +32,7 @@ export function Stage() {
         aria-label={stageText(table.value.rows, isRecording)}
         {...pointing}
       >
-        <Heads />
+        <ColumnHeaders />
         <Rows />
         <Timers />
         {!isRecording && <Client />}
