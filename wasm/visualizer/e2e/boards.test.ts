@@ -110,7 +110,7 @@ async function connectConsoles(page: Page, cluster: Cluster): Promise<() => Prom
   };
 }
 
-test("boards are watched by their consoles, and the cable of the leader is pulled", async () => {
+test("the page shows a failover of boards from their serial consoles", async () => {
   const cluster = await bootstrapBoards();
   await withPage(DESKTOP, async (page) => {
     await page.addInitScript(fakeSerial);

@@ -20,7 +20,7 @@ import {
 
 withBrowser();
 
-test("a command goes to all and is committed, and its request says so", () =>
+test("a command is replicated to all nodes, and its request is listed as committed", () =>
   withPage(DESKTOP, async (page) => {
     await page.getByRole("button", { name: "Client: propose" }).click();
     const requests = page.getByRole("region", { name: "Client requests" });
@@ -32,7 +32,7 @@ test("a command goes to all and is committed, and its request says so", () =>
     expect(text).toMatch(/^propose \d 1$/m);
   }));
 
-test("each drawer calls a command as the stage does, and shows the wire format on request", () =>
+test("each drawer names a command as the stage does, and shows the wire format on request", () =>
   withPage(DESKTOP, async (page) => {
     const region = (name: string) => page.getByRole("region", { name, exact: true });
     await page.getByRole("button", { name: "Client: propose" }).click();
@@ -72,7 +72,7 @@ test("the drawer Logs opens at the newest entries, and shows fourteen of each no
     { drawers: ["Logs"] },
   ));
 
-test("somebody new splits a vote and reads why", () =>
+test("the demo splits a vote, and the event log explains why", () =>
   withPage(DESKTOP, async (page) => {
     await openDrawers(page, ["Break it"]);
     await page.getByRole("button", { name: "Split the vote" }).click();
@@ -92,7 +92,7 @@ test("somebody new splits a vote and reads why", () =>
     );
   }));
 
-test("a message is inspected, dropped, delayed, doubled, held and released", () =>
+test("a message is inspected, dropped, delayed, duplicated, held and released", () =>
   withPage(DESKTOP, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
@@ -119,7 +119,7 @@ test("a message is inspected, dropped, delayed, doubled, held and released", () 
     await saveScenario(page, "messages-by-hand");
   }));
 
-test("the leader crashes with a part of its append on disk, and comes back", () =>
+test("a leader restarts after a torn append, and its log is repaired", () =>
   withPage(DESKTOP, async (page) => {
     const first = await leaderId(page);
     await page.getByRole("button", { name: "×5" }).click();
@@ -135,7 +135,7 @@ test("the leader crashes with a part of its append on disk, and comes back", () 
     await saveScenario(page, "a-torn-append");
   }));
 
-test("a partition leaves a stale leader; one way only is possible too", () =>
+test("a partition leaves a stale leader, and a link can be cut in one direction", () =>
   withPage(DESKTOP, async (page) => {
     const oldLeader = await leaderId(page);
     const network = page.getByRole("region", { name: "Network" });
@@ -192,7 +192,7 @@ test("acting in the past forks, and both branches are kept", () =>
     expect(await branches.count()).toBe(0);
   }));
 
-test("the whole scenario is in the address, and opens again", async () => {
+test("the URL holds the whole run, and reopens it", async () => {
   let hash = "";
   let logsText = "";
   await withPage(DESKTOP, async (page) => {
@@ -236,7 +236,7 @@ test("a scenario of the crate plays in the page, and an invalid address is repor
   );
 });
 
-test("a forgotten vote ends in two leaders, with a way to just before", () =>
+test("a forgotten vote leads to two leaders, and a button rewinds to just before the violation", () =>
   withPage(DESKTOP, async (page) => {
     await openDrawers(page, ["Break it"]);
     await page.getByRole("button", { name: "Two leaders" }).click();
@@ -273,7 +273,7 @@ test("members change through joint consensus, with both majorities", () =>
     await saveScenario(page, "joint-consensus");
   }));
 
-test("a snapshot stands for entries, and reaches who lacks them", () =>
+test("a snapshot replaces entries, and is sent to a follower that lacks them", () =>
   withPage(DESKTOP, async (page) => {
     const first = await leaderId(page);
     const other = first === "1" ? "2" : "1";
@@ -300,7 +300,7 @@ async function pressUntilTimeChanges(page: Page, key: string): Promise<number> {
   return shownTime(page);
 }
 
-test("everything goes by keyboard", needs("native-keys"), () =>
+test("keys step the time, select and crash a node, propose a command and fire a timer", needs("native-keys"), () =>
   withPage(DESKTOP, async (page) => {
     // Several events can share a millisecond, so a single step need not change the time.
     for (const [forward, back] of [
@@ -330,7 +330,7 @@ test("everything goes by keyboard", needs("native-keys"), () =>
   }),
 );
 
-test.each(["light", "dark"] as const)("axe finds nothing in %s", (colorScheme) =>
+test.each(["light", "dark"] as const)("the %s theme has no accessibility violations", (colorScheme) =>
   withPage({ ...DESKTOP, colorScheme }, async (page) => {
     await openDrawers(page, ALL_DRAWERS);
     await page.getByRole("button", { name: "Client: propose" }).click();

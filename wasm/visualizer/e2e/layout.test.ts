@@ -11,7 +11,7 @@ const lessonsAt = (width: number, height: number) =>
   IS_LONG || height === 720 || Math.min(width, height) === 390 ? LESSONS : LESSONS.slice(0, 3);
 
 test.each(SCREENS)(
-  "at %i by %i, no step of a lesson or a lecture hides a node, the log or the sentence",
+  "at %i by %i, no step of a lesson or a lecture hides a node, the log or the headline",
   (width, height) =>
     withPage(
       { viewport: { width, height }, reducedMotion: "reduce" },
@@ -46,7 +46,7 @@ test.each([20, 120, 1_020])("on a phone, the indexes of %i entries touch neither
   );
 });
 
-test("the measurement notices a stage that is covered, or pushed out of the window", () =>
+test("the layout check detects a stage that is covered, or pushed out of the window", () =>
   withPage(
     { viewport: { width: 1_280, height: 720 } },
     async (page) => {
@@ -97,7 +97,7 @@ function boundingBoxes(page: Page): Promise<string[]> {
   );
 }
 
-test.each(DEVICES)("on %s nothing moves while heartbeats come and go, so every button can be pressed", (_, options) =>
+test.each(DEVICES)("on %s, heartbeats cause no layout shift", (_, options) =>
   withPage(
     options,
     async (page) => {

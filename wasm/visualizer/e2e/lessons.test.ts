@@ -127,7 +127,7 @@ async function completeLesson(page: Page, name: string): Promise<void> {
 const names = LESSONS.map(({ name }) => name);
 
 describe("on a desktop", () => {
-  test.each(names)("%s is read to its end, tried and done, and Rust plays it", (name) =>
+  test.each(names)("the lesson %s can be completed, and its run can be saved", (name) =>
     withPage(
       DESKTOP,
       async (page) => {
@@ -150,7 +150,7 @@ describe("on a phone", () => {
   // An open drawer takes room from the stage, and so do the seven nodes of log repair.
   const cramped = LESSONS.filter(({ name, exercise }) => exercise.drawer !== undefined || name === "log-repair");
   const chosen = IS_LONG ? names : cramped.map(({ name }) => name);
-  test.for(names)("%s is read to its end, tried and done", (name, { skip }) => {
+  test.for(names)("the lesson %s can be completed without scrolling sideways", (name, { skip }) => {
     skip(!chosen.includes(name), "slow: set RAFTBARE_LONG=1");
     return withPage(
       SHORT_PHONE,
@@ -163,7 +163,7 @@ describe("on a phone", () => {
   });
 });
 
-test("somebody new finds the lessons, and goes from one to the next", () =>
+test("the list opens a lesson, which leads to the next lesson and is marked as done", () =>
   withPage(DESKTOP, async (page) => {
     await button(page, "Learn").click();
     const list = page.getByRole("navigation", { name: "Lessons" });
@@ -199,7 +199,7 @@ test.each([
   ),
 );
 
-test("a step plays automatically up to its end, and goes back and again by key", () =>
+test("a step plays up to its end, and the keys n and b change the step", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -222,7 +222,7 @@ test("a step plays automatically up to its end, and goes back and again by key",
     { hash: "#lesson=election" },
   ));
 
-test("what is tried in the middle of a lesson is kept, and the lesson goes on", () =>
+test("an intervention during a lesson is kept as a branch, and leaves the lesson's run unchanged", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -239,7 +239,7 @@ test("what is tried in the middle of a lesson is kept, and the lesson goes on", 
     { hash: "#lesson=election" },
   ));
 
-test("who begins something else has left the lesson", () =>
+test("starting a new cluster closes the lesson", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -253,31 +253,36 @@ test("who begins something else has left the lesson", () =>
     { hash: "#lesson=election" },
   ));
 
-test("a word is explained on request, and the code is that of the core", needs("native-keys"), () =>
-  withPage(
-    DESKTOP,
-    async (page) => {
-      await button(page, "leader").click();
-      expect(await page.locator(".definition:popover-open").innerText()).toMatch(/^leader: The one node that decides/);
-      await page.keyboard.press("Escape");
-      expect(await page.locator(".definition:popover-open").count()).toBe(0);
-      await button(page, "Next").click();
-      await button(page, "The code").click();
-      const { excerpt, lines } = LESSONS.find(({ name }) => name === "election")!.steps[1]!.code!;
-      const code = page.locator(".code");
-      expect(await code.innerText()).toContain(`${excerpt.file}, from line ${excerpt.lines[0]!.number}`);
-      const shown = await code.locator("pre").textContent();
-      expect(shown!.trim()).toBe(excerpt.lines.map(({ text }) => text).join("\n"));
-      expect(await code.locator("mark").allInnerTexts()).toEqual([expect.stringContaining(lines[0]!)]);
-    },
-    { hash: "#lesson=election" },
-  ),
+test(
+  "a glossary term shows its definition, and the code drawer shows the source of the core",
+  needs("native-keys"),
+  () =>
+    withPage(
+      DESKTOP,
+      async (page) => {
+        await button(page, "leader").click();
+        expect(await page.locator(".definition:popover-open").innerText()).toMatch(
+          /^leader: The one node that decides/,
+        );
+        await page.keyboard.press("Escape");
+        expect(await page.locator(".definition:popover-open").count()).toBe(0);
+        await button(page, "Next").click();
+        await button(page, "The code").click();
+        const { excerpt, lines } = LESSONS.find(({ name }) => name === "election")!.steps[1]!.code!;
+        const code = page.locator(".code");
+        expect(await code.innerText()).toContain(`${excerpt.file}, from line ${excerpt.lines[0]!.number}`);
+        const shown = await code.locator("pre").textContent();
+        expect(shown!.trim()).toBe(excerpt.lines.map(({ text }) => text).join("\n"));
+        expect(await code.locator("mark").allInnerTexts()).toEqual([expect.stringContaining(lines[0]!)]);
+      },
+      { hash: "#lesson=election" },
+    ),
 );
 
 test.each([
   ["a desktop in light", { ...DESKTOP, colorScheme: "light" }],
   ["a phone in dark", { ...PHONE, colorScheme: "dark" }],
-] as const)("axe finds nothing on %s", (_, options) =>
+] as const)("a lesson has no accessibility violations on %s", (_, options) =>
   withPage(
     options,
     async (page) => {

@@ -100,9 +100,9 @@ const partitionAndStop = (url: string): Promise<void> =>
     { url, isPaused: false },
   );
 
-test("nodes are cut off and stopped", () => partitionAndStop(url));
+test("the page partitions, stops and restarts running servers", () => partitionAndStop(url));
 
-test("the same page shows any other service", async () => {
+test("the page also controls a service other than the key-value server", async () => {
   const [clusterUrl, stop] = await start("watch", requiredEnv("RAFTBARE_POLL"), "{id}");
   onTestFinished(async () => void (await stop()));
   await partitionAndStop(clusterUrl);
@@ -142,7 +142,7 @@ test("a witness stands in for a server, and the page says when that server must 
   );
 });
 
-test("the past of a running cluster is looked at", () =>
+test("the view of a running cluster can be paused, rewound and resumed", () =>
   withPage(
     DESKTOP,
     async (page) => {

@@ -29,7 +29,7 @@ async function press(page: Page, keys: string): Promise<void> {
   for (const key of keys) await page.keyboard.press(key);
 }
 
-test("the first lesson has few controls, later ones bring in what they use, and the playground has all", () =>
+test("the first lesson has few controls, later lessons add those that they use, and the playground has all", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
@@ -54,7 +54,7 @@ test("the first lesson has few controls, later ones bring in what they use, and 
     { hash: "#lesson=agreement", drawers: [] },
   ));
 
-test("time never runs on in the first lesson without a button that pauses it", () =>
+test("the first lesson shows a Pause button whenever the time does not stop by itself", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -109,7 +109,7 @@ test("the browser's Back button returns through steps and lessons, each of which
     { hash: "", drawers: [] },
   ));
 
-test("a link is followed while the page is about to put its run into the address", () =>
+test("a pending update of the URL does not overwrite a link that the user has followed", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
@@ -126,7 +126,7 @@ test("a link is followed while the page is about to put its run into the address
     { drawers: [] },
   ));
 
-test("a link is followed while the time runs", () =>
+test("a link opens its lesson while the simulation is playing", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -142,7 +142,7 @@ test("a link is followed while the time runs", () =>
     { hash: "#lesson=election&step=9", drawers: [] },
   ));
 
-test("? lists the keys, which rest while the list is open", needs("native-keys"), () =>
+test("? lists the keyboard shortcuts, which are disabled while the list is open", needs("native-keys"), () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
@@ -197,7 +197,7 @@ test("the focus stays near a button that disappears or is disabled", needs("nati
   ),
 );
 
-test("in an exercise, the key for the power lets the time go on, even with reduced motion", () =>
+test("in an exercise, the key that restarts a node resumes playback, even with reduced motion", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
@@ -239,7 +239,7 @@ test("on a phone, figure 8 shows the buttons of each chosen message, and says wh
     { hash: "#lesson=figure-8&step=7", drawers: [] },
   ));
 
-test("log repair tells rejections from acknowledgements, and Shift+Space goes back in a lecture", () =>
+test("log repair labels only rejections, and Shift+Space goes back in a lecture", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
@@ -266,7 +266,7 @@ test("the page links the paper, and the manual only if its site names one", () =
     { drawers: [] },
   ));
 
-test("in a lecture, Page Down goes on while a list in a drawer has the focus", () =>
+test("in a lecture, Page Down advances even while a menu in a drawer has the focus", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {

@@ -24,7 +24,7 @@ async function isolate(page: Page, id: string): Promise<void> {
   await network(page).getByRole("button", { name: "Split off" }).click();
 }
 
-test.each(DEVICES)("on %s: with stable leadership who is cut off asks, and its term stays", (name, device) =>
+test.each(DEVICES)("on %s, an isolated follower starts a pre-vote, and does not depose the leader", (name, device) =>
   withPage(device, async (page) => {
     const leader = await leaderId(page);
     const follower = leader === "2" ? "3" : "2";
@@ -47,7 +47,7 @@ test.each(DEVICES)("on %s: with stable leadership who is cut off asks, and its t
   }),
 );
 
-test("a leader that nobody answers steps down, after as many timeouts as one wants", () =>
+test("an isolated leader steps down, and the scenario saves the chosen number of timeouts", () =>
   withPage(DESKTOP, async (page) => {
     const leader = await leaderId(page);
     await optionsPanel(page)
@@ -63,7 +63,7 @@ test("a leader that nobody answers steps down, after as many timeouts as one wan
     expect(text).toMatch(/^options \* stable 4$/m);
   }));
 
-test("a node that never leads calls for no votes", () =>
+test('a node with the option "Never leads" starts no election', () =>
   withPage(DESKTOP, async (page) => {
     const follower = (await leaderId(page)) === "2" ? "3" : "2";
     await optionsPanel(page)
@@ -97,7 +97,7 @@ test("a node with a campaign delay sits out three timeouts", () =>
     }
   }));
 
-test.each(DEVICES)("on %s: a leader hands over", (name, device) =>
+test.each(DEVICES)("on %s, a leader transfers its leadership", (name, device) =>
   withPage(device, async (page) => {
     const leader = await leaderId(page);
     const target = leader === "4" ? "5" : "4";

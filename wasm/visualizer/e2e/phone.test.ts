@@ -14,7 +14,7 @@ import {
 
 withBrowser();
 
-test("a vote is split with two taps, and the reason is read", needs("touch"), () =>
+test("two taps split a vote, and the event log explains why", needs("touch"), () =>
   withPage(PHONE, async (page) => {
     await page.getByRole("button", { name: "Break it" }).tap();
     await page.getByRole("button", { name: "Split the vote" }).tap();
@@ -38,7 +38,7 @@ test("a node is tapped, crashed and brought back", needs("touch"), () =>
   }),
 );
 
-test("axe finds nothing", () =>
+test("the page has no accessibility violations on a phone", () =>
   withPage(PHONE, async (page) => {
     expect(await accessibilityViolations(page)).toEqual([]);
   }));

@@ -49,7 +49,7 @@ async function renderedState(page: Page): Promise<unknown> {
 test.each([
   ["desktop", DESKTOP],
   ["phone", PHONE],
-])("a run is exported, and watched again: the same picture: %s", (device, options) =>
+])("an exported recording renders like its run, and is read-only: %s", (device, options) =>
   withPage(options, async (page) => {
     await openDrawers(page, ["Diagram"]);
     await replicateAndCrash(page);
@@ -159,7 +159,7 @@ test("a log for ShiViz has its regular expression and clocks", () =>
 test.each([
   ["SVG of the stage", "stage.svg", />leader</],
   ["SVG of space-time", "space-time.svg", />t1 leader</],
-])("%s opens alone", (name, file, content) =>
+])("%s is a self-contained file", (name, file, content) =>
   withPage(DESKTOP, async (page) => {
     const svg = await downloadFile(page, name);
     expect(svg.file).toBe(file);

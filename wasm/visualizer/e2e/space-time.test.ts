@@ -30,7 +30,7 @@ async function eventListText(page: Page): Promise<string> {
 test.each([
   ["desktop", DESKTOP],
   ["phone", PHONE],
-])("a lost, a duplicated and a late message look different, and all is read as text: %s", (_, options) =>
+])("the diagram and its list mark lost, duplicated and late messages: %s", (_, options) =>
   withPage(options, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
@@ -53,7 +53,7 @@ test.each([
   }),
 );
 
-test("what is pointed at stands out here and on the stage, and a click goes there", () =>
+test("hovering over a message in the diagram highlights it on the stage, and a click seeks to it", () =>
   withPage(DESKTOP, async (page) => {
     const end = await shownTime(page);
     await viewport(page).scrollIntoViewIfNeeded();
@@ -75,7 +75,7 @@ test("what is pointed at stands out here and on the stage, and a click goes ther
     expect(await page.locator(".stage .highlight").count()).toBe(0);
   }));
 
-test("a message that is pointed at on the stage stands out in the diagram", () =>
+test("hovering over a message on the stage highlights it in the diagram", () =>
   withPage(DESKTOP, async (page) => {
     await stepUntil(page, async () => (await page.locator(".stage .flight").count()) > 0, 40);
     await page.locator(".stage .flight").last().hover();
@@ -88,7 +88,7 @@ test("a message that is pointed at on the stage stands out in the diagram", () =
 test.each([
   ["desktop", DESKTOP],
   ["phone", PHONE],
-])("a message in the list and an event in words are pointed at, and nothing moves: %s", (_, options) =>
+])("focusing a listed message or event highlights it without a layout shift: %s", (_, options) =>
   withPage(options, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
@@ -108,7 +108,7 @@ test.each([
   }),
 );
 
-test("the keys go from event to event, and to an event", () =>
+test("the arrow keys select an event, and Enter seeks to it", () =>
   withPage(DESKTOP, async (page) => {
     await viewport(page).focus();
     await page.keyboard.press("ArrowUp");
@@ -127,7 +127,7 @@ test("the keys go from event to event, and to an event", () =>
     expect(await caption(page).innerText()).toMatch(/^Point at a node or message/);
   }));
 
-test("nodes and kinds are left out", () =>
+test("the filters hide nodes and kinds of messages", () =>
   withPage(DESKTOP, async (page) => {
     const first = await leaderId(page);
     await diagram(page).getByText("Show", { exact: true }).click();
@@ -144,7 +144,7 @@ test("nodes and kinds are left out", () =>
     expect(await diagram(page).locator(".node-labels text").allTextContents()).not.toContain(first);
   }));
 
-test("the list goes to an event, too", needs("touch"), () =>
+test("tapping a listed event seeks to it", needs("touch"), () =>
   withPage(PHONE, async (page) => {
     await eventListText(page);
     const item = diagram(page).getByRole("list", { name: "Events in sight" }).getByRole("button").first();
@@ -154,7 +154,7 @@ test("the list goes to an event, too", needs("touch"), () =>
   }),
 );
 
-test("a long stretch is drawn as pixels, follows the time, and is scrolled back", () =>
+test("a long time range is drawn on a canvas, and scrolling back stops following the time", () =>
   withPage(DESKTOP, async (page) => {
     await page.getByLabel("Speed").selectOption({ label: "10×" });
     await page.getByRole("button", { name: "Play", exact: true }).click();

@@ -31,7 +31,7 @@ test("the page is one file, within its size limit", ({ skip }) => {
   expect(statSync(requiredEnv("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_170_000);
 });
 
-test("a newcomer only follows the sentence and its button: the value survives a crash", () =>
+test("the suggested buttons lead through a failover, which the value survives", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -54,7 +54,7 @@ test("a newcomer only follows the sentence and its button: the value survives a 
     { hash: "", isPaused: false, drawers: [] },
   ));
 
-test("with reduced motion, the first view stands still, and has its value", () =>
+test("with reduced motion, the playground starts paused, with its first command applied", () =>
   withPage(
     { ...DESKTOP, reducedMotion: "reduce" },
     async (page) => {
@@ -171,7 +171,7 @@ test("a node has a round mark for the keyboard's focus, and never the square of 
   ),
 );
 
-test("a teacher gives the first three lessons with the keys of a presenter", () =>
+test("a presenter's remote steps through the first three lessons in full screen", () =>
   withPage(
     PROJECTOR,
     async (page) => {
@@ -211,7 +211,7 @@ test("keys that outrun the browser's limit on changes of the address still work,
     { hash: "#lesson=agreement", drawers: [] },
   ));
 
-test("a link opens a step, also in a lecture, and a wrong number the nearest one", () =>
+test("a link opens a step, also in a lecture, and an invalid step number opens the nearest step", () =>
   withPage(
     PROJECTOR,
     async (page) => {
@@ -229,7 +229,7 @@ test("a link opens a step, also in a lecture, and a wrong number the nearest one
     { hash: "#lesson=agreement&step=5&lecture", drawers: [] },
   ));
 
-test.each(DEVICES)("on %s, axe finds nothing in the first view and in a lecture", (_, options) =>
+test.each(DEVICES)("on %s, the playground and a lecture have no accessibility violations", (_, options) =>
   withPage(
     { ...options, reducedMotion: "reduce", colorScheme: options === DESKTOP ? "dark" : "light" },
     async (page) => {

@@ -36,7 +36,7 @@ const diskIcon = (page: Page, id: string) => nodeRow(page, id).locator(".disk-ic
 const matchIndexCell = (page: Page, id: string) => page.locator(`.logs .match [data-node="${id}"]`);
 const proposeAtLeader = (page: Page) => page.getByRole("button", { name: "Client: propose" }).click();
 
-test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is not said before", (name, device) =>
+test.each(DEVICES)("on %s, a frozen disk shows its pending write and the withheld acknowledgement", (name, device) =>
   withPage(device, async (page) => {
     const leader = await leaderId(page);
     const follower = leader === "2" ? "3" : "2";
@@ -71,7 +71,7 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
   }),
 );
 
-test("a crash loses what was on its way to the disk, or a part of it", () =>
+test("a crash keeps only the chosen part of a pending write", () =>
   withPage(DESKTOP, async (page) => {
     const follower = (await leaderId(page)) === "2" ? "3" : "2";
     await enableOption(page, /Asynchronous storage/);
@@ -114,7 +114,7 @@ test.each(DEVICES)("on %s: a follower whose disk lost data is rejected, and the 
   }),
 );
 
-test("nodes report why they no longer lead, and the same happens again by the address", () =>
+test("a leader with a frozen disk reports why it stepped down, and its link replays the same events", () =>
   withPage(DESKTOP, async (page) => {
     const leader = await leaderId(page);
     await enableOption(page, /Asynchronous storage/);

@@ -27,7 +27,7 @@ test("a board is shown as its console describes it", () => {
   expect(parseLog(log).lastPosition).toMatchObject({ term: 2n, index: 5n });
 });
 
-test("the status of a board counts, and the state comes only with changes", () => {
+test("a status line sets the state of a board, and events carry the state only when it changes", () => {
   const board = new BoardConsole();
   const status = `ok node 3 follower term 4 commit 9 applied 9 last 4/10 snapshot 2/7 ${REST}\n`;
   const [first] = board.push(status, 1);

@@ -25,7 +25,7 @@ describe("a cluster without a user", () => {
     expect(run.moment.requests.map(({ status }) => status)).toEqual(["committed", "committed", "committed"]);
   });
 
-  test("is the same for the same seed, and another for another", () => {
+  test("runs identically with the same seed, and differently with another seed", () => {
     expect(visibleState(runningCluster(5, 2_000_000))).toEqual(visibleState(runningCluster(5, 2_000_000)));
     expect(visibleState(runningCluster(5, 2_000_000, { seed: 2 }))).not.toEqual(
       visibleState(runningCluster(5, 2_000_000)),
@@ -40,7 +40,7 @@ describe("a cluster without a user", () => {
 });
 
 describe("time", () => {
-  test("goes back and forth to the same pictures", () => {
+  test("seeks back and forth to identical states", () => {
     const run = runningCluster(5, 1_000_000, { loss: 50 });
     run.act([`propose ${leaders(run)[0]} 2`]);
     const end = run.moment.lines;
@@ -92,8 +92,8 @@ describe("time", () => {
   });
 });
 
-describe("by hand", () => {
-  test("a message is dropped, doubled, held and put off", () => {
+describe("fault injection", () => {
+  test("a message is dropped, duplicated, held and delayed", () => {
     const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
     run.act([`timeout ${leader}`]);
@@ -136,7 +136,7 @@ describe("by hand", () => {
     expect(fork.moment.broken).toEqual([]);
   });
 
-  test("what cannot be done is refused, and nothing happens", () => {
+  test("an impossible action throws, and leaves the run unchanged", () => {
     const run = runningCluster(3, 1_000_000);
     const before = visibleState(run);
     expect(() => run.act(["timeout 9"])).toThrow(/node 9 was never started/);
@@ -147,7 +147,7 @@ describe("by hand", () => {
     expect(run.moment.broken).toEqual([]);
   });
 
-  test("a leader that is cut off stays one for itself, and another is elected", () => {
+  test("an isolated leader keeps its role while the others elect a new leader", () => {
     const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     run.cluster.partition(
@@ -187,7 +187,7 @@ describe("by hand", () => {
 });
 
 describe("a scenario", () => {
-  test("is the whole run: played again, it is the same", () => {
+  test("replays to the same state, and continues identically", () => {
     const run = runningCluster(5, 1_500_000, { seed: 9, loss: 30 });
     run.act([`crash ${leaders(run)[0]}`, "#: latency 20000 40000"]);
     run.runTo(3_000_000);
@@ -199,7 +199,7 @@ describe("a scenario", () => {
     expect(visibleState(again)).toEqual(visibleState(run));
   });
 
-  test("has whole microseconds, whatever time has passed between two pictures", () => {
+  test("stores whole microseconds, even if frames end at fractional times", () => {
     const run = runningCluster(3, 1_000_000.4);
     run.runTo(1_004_166.7);
     run.act([`propose ${leaders(run)[0]} 1`]);
@@ -221,7 +221,7 @@ describe("a scenario", () => {
     await expect(fromHash("#s=%%%")).rejects.toThrow();
   });
 
-  test("of many chunks comes out of a link whole, or not at all", async () => {
+  test("that is long survives a link, and a truncated link is rejected", async () => {
     const text = Array.from({ length: 30_000 }, (_, at) => `#: at ${at}`).join("\n");
     const hash = await toHash(text);
     expect(await fromHash(hash)).toBe(text);

@@ -15,7 +15,7 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
   const { run, marks } = playLesson(lesson);
   const steps = stepsOf(lesson);
 
-  test("breaks nothing before it plants a bug, and the simulator plays its text", () => {
+  test("violates no guarantee before it plants a bug, and replays in the simulator", () => {
     const lines = Array.from({ length: run.length }, (_, at) => run.history.line(at));
     const planted = lines.findIndex((line) => line.startsWith("flaw"));
     expect(planted >= 0).toBe(lesson.name === "election-restriction");
@@ -23,7 +23,7 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
     expect(ScriptWorld.play(scenarioText(run)).failure).toBeUndefined();
   });
 
-  test("is the same each time, and each step is found again from any place", () => {
+  test("is deterministic, also when its steps are visited in reverse", () => {
     const again = playLesson(lesson);
     expect(again.marks).toEqual(marks);
     const states = marks.map(({ lines, time }) => {
@@ -40,7 +40,7 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
     expect(marks.map(({ time }) => run.history.countUntil(time))).toEqual(marks.map(({ lines }) => lines));
   });
 
-  test("shows each step long enough to be seen, and not for long", () => {
+  test("plays each step for between 0.5 and 10 seconds", () => {
     const times = marks.map(({ time }) => time);
     for (const [at, { script, speed = 0.025 }] of steps.entries()) {
       const seconds = at === 0 ? 2 : (times[at]! - times[at - 1]!) / 1e6 / speed;
@@ -55,7 +55,7 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
     expect(lesson.exercise.isDone(run.moment)).toBe(false);
   });
 
-  test("has lines of the core that are there, and names its section", () => {
+  test("highlights only lines that exist in the core, and cites a section of the paper", () => {
     expect(lesson.section).toContain("§");
     expect(steps.some(({ code }) => code !== undefined)).toBe(true);
     for (const { code } of steps) {
@@ -109,7 +109,7 @@ test.each([
   ]);
 });
 
-test("the lesson on disks shows what it says: what is on disks is counted, whosever they are", () => {
+test("in the lesson on disks, any majority of disks commits an entry, even without the leader's", () => {
   const { run, marks } = playLesson(asynchronousStorage);
   /** The ends of a node's log in memory and on disk, and its commit index. */
   const at = (step: number, id: number): string => {
@@ -126,7 +126,7 @@ test("the lesson on disks shows what it says: what is on disks is counted, whose
   expect(at(9, 2)).toBe("7 7 7");
 });
 
-test("the glossary, and the sentences that a lecture shows, state the rules of §5.4", () => {
+test("the glossary, and the headlines that a lecture shows, state the rules of §5.4", () => {
   const lecture = (name: string) =>
     LESSONS.find((lesson) => lesson.name === name)!.steps.map(({ headline }) => headline);
   expect(GLOSSARY.commit).toContain("own term");
@@ -134,7 +134,7 @@ test("the glossary, and the sentences that a lecture shows, state the rules of �
   expect(lecture("election-restriction")).toContainEqual(expect.stringMatching(/newer.*last term.*length/));
 });
 
-test("lessons have names of their own", () => {
+test("the names of lessons are unique, and safe in a URL", () => {
   expect(new Set(LESSONS.map(({ name }) => name)).size).toBe(LESSONS.length);
   for (const { name } of LESSONS) expect(name).toMatch(/^[a-z0-9-]+$/);
 });
@@ -170,7 +170,7 @@ describe("a function of the core", () => {
     expect(excerptOf(source, "says_more", "").lines).toHaveLength(2);
   });
 
-  test("that is not there, or there twice, ends the build", () => {
+  test("that is missing or ambiguous fails the build", () => {
     expect(() => excerptOf(source, "say", "node.rs")).toThrow("node.rs has 0 functions say");
     expect(() => excerptOf(source + source, "says", "node.rs")).toThrow("node.rs has 2 functions says");
   });

@@ -6,7 +6,7 @@ const start = (node: number, at: number): string =>
   `{"at":${at},"node":${node},"did":"start","now":"${node} follower t1 vote - commit 0 snapshot {} log 0/0[config({1,2})]"}\n`;
 const VOTE = "1 t2 #1 RequestVoteCall last 0/1";
 
-test("lines come in pieces and in another order, and a late one does not go back in time", () => {
+test("chunked events are sorted by time, and a late event does not move the time back", () => {
   const incoming = new Incoming();
   const text = start(1, 2_000_000) + start(2, 1_000_000);
   incoming.push(text.slice(0, 30), 0);
@@ -22,7 +22,7 @@ test("lines come in pieces and in another order, and a late one does not go back
   expect(incoming.cut).toEqual(new Set([1]));
 });
 
-test("the sentence about the last change of the leader stays, and is only replaced by a better one", () => {
+test("the explanation of the last leader change is only replaced by a newer or more complete one", () => {
   const after = (known: string, ...texts: string[]): string => {
     const incoming = new Incoming();
     for (const text of texts) incoming.push(`${JSON.stringify({ at: 1, node: 2, did: "note", text })}\n`, 0);
@@ -36,7 +36,7 @@ test("the sentence about the last change of the leader stays, and is only replac
   expect(after(causeUnknown, causeKnown, causeUnknown, first)).toBe(causeKnown);
 });
 
-test("a running cluster grows while its past is looked at, and shows messages for a while", () => {
+test("new events do not move a rewound view, and each message is shown for 0.3 s", () => {
   const incoming = new Incoming();
   const read = (text: string) => {
     incoming.push(text, 0);

@@ -46,7 +46,7 @@ describe("the log table", () => {
     expect(guarantee!.cells.get(6)!.kind).toBe("term");
   });
 
-  test("has a window, which ends where one wants", () => {
+  test("shows a window of indexes that ends at the given index", () => {
     expect(logTable(diverged.servers, NONE, 2)).toMatchObject({ from: 5, to: 6 });
     expect(logTable(diverged.servers, NONE, 2, 3)).toMatchObject({ from: 2, to: 3, last: 6 });
     expect(logTable([], NONE, 2)).toMatchObject({ rows: [], from: 1, to: 0, last: 0 });
@@ -59,7 +59,7 @@ describe("the log table", () => {
     expect([leader!.next, follower!.next]).toEqual([undefined, 7]);
   });
 
-  test("shows what an append has not dropped yet", () => {
+  test("marks replaced entries as unstored until the append is written", () => {
     diverged.step("mend\nmanual 3\ntimeout 1\ndeliver 1->3");
     const cells = () => [...logTable(diverged.servers, NONE, 24).rows[2]!.cells.values()];
     for (let round = 0; round < 5 && !cells().some(({ isUnstored }) => isUnstored); round += 1) {
@@ -74,7 +74,7 @@ describe("the log table", () => {
     expect(cells().some(({ isUnstored, isDivergent }) => isUnstored || isDivergent)).toBe(false);
   });
 
-  test("has the edge of the snapshot", () => {
+  test("shows only the entries after the snapshot", () => {
     const world = played("start 1\nfound 1 {1}\npropose 1 3\nsnapshot 1\npropose 1");
     const [row] = logTable(world.servers, NONE, 24).rows;
     expect([row!.snapshot, row!.last, [...row!.cells.keys()]]).toEqual([5, 6, [6]]);
@@ -89,7 +89,7 @@ describe("majorities", () => {
     expect(tally!.majorities).toEqual([{ name: "voters", voters: [1, 2, 3], have: [2], needed: 2 }]);
   });
 
-  test("are two in joint consensus, and members have their parts", () => {
+  test("are two in joint consensus, where members are leaving, staying or joining", () => {
     const world = played("start 1,2,3,4\nfound 1 {1,2,3}\nsettle\nhold\nconfig 1 {1,2,3}->{2,3,4}");
     const { majorities } = tallies(world.servers, new Map()).at(-1)!;
     expect(majorities.map(({ name, voters, have, needed }) => [name, voters, have, needed])).toEqual([
@@ -102,8 +102,8 @@ describe("majorities", () => {
   });
 });
 
-describe("words", () => {
-  test("tell messages by kind", () => {
+describe("the labels", () => {
+  test("distinguish the kinds of messages", () => {
     const kinds = [
       "1 t1 #1 RequestVoteCall last 0/1",
       "1 t1 #1 RequestVoteReply granted",
@@ -115,7 +115,7 @@ describe("words", () => {
     expect(payloadText(kinds[3]!)).toBe("Take 1 entry after 1/2 in term 1; all up to 2 is committed.");
   });
 
-  test("offer every place of a crash that makes a difference", () => {
+  test("list each crash point that leaves a different state", () => {
     const actions = [
       "SetElectionTimeout",
       "SaveCurrentTerm",
@@ -137,7 +137,7 @@ describe("words", () => {
     expect(crashPointsOfActions([])).toHaveLength(1);
   });
 
-  test("sort what is broken into figure 3 and the rest", () => {
+  test("separate violations of figure 3 from other violations", () => {
     const broken = (property: string, isFatal: boolean) => ({ property, detail: "so", line: 3, isFatal });
     const { figure3, others } = guarantees([broken("Persist before send", false), broken("Log Matching", true)]);
     expect(figure3.filter((guarantee) => guarantee.broken).map(({ name }) => name)).toEqual(["Log Matching"]);
@@ -145,7 +145,7 @@ describe("words", () => {
   });
 });
 
-test("a message comes along its way, and no further", () => {
+test("the progress of a message is clamped between 0 and 1", () => {
   const flight = { sentAt: 100, arrivesAt: 200 } as Flight;
   expect([50, 150, 900].map((now) => progress(flight, now))).toEqual([0, 0.5, 1]);
 });

@@ -28,7 +28,7 @@ function stepUntil(run: Run, condition: () => boolean): void {
 }
 
 describe("options", () => {
-  test("have a common part", () => {
+  test("of several nodes are reduced to those that all nodes share", () => {
     const switches = { neverLeads: true, refusesLostTail: true, asynchronousStorage: true, events: true };
     const all = { stableLeadership: { silentTimeouts: 8 }, ...switches };
     expect(commonOptions([all, all])).toEqual(all);
@@ -39,7 +39,7 @@ describe("options", () => {
     expect(commonOptions([{ campaignDelay: 3 }, { campaignDelay: 5 }])).toEqual({});
   });
 
-  test("are known at every moment, and after a restart", () => {
+  test("survive a restart, and are undone by a rewind", () => {
     const run = runningCluster(3, 1_000_000);
     const before = run.moment.lines;
     run.act(["options 2 never-leads", "crash 2", "restart 2", "timeout 2", "take 2"]);
@@ -52,7 +52,7 @@ describe("options", () => {
 });
 
 describe("stable leadership", () => {
-  test("is seen: who is cut off asks, keeps its term, and nobody would vote for it", () => {
+  test("shows an isolated follower as a pre-candidate, whose pre-vote is refused", () => {
     const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     const other = ALL.find((id) => id !== leader)!;
@@ -74,7 +74,7 @@ describe("stable leadership", () => {
     expect(leaders(run)).toEqual([leader]);
   });
 
-  test("makes a leader that nobody answers step down, and the others ask before they stand", () => {
+  test("makes an isolated leader step down, and the others hold a pre-vote", () => {
     const run = runningCluster(5, 1_000_000);
     const [leader] = leaders(run);
     run.act(["options * stable 8"]);
@@ -87,7 +87,7 @@ describe("stable leadership", () => {
     expect(notesOf(run)).toMatch(/\d stands for election in term 2: \d, \d and \d would vote for it/);
   });
 
-  test("heeds no call for votes of a higher term", () => {
+  test("rejects a vote request of a higher term while there is a leader", () => {
     const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
     const [follower, other] = [1, 2, 3].filter((id) => id !== leader);
@@ -97,8 +97,8 @@ describe("stable leadership", () => {
   });
 });
 
-describe("a hand-over", () => {
-  test("makes the target stand at once, and is reported", () => {
+describe("a leadership transfer", () => {
+  test("makes the target start an election at once, and is reported", () => {
     const run = runningCluster(3, 1_000_000);
     const [leader] = leaders(run);
     const target = [1, 2, 3].find((id) => id !== leader)!;
@@ -125,7 +125,7 @@ describe("a hand-over", () => {
   });
 });
 
-test("a call whose entries are cut is shown with what is left", () => {
+test("a truncated AppendEntries request shows its remaining entries", () => {
   const run = runningCluster(3, 1_000_000);
   const [leader] = leaders(run);
   run.act([`propose ${leader} 3`]);

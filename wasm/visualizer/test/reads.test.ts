@@ -44,7 +44,7 @@ test.each([
   expect(reads.exercise.isDone(run.moment)).toBe(call.endsWith("done"));
 });
 
-test("a saved run has the same reads, and `show` is no read in a scenario without values", () => {
+test("a saved run has the same reads, and `show` is not a read in a scenario without values", () => {
   const run = afterStep(6);
   expect(playScenario(scenarioText(run)).moment.reads).toEqual(run.moment.reads);
   expect(playScenario("start 1\nfound 1 {1}\nshow 1").moment.reads).toEqual([]);

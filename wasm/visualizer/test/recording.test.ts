@@ -26,12 +26,12 @@ describe("a recording", () => {
   test.each([
     ["recordings/by-hand.txt", "recordings/by-hand.jsonl"],
     ["scenarios/figure-7.txt", "recordings/figure-7.jsonl"],
-  ])("of %s is the one that Rust makes", (scenario, recording) => {
+  ])("of %s equals the recording that the Rust simulator writes", (scenario, recording) => {
     const run = playScenario(fileText(scenario));
     expect(record(run)).toBe(fileText(recording));
   });
 
-  test("shows the same picture as the run that it is of", () => {
+  test("shows the same diagram, nodes and messages as its run", () => {
     const run = runningCluster(5, 900_000, { loss: 60, seed: 3 });
     run.act([`propose ${leaders(run)[0]} 4`]);
     run.runTo(1_200_000);
@@ -67,12 +67,12 @@ describe("a recording", () => {
     }
   });
 
-  test("is written as it is read", () => {
+  test("is unchanged by parsing and formatting", () => {
     const text = fileText("recordings/by-hand.jsonl");
     expect(parseRecording(text).map(formatEvent).join("\n")).toBe(text.trimEnd());
   });
 
-  test("is read in spite of what is not known, and sorted by time", () => {
+  test("tolerates unknown fields and events, and is sorted by time", () => {
     const [first, second, third] = parseRecording(
       [
         '{"at":5,"node":2,"did":"dance","colour":"red","text":"x"}',
@@ -106,7 +106,7 @@ describe("a recording", () => {
     expect(() => parseRecording(text)).toThrow(reason);
   });
 
-  test("with times of the calendar begins with its first event", () => {
+  test("with Unix times starts at its first event", () => {
     const begin = 1_795_457_607_256_380;
     const line = (at: number) => JSON.stringify({ at, node: 1, did: "timeout" });
     const events = parseRecording([line(begin + 90), line(begin)].join("\n"));
@@ -123,10 +123,10 @@ describe("a recording", () => {
   });
 });
 
-describe("a recording that is watched", () => {
+describe("the playback of a recording", () => {
   const text = fileText("recordings/by-hand.jsonl");
 
-  test("is stepped and scrubbed, and can be shown everywhere", () => {
+  test("steps and seeks, and each state can be rendered", () => {
     const playback = playbackOf(text);
     expect(playback.isOver).toBe(true);
     let steps = 0;
@@ -150,7 +150,7 @@ describe("a recording that is watched", () => {
     expect(playback.isAtEnd).toBe(true);
   });
 
-  test("knows votes and what followers have, and describes the events", () => {
+  test("reconstructs votes and match indexes, and describes the events", () => {
     const run = runningCluster(3, 1_000_000);
     run.act([`propose ${leaders(run)[0]} 2`]);
     run.runTo(1_100_000);
@@ -167,7 +167,7 @@ describe("a recording that is watched", () => {
     expect(playback.moment.receivedVotes.get(Number(leader.id))).toMatchObject({ term: 1n, from: [Number(leader.id)] });
   });
 
-  test("of nodes that never say how they are shows what their messages tell", () => {
+  test("without node states infers the roles from the messages", () => {
     const stateless = parseRecording(text).map((event): Event => ({ ...event, now: undefined }));
     const playback = new Playback(stateless, notesBefore);
     const roles = playback.servers.map(({ node }) => node?.role);
@@ -192,14 +192,14 @@ describe("a log for ShiViz", () => {
   run.runTo(700_000);
   const log = shivizLog(run.trace, run.moment.lines, describeRow);
 
-  test("has its regular expression in the first line, and no other run", () => {
+  test("has its regular expression in the first line, and an empty execution delimiter", () => {
     const [first, second, ...rest] = log.split("\n");
     expect([first, second]).toEqual([SHIVIZ, ""]);
     const all = [...rest.join("\n").matchAll(new RegExp(first!, "g"))];
     expect(all.length * 2).toBe(rest.length - 1);
   });
 
-  test("has clocks that count each node, and an arrival knows its sending", () => {
+  test("has vector clocks that count each node's events, and include the sender after a receive", () => {
     const events = [...log.matchAll(/^(\w+): (.*)\nnode(\d+) (\{.*\})$/gm)].map(([, did, text, node, clock]) => {
       return { did, text: text!, node: node!, clock: JSON.parse(clock!) as Record<string, number> };
     });

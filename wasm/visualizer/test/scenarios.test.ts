@@ -12,9 +12,9 @@ import { fileText, TESTS } from "./tools.js";
 describe("the scenarios of the Rust crate", () => {
   const files = readdirSync(join(TESTS, "scenarios")).filter((name) => name.endsWith(".txt"));
 
-  test("are many", () => expect(files.length).toBeGreaterThan(40));
+  test("are found", () => expect(files.length).toBeGreaterThan(40));
 
-  test.each(files)("%s plays, can be shown everywhere, and continues automatically", (name) => {
+  test.each(files)("%s replays, can be rendered throughout, and continues without a violation", (name) => {
     const run = playScenario(fileText(`scenarios/${name}`));
     expect(run.moment.broken).toEqual([]);
     const { lines } = run.moment;

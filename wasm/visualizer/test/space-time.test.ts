@@ -52,7 +52,7 @@ describe("columns", () => {
     expect([fork.length, fork.get(3), fork.get(0), column.get(3), column.get(0)]).toEqual([4, 7, 5, 30, 0]);
   });
 
-  test("keep texts, those that come again once", () => {
+  test("store a repeated text only once", () => {
     const texts = new Texts();
     const offsets = Array.from({ length: 1_000 }, (_, at) => texts.push(`message ${at >> 1} →`));
     expect(offsets.map((offset) => texts.at(offset))[999]).toBe("message 499 →");
@@ -81,7 +81,7 @@ describe("a trace", () => {
     expect(describeRow(trace, 6)).toMatch(/1 to 2: I lead in term 1.*arrived at 0.000 s, doubled\)/);
   });
 
-  test("knows what was lost, and what nobody knows of", () => {
+  test("distinguishes lost messages from those whose send or arrival is unknown", () => {
     const trace = traceOf(
       [0, 1, "send", 2],
       [3, 1, "drop", 2],
@@ -99,7 +99,7 @@ describe("a trace", () => {
     expect(describeRow(traceOf([7, 3, "receive"]), 0)).toMatch(/somebody to 3.*its sending is not known/);
   });
 
-  test("finds late messages by comparing them with the usual time", () => {
+  test("finds late messages by comparing them with the median latency", () => {
     const trace = new Trace();
     let line = 0;
     const addMessage = (number: number, at: number, us: number): void => {
@@ -115,7 +115,7 @@ describe("a trace", () => {
     expect([0, 40].map((row) => deliveryOf(trace, row).isLate)).toEqual([false, true]);
   });
 
-  test("is the same however often one goes back and forth, and what a fork does is its own", () => {
+  test("is unchanged by seeking, and a fork rebuilds the same rows", () => {
     const run = runningCluster(3, 600_000, { loss: 50 });
     const { length } = run.trace;
     run.seek(20);
@@ -154,7 +154,7 @@ describe("a trace", () => {
     expect(run.trace.findInFlight(1, "nothing", run.moment.lines)).toBeUndefined();
   });
 
-  test("has kinds of messages", () => {
+  test("parses the kind and term of a message", () => {
     const kinds = [
       CALL,
       "1 t7 #1 AppendEntriesCall commit 2 prev 1/2[cmd]",
@@ -178,7 +178,7 @@ describe("a trace", () => {
 });
 
 describe("the space-time diagram", () => {
-  test("goes from the sender's line to the receiver's, downwards", () => {
+  test("draws a message downwards from the sender's line to the receiver's", () => {
     const { lanes, flights, now } = spaceTime(traceOf([1_000, 1, "send", 3], [11_000, 3, "receive"]), FRAME);
     expect(lanes.map(({ node }) => node)).toEqual([1, 2, 3]);
     expect(lanes[0]!.x).toBeGreaterThan(GUTTER);
@@ -188,7 +188,7 @@ describe("the space-time diagram", () => {
     expect(now).toBe(400);
   });
 
-  test("shows by shape what was lost on the way, at once, at a node that is down; what is in flight", () => {
+  test("ends the line of a lost or pending message where the message stopped", () => {
     const { flights, lanes } = spaceTime(
       traceOf(
         [0, 1, "send", 2],
@@ -211,7 +211,7 @@ describe("the space-time diagram", () => {
     expect(open!.x2).toBeGreaterThan(one!);
   });
 
-  test("has a bar for each life, role and term", () => {
+  test("starts a new bar at each restart, and at each change of role or term", () => {
     const trace = traceOf(
       [0, 1, "start", "follower", "0"],
       [5_000, 1, "timeout", "candidate", "1"],
@@ -250,7 +250,7 @@ describe("the space-time diagram", () => {
     expect(describeRow(trace, rows[1]!)).toBe("1 asks whether it would win an election after term 3.");
   });
 
-  test("leaves out nodes and kinds", () => {
+  test("hides filtered nodes and kinds of events", () => {
     const run = runningCluster(5, 400_000);
     run.act([`propose ${leaders(run)[0]}`]);
     run.runTo(450_000);
@@ -268,7 +268,7 @@ describe("the space-time diagram", () => {
     expect(without.marks.some(({ kind }) => kind === "commit")).toBe(false);
   });
 
-  test("shows what began above its upper edge, and ends below its lower one", () => {
+  test("includes messages that cross its upper and lower edges", () => {
     const trace = traceOf([0, 1, "send", 2], [30_000, 1, "send", 3], [60_000, 2, "receive"], [90_000, 3, "receive"]);
     const { flights } = spaceTime(trace, { ...FRAME, from: 40_000, height: 100 });
     expect(flights.map(({ row, y1, y2 }) => [row, y1, y2])).toEqual([
@@ -277,7 +277,7 @@ describe("the space-time diagram", () => {
     ]);
   });
 
-  test("finds what is pointed at, the end that is closer, and goes along in time", () => {
+  test("finds the event nearest to the pointer, and lists events in the order of time", () => {
     const trace = traceOf([0, 1, "timeout"], [1_000, 1, "send", 3], [11_000, 3, "receive"]);
     const scene = spaceTime(trace, FRAME);
     const [path] = scene.flights;
@@ -289,7 +289,7 @@ describe("the space-time diagram", () => {
     expect(rowsOf(scene)).toEqual([0, 1]);
   });
 
-  test("of a long run is made of what is in sight", () => {
+  test("of a long run contains only the visible time range", () => {
     const run = runningCluster(3, 1_000_000);
     run.runTo(30_000_000);
     for (let from = 1_000_000; from < 29_000_000; from += 1_000_000) {
@@ -317,7 +317,7 @@ describe("the drawing", () => {
     expect(new Set(dashes)).toContain("6 4");
   });
 
-  test("shows what is pointed at", () => {
+  test("emphasizes the highlighted message", () => {
     const [path] = scene.flights;
     const shapes = draw(scene, (row) => row === path!.row);
     expect(shapes.some((shape) => shape.type === "line" && shape.stroke === "accent" && shape.width >= 3)).toBe(true);
@@ -340,7 +340,7 @@ describe("the drawing", () => {
     expect(lostLabels(3, 10)).toBe(1);
   });
 
-  test("is a file of its own", () => {
+  test("is exported as a self-contained SVG file", () => {
     const file = spaceTimeSvg(scene, (colour) => (colour === "ink" ? "#123456" : "#fff"));
     expect(file).toMatch(/^<svg xmlns="http:\/\/www.w3.org\/2000\/svg" viewBox="0 0 800 \d+"/);
     expect(file).toContain("#123456");
@@ -349,8 +349,8 @@ describe("the drawing", () => {
   });
 });
 
-describe("the texts", () => {
-  test("of a run is what was elected, committed, lost", () => {
+describe("the descriptions", () => {
+  test("of a trace cover elections and lost messages, and none is empty", () => {
     const run = runningCluster(3, 500_000, { loss: 100, seed: 4 });
     const texts = notesBefore(run.trace, run.trace.length, 200).map(({ text }) => text);
     expect(texts.some((text) => /^\d stands for election in term 1\.$/.test(text))).toBe(true);

@@ -187,7 +187,7 @@ describe("the client", () => {
     expect(run.nextCommands(2)).toEqual(["x = 8", "x = 9"]);
   });
 
-  test("is seen to send again after a step back in time, and in a saved scenario", () => {
+  test("shows its outgoing command after a rewind, and in a saved scenario", () => {
     const run = runningCluster(3, 500_000);
     run.send(run.cluster.leader!, "x = 7");
     const { outgoing } = run;
@@ -252,7 +252,7 @@ describe("the value of a node", () => {
   });
 });
 
-test("the sentence leads a newcomer from the first value through a crash to the loss of the majority", () => {
+test("the headline leads a newcomer from the first value through a crash to the loss of the majority", () => {
   const run = runningCluster(5, 500_000, { seed: 11 });
   /** The sentences of the next simulated second, each with its suggestion. */
   const headlines = (): string[] => {
@@ -285,7 +285,7 @@ test("the sentence leads a newcomer from the first value through a crash to the 
   expect(headlines()).toEqual(["With 2 of 5 nodes there is no majority: nothing changes until more are back. restart"]);
 });
 
-test("the sentence says at once that the leader is cut off from the majority", () => {
+test("the headline says at once that the leader is cut off from the majority", () => {
   const run = runningCluster(5, 500_000, { seed: 11 });
   const headline = () => situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to)).headline;
   run.cluster.partition([1, 2], [3, 4, 5]);

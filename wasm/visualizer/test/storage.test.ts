@@ -35,7 +35,7 @@ function stepUntil(run: Run, condition: () => boolean): void {
 }
 
 describe("asynchronous storage", () => {
-  test("lets a node go on: what it writes is on its way, and what promises something waits", () => {
+  test("withholds an acknowledgement until the pending write is durable", () => {
     const { run, leader, follower } = asynchronousCluster();
     run.act([`propose ${leader} 2`]);
     stepUntil(run, () => server(run, follower).writes.length > 0);
@@ -89,7 +89,7 @@ describe("asynchronous storage", () => {
     expect(withheld(server(run, otherFollower))).toEqual([`its vote for ${follower} in term ${currentTerm}`]);
   });
 
-  test("loses at a crash what was on its way, as much as one wants", () => {
+  test("keeps only the chosen part of the pending writes in a crash", () => {
     const { run, leader, follower } = asynchronousCluster();
     run.act([`#: stick ${follower}`, `propose ${leader} 4`]);
     stepUntil(run, () => server(run, follower).writes.length === 1);
@@ -114,7 +114,7 @@ describe("asynchronous storage", () => {
     expect(notesOf(run)).toContain(`${follower} crashed: ${loss}`);
   });
 
-  test("goes on when a disk that was stuck is let go", () => {
+  test("commits once a frozen disk is thawed", () => {
     const { run, leader, follower, otherFollower } = asynchronousCluster();
     run.act([`#: stick ${follower}`, `#: stick ${otherFollower}`, `propose ${leader}`]);
     run.runTo(run.moment.now + 300_000);
@@ -138,7 +138,7 @@ describe("asynchronous storage", () => {
     expect(have()).toEqual([leader]);
   });
 
-  test("is played again to the same moment, forwards, backwards and as a scenario", () => {
+  test("replays to the same state after a rewind, and from a scenario", () => {
     const { run, leader, follower } = asynchronousCluster();
     run.act([`propose ${leader} 3`, `#: stick ${follower}`]);
     run.runTo(run.moment.now + 120_000);
@@ -197,7 +197,7 @@ describe("a lost tail", () => {
 });
 
 describe("the events of a node", () => {
-  test("is kept for each node, and shown", () => {
+  test("are kept for each node, and shown", () => {
     const run = runningCluster(5, 1_000_000, {});
     const [leader] = leaders(run) as [number];
     expect(run.moment.nodeEvents.size).toBe(0);
@@ -213,7 +213,7 @@ describe("the events of a node", () => {
     expect(notesOf(run)).toContain(`${leader} reports: transfer to ${target}: done.`);
   });
 
-  test("says of a leader whose disk is stuck that it was the disk", () => {
+  test("name the frozen disk as the reason why a leader stepped down", () => {
     const { run, leader, follower, otherFollower } = asynchronousCluster("options * stable 4 asynchronous events");
     run.act([`#: stick ${leader}`, `propose ${leader}`]);
     stepUntil(run, () => run.moment.outline.get(leader)!.role === "follower");

@@ -54,7 +54,7 @@ describe.each(SAVED)("a file %s", (_, save) => {
   });
 });
 
-test("no-break spaces of a page are spaces in what is no plain text", () => {
+test("no-break spaces are read as spaces, except in the text of a note", () => {
   const withNoBreakSpaces = (text: string): string => text.replaceAll(" ", "\u00A0");
   const scenario = fileText("recordings/by-hand.txt");
   expect(replayed(withNoBreakSpaces(scenario))).toEqual(replayed(scenario));
@@ -66,7 +66,7 @@ test("no-break spaces of a page are spaces in what is no plain text", () => {
   expect(note!.text).toBe("flash\u00A0full");
 });
 
-test("a recording that a spreadsheet has saved, a line in a cell, is the same", () => {
+test("a recording is still read after a spreadsheet has quoted each line", () => {
   const text = fileText("recordings/by-hand.jsonl");
   const cells = text.trimEnd().split("\n");
   const saved = cells.map((cell) => `"${cell.replaceAll('"', '""')}"\r\n`).join("");
@@ -74,7 +74,7 @@ test("a recording that a spreadsheet has saved, a line in a cell, is the same", 
   expect(isRecording(saved)).toBe(true);
 });
 
-test("recordings that were joined are one, with marks and without line ends between them", () => {
+test("concatenated recordings are read despite byte-order marks or missing line ends", () => {
   const event = (at: number, text = "x"): string => JSON.stringify({ at, node: 1, did: "note", text });
   const expected = parseRecording([event(1, '}{"at":2'), event(2), event(3), event(4)].join("\n"));
   expect(expected[0]!.text).toBe('}{"at":2');
@@ -84,7 +84,7 @@ test("recordings that were joined are one, with marks and without line ends betw
   }
 });
 
-test("another encoding is named with its line, and what to do", () => {
+test("an unsupported encoding is reported with its line and a remedy", () => {
   const latin = Uint8Array.from("start 1\n# Größe\n", (character) => character.charCodeAt(0));
   expect(() => decode(latin)).toThrow(/^line 2: this is not UTF-8: save the file as UTF-8$/);
   const joined = new Uint8Array([...utf8("start 1\n"), ...utf16("\uFEFFshow\n", true)]);

@@ -32,7 +32,7 @@ describe("the lesson on the witness", () => {
   test.each([
     ["as it is played", run],
     ["as a recording", recording],
-  ])("shows what it says, %s", (_, timeline) => {
+  ])("shows the position and status of the witness at each step, %s", (_, timeline) => {
     const shown = marks.slice(2, -1).map(({ time }) => {
       timeline.seekTime(time);
       const { witnessed, cells, snapshot } = logTable(timeline.servers, new Map(), 24).rows[2]!;
@@ -74,7 +74,7 @@ describe("the lesson on the witness", () => {
   });
 });
 
-describe("a leader that goes on alone", () => {
+describe("a grant", () => {
   const scenario = fileText("scenarios/a-leader-goes-on-alone.txt").replaceAll(/^ {2}.*\n/gm, "");
   const untilRefusal = scenario.slice(0, scenario.indexOf("mend\n"));
   /** The scenario up to the refused vote and then these lines, as it is played and as a recording. */
@@ -99,7 +99,7 @@ describe("a leader that goes on alone", () => {
     );
   });
 
-  test("has messages in words, without the highest index", () => {
+  test("has its messages described in words, with `end` for the highest index", () => {
     const { trace, moment } = played("")[1]!;
     const rows = Array.from({ length: trace.length }, (_, row) => describeRow(trace, row)).join("\n");
     expect(rows).toContain("1 to 3: No other server keeps up in term 1. Let me go on alone from position 1/9.");
@@ -129,7 +129,7 @@ describe("a leader that goes on alone", () => {
   });
 });
 
-test("a server also waits for one that is cut off, and the status agrees with who can lead", () => {
+test("a server also waits for a partitioned server, and the status agrees with who can lead", () => {
   const run = runningCluster(3, 1_000_000, WITH_WITNESS);
   const first = leaders(run)[0]!;
   const second = 3 - first;
