@@ -45,7 +45,7 @@ export function excerptOf(source: string, name: string, file: string): Excerpt {
   return { file, name, lines: withoutExamples(all) };
 }
 
-/** The examples in the documentation are not what decides. */
+/** Removes the code examples from a doc comment, which would distract from the function. */
 function withoutExamples(lines: Excerpt["lines"]): Excerpt["lines"] {
   let isExample = false;
   const kept = lines.filter(({ text }) => {

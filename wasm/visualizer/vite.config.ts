@@ -7,7 +7,7 @@ import { coreSource } from "./core-source.js";
 const entry = createRequire(import.meta.url).resolve("raftbare/package.json");
 const { version } = JSON.parse(readFileSync(join(dirname(entry), "package.json"), "utf8")) as { version: string };
 
-// Everything goes into one script and one style, with the module inside: one file is made of them.
+// Builds one script, which embeds the WebAssembly module, and one style sheet. `scripts/single.mjs` inlines both.
 export default defineConfig({
   plugins: [coreSource()],
   base: "./",

@@ -40,7 +40,7 @@ async function bootstrapBoards(): Promise<Cluster> {
   return cluster;
 }
 
-/** Takes the place of the browser's list of serial ports: each question gives the next board. */
+/** Replaces Web Serial. Each call of `requestPort` returns the port of the next board. */
 function fakeSerial(): void {
   type Controller = ReadableStreamDefaultController<Uint8Array>;
   const page = globalThis as unknown as {
@@ -72,7 +72,7 @@ function fakeSerial(): void {
   Object.defineProperty(navigator, "serial", { value: serial });
 }
 
-/** Lets the boards run in real time, with their consoles in the page. Returns how to end that. */
+/** Runs the boards in real time, with their consoles connected to the page. Returns a function that stops them. */
 async function connectConsoles(page: Page, cluster: Cluster): Promise<() => Promise<void>> {
   const board = (port: number): Board => cluster.boards[port - 1]!;
   await page.exposeFunction("writeToBoard", (port: number, text: string) => {

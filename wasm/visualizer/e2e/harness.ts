@@ -12,15 +12,15 @@ export function requiredEnv(name: string): string {
   return value;
 }
 
-/** The one file, as people open it. */
+/** The built page, opened from disk as users open it. */
 export const PAGE_URL = pathToFileURL(requiredEnv("RAFTBARE_PAGE")).href;
 
 export const DESKTOP = { viewport: { width: 1380, height: 900 } } as const;
 export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true } as const;
-/** What a browser's bars leave of that screen. */
+/** The phone's viewport while the browser shows its toolbars. */
 export const SHORT_PHONE = { ...PHONE, viewport: { width: 390, height: 664 } } as const;
 
-/** For what must work on both: their names, and what they are. */
+/** The names and context options for tests that run on both devices. */
 export const DEVICES = [
   ["a desktop", DESKTOP],
   ["a phone", PHONE],
@@ -67,7 +67,7 @@ export const ALL_DRAWERS = DRAWER_TABS;
 const DEFAULT_DRAWERS = DRAWER_TABS.filter((name) => name !== "Diagram" && name !== "Break it");
 
 interface PageSetup {
-  /** By default, a calm cluster of five. */
+  /** The URL fragment. By default, it starts five nodes without faults. */
   readonly hash?: string;
   readonly isPaused?: boolean;
   readonly url?: string;
@@ -76,7 +76,7 @@ interface PageSetup {
   readonly keepsViewport?: boolean;
 }
 
-/** Opens the page and its drawers, and makes a journey. Fails on any error that the page shows. */
+/** Opens the page and its drawers, and runs the body of a test. Fails if the page throws, or logs a warning. */
 export async function withPage(
   options: ContextOptions,
   body: (page: Page) => Promise<void>,
@@ -105,7 +105,7 @@ export async function withPage(
 
 /** Opens drawers, and waits until the stage has made room for them. */
 export async function openDrawers(page: Page, names: readonly string[]): Promise<void> {
-  // A lesson hides the handles that it has not used.
+  // A lesson hides the tabs of the drawers that it has not used yet.
   const more = page.locator('.drawer-tabs [aria-label="More controls"]');
   if (names.length > 0 && (await more.count()) > 0) await more.dispatchEvent("click");
   await page.locator('.drawer-tabs [aria-expanded="false"]').evaluateAll(async (handles: HTMLElement[], names) => {
@@ -133,7 +133,7 @@ export async function shownTime(page: Page): Promise<number> {
   return Number.parseFloat(await page.locator(".timeline .value").innerText());
 }
 
-/** The roles in the picture, by node. */
+/** The role that the stage shows for each node ID. */
 export async function rolesByNode(page: Page): Promise<Record<string, string>> {
   const nodes = page.locator(".stage .node");
   const found = await nodes.evaluateAll((all) =>
@@ -157,7 +157,7 @@ export async function stepEvents(page: Page, events: number): Promise<void> {
   for (let steps = 0; steps < events; steps += 1) await button.dispatchEvent("click");
 }
 
-/** Steps by event until something is so. */
+/** Steps by one event at a time until the condition holds. */
 export async function stepUntil(page: Page, condition: () => Promise<boolean>, max = 400): Promise<void> {
   for (let steps = 0; steps < max; steps += 1) {
     if (await condition()) return;
@@ -187,9 +187,9 @@ interface SavedFile {
   readonly text: string;
 }
 
-/** Presses a button that gives a file, and reads the file. */
+/** Clicks a button that starts a download, and reads the file. */
 export async function downloadFile(page: Page, name: string): Promise<SavedFile> {
-  // The shorter limit, so that the error says why if the button cannot be pressed.
+  // This timeout expires before the download's, so the error explains why the button could not be clicked.
   const press = () => page.getByRole("button", { name, exact: true }).click({ timeout: 20_000 });
   if (drivers.ENGINE === "firefox") return interceptDownload(page, press);
   const [download] = await Promise.all([page.waitForEvent("download"), press()]);
@@ -212,7 +212,7 @@ async function interceptDownload(page: Page, press: () => Promise<void>): Promis
   return interception.evaluate(({ saved }) => saved);
 }
 
-/** Saves the scenario as people do, and keeps it for the Rust side to play. */
+/** Downloads the scenario with the Save button, and keeps the file, which `cargo xtask e2e` replays in Rust. */
 export async function saveScenario(page: Page, name: string): Promise<string> {
   const { text } = await downloadFile(page, "Save");
   const directory = requiredEnv("RAFTBARE_SCENARIOS");

@@ -10,12 +10,12 @@ export const SCREENS = [
 ] as const;
 
 /**
- * Presses keys, and measures the page after each. Returns everything that is hidden or too small of the sentence, the
- * nodes, their logs, their values and the messages. Without keys, it measures once.
+ * Presses each key, and checks the layout afterwards. Returns a description of each headline, node, log, value or
+ * message that is hidden, misplaced or too small. Without keys, it checks the layout once.
  */
 export function layoutProblems(page: Page, keys: readonly string[] = [""]): Promise<string[]> {
   return page.evaluate(async (keys) => {
-    /** The least size of a node and of text on the stage, in pixels. */
+    /** The minimum sizes on the stage. */
     const MIN_NODE_PX = 20;
     const MIN_FONT_PX = 10;
     const queryAll = (selector: string): Element[] => [...document.querySelectorAll(selector)];
@@ -34,7 +34,9 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
       return corners.every(([x, y]) => container.contains(document.elementFromPoint(x, y))) ? [] : ["is covered"];
     }
 
-    /** The box of a shape on the screen. Firefox's `getBoundingClientRect` adds room for a stroke, and others do not. */
+    /**
+     * The box of a shape on the screen. Firefox's `getBoundingClientRect` adds room for a stroke, and others do not.
+     */
     function boxOf(element: SVGGraphicsElement): DOMRect {
       const { x, y, width, height } = element.getBBox();
       const matrix = element.getScreenCTM()!;
@@ -108,7 +110,7 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
     const problems: string[] = [];
     for (const key of keys) {
       document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
-      // One frame shows the step, and the next one fits the stage into its new room.
+      // The first frame renders the step, and the second resizes the stage to the space that is left.
       await nextFrame();
       await nextFrame();
       problems.push(...measure());

@@ -6,7 +6,7 @@ import { ALL_DRAWERS, DEVICES, IS_LONG, PHONE, goToHash, withPage, withBrowser }
 
 withBrowser();
 
-/** The lowest projector and the phone show all lessons. The others do so in a long run. */
+/** All lessons are checked on the 720p projector and the phone. Other screens get three, except in a long run. */
 const lessonsAt = (width: number, height: number) =>
   IS_LONG || height === 720 || Math.min(width, height) === 390 ? LESSONS : LESSONS.slice(0, 3);
 

@@ -34,7 +34,7 @@ async function isolateLeader(page: Page): Promise<void> {
 
 const switchOn = (id: number) => (page: Page) => button(page, `Switch node ${id} on`).click();
 
-/** How somebody does the exercise of each lesson. */
+/** The clicks that solve the exercise of each lesson. */
 const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
   agreement: switchOn(1),
   async election(page) {

@@ -41,7 +41,7 @@ function press(page: Page, node: string, name: string): Promise<void> {
     .press("Enter");
 }
 
-/** Waits until one of the others leads. */
+/** Waits until a node other than `old` leads, and returns its ID. */
 async function nextLeader(page: Page, old: string): Promise<string> {
   const others = async () => Object.entries(await rolesByNode(page)).filter(([id]) => id !== old);
   const next = async () => (await others()).find(([, role]) => role === "leader")?.[0];
@@ -58,7 +58,7 @@ async function expectLayoutFits(page: Page): Promise<void> {
 
 test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, options) =>
   withPage(
-    // The phone is dark, and has no mouse.
+    // The phone also covers the dark theme.
     { ...options, colorScheme: options === DESKTOP ? "light" : "dark" },
     async (page) => {
       const bar = page.getByRole("region", { name: "Running cluster" });
@@ -87,7 +87,7 @@ const partitionAndStop = (url: string): Promise<void> =>
     async (page) => {
       await page.getByRole("region", { name: "Running cluster" }).waitFor();
       const second = await nextLeader(page, "");
-      // Cut off, it still believes that it leads, until it steps down.
+      // The isolated node stays a leader until it steps down.
       await press(page, second, "Cut off");
       const third = await nextLeader(page, second);
       await press(page, second, "Connect");
@@ -152,7 +152,7 @@ test("the view of a running cluster can be paused, rewound and resumed", () =>
       const now = page.getByRole("button", { name: "Go to now" });
       await page.getByRole("button", { name: "Back by an event" }).click();
       const time = await page.locator(".timeline .value").innerText();
-      // It does not go on by itself.
+      // The paused view must stay where it is while new events arrive.
       await page.waitForTimeout(500);
       expect(await page.locator(".timeline .value").innerText()).toBe(time);
       await now.click();

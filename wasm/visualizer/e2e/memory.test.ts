@@ -7,7 +7,7 @@ const MINUTES = IS_LONG ? 10 : 1;
 /** The simulated seconds at which the page is measured. */
 const BEGIN = 60;
 const END = BEGIN + 60 * MINUTES;
-/** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
+/** Limit for the growth of the heap. The history of the run is in typed arrays, which do not count. */
 const MAX_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
 test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behind`, needs("devtools"), () =>

@@ -22,7 +22,7 @@ const button = (page: Page, name: string | RegExp) =>
 const hash = (page: Page) => page.evaluate("location.hash");
 const drawerTabs = (page: Page) => page.locator(".drawer-tabs [aria-expanded]").allTextContents();
 
-/** The controls beside the stage, without the words of the glossary. */
+/** Counts the visible controls, apart from glossary terms. */
 const countControls = (page: Page) => page.locator(":is(button:not(.term), input, select):visible").count();
 
 async function press(page: Page, keys: string): Promise<void> {

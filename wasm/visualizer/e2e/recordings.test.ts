@@ -20,7 +20,7 @@ import {
 
 withBrowser();
 
-/** Something has happened: an entry is replicated, a node has crashed. */
+/** Replicates an entry and crashes a follower, so that a recording has several kinds of events. */
 async function replicateAndCrash(page: Page): Promise<void> {
   const first = await leaderId(page);
   await page.getByRole("button", { name: "Client: propose" }).click();
@@ -77,7 +77,7 @@ test.each([
     expect(await bar.innerText()).toMatch(/recording.jsonl: \d+ events of 5 nodes .* watched, not changed/);
     expect(await renderedState(page)).toEqual(before);
 
-    // It is watched like a run …
+    // The time controls work as in a simulation.
     await page.getByRole("button", { name: "Back by an event" }).click();
     expect(await shownTime(page)).toBeLessThanOrEqual(end);
     await page.getByRole("slider", { name: "Time", exact: true }).fill("400000");
@@ -86,7 +86,7 @@ test.each([
     await page.getByRole("button", { name: "Play", exact: true }).click();
     await expect.poll(() => shownTime(page)).toBeGreaterThan(0.4);
     await page.getByRole("button", { name: "Pause" }).click();
-    // … and not changed.
+    // The controls that change a run are disabled.
     const propose = page.getByRole("button", { name: "Client: propose" });
     expect(await propose.isDisabled()).toBe(true);
     await page.locator("h1").click();
@@ -99,7 +99,7 @@ test.each([
   }),
 );
 
-/** Drops files on the page, by their names. */
+/** Drops files on the page. The keys of `files` are the file names. */
 function drop(page: Page, files: Record<string, string | Buffer>): Promise<void> {
   return page.evaluate(
     (files) => {

@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { expect } from "vitest";
 import { requiredEnv } from "./harness.js";
 
-/** Starts `raftbare-kv`, with temporary files in a folder. Returns the address of its page, and a function that stops it. */
+/** Starts `raftbare-kv`, with temporary files in `directory`. Returns its page's URL, and a function that stops it. */
 export async function startServers(directory: string, ...options: string[]): Promise<[string, () => Promise<unknown>]> {
   const env = { ...process.env, TMPDIR: directory };
   const child = spawn(requiredEnv("RAFTBARE_KV"), options, { env, stdio: ["ignore", "pipe", "inherit"] });
@@ -14,7 +14,7 @@ export async function startServers(directory: string, ...options: string[]): Pro
     url = /http:\S+#watch\S+/.exec(line)?.[0] ?? "";
     if (url !== "") break;
   }
-  // It must not stop at a full pipe.
+  // Discard further output, or the server would block on a full pipe.
   child.stdout.resume();
   expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#watch=\w+$/);
   const stop = (): Promise<unknown> => {

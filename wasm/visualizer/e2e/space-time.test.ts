@@ -59,7 +59,7 @@ test("hovering over a message in the diagram highlights it on the stage, and a c
     await viewport(page).scrollIntoViewIfNeeded();
     const box = (await viewport(page).locator("svg").boundingBox())!;
     expect(await page.locator(".stage .highlight").count()).toBe(0);
-    // Somewhere on the way down a message is passed.
+    // Move the pointer down until it is over a message.
     let y = box.y + 20;
     const isPointing = async (): Promise<boolean> => (await page.locator(".stage path.highlight").count()) === 1;
     for (; y < box.y + 340 && !(await isPointing()); y += 3) await page.mouse.move(box.x + box.width * 0.4, y);
@@ -92,7 +92,7 @@ test.each([
   withPage(options, async (page) => {
     await page.getByRole("button", { name: "Heartbeat now" }).click();
     const flights = page.getByRole("region", { name: "Messages in flight" });
-    // While there are none, the list says so, without a button.
+    // Wait for a button: an empty list also has an item, which says that it is empty.
     const buttons = flights.getByRole("listitem").getByRole("button");
     await stepUntil(page, async () => (await buttons.count()) > 0, 20);
     expect(await page.locator(".stage .highlight").count()).toBe(0);

@@ -183,7 +183,7 @@ test("a presenter's remote steps through the first three lessons in full screen"
           const size = await page
             .locator(".headline")
             .evaluate((element) => Number.parseFloat(getComputedStyle(element).fontSize));
-          // A twentieth of the picture's height; an exercise shares its room with the controls.
+          // A twentieth of the screen's height. An exercise has a smaller headline, because it also shows controls.
           expect(size).toBeGreaterThanOrEqual(at < steps.length ? 36 : 26);
           await page.keyboard.press(["PageDown", "ArrowRight"][at % 2]!);
         }

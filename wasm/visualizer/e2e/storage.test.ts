@@ -54,7 +54,7 @@ test.each(DEVICES)("on %s, a frozen disk shows its pending write and the withhel
     expect(await page.locator("svg.stage").getAttribute("aria-label")).toMatch(
       new RegExp(`${follower} is follower in term 1, 1 pending write, its disk frozen`),
     );
-    // The others have stored it: it is committed without the disk that is stuck.
+    // The other nodes are a majority, so the entry is committed without the frozen disk.
     await stepUntil(page, async () => (await eventLogText(page)).includes(`${leader} commits up to index 3`));
     expect(await withheldMessages(page)).toBe("that it has entry 3");
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(device.viewport.width);

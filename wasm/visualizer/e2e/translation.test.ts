@@ -40,7 +40,7 @@ async function pressKeys({ keys, isTranslated }: { keys: string[]; isTranslated:
   for (const key of keys) {
     if (isTranslated) translate(app);
     document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
-    // One frame shows the step, and the next one fits the stage into its new room.
+    // The first frame renders the step, and the second resizes the stage to the space that is left.
     for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
     texts.push(app.textContent!);
   }

@@ -1,6 +1,6 @@
 // Makes one file of what Vite has built: node scripts/single.mjs DIST FILE
 //
-// Script and style go into the page, and its policy allows these two and nothing else, by their hashes.
+// The script and the style sheet are inlined. The Content Security Policy allows only these two, by their hashes.
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -21,7 +21,7 @@ function only(extension) {
 
 /** @param {string} text */
 const hash = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
-// Its strings can contain the text that ends a script in HTML.
+// A string in the script can contain `</script`, which would end the element.
 const script = only(".js").replaceAll("</script", "<\\/script");
 const style = only(".css");
 if (names.length !== 2) throw new Error(`the page would miss some of ${names}`);

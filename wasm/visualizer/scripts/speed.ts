@@ -12,7 +12,7 @@ const SECONDS = 8;
 
 const median = (values: readonly number[]): number => values.toSorted((one, other) => one - other)[values.length >> 1]!;
 
-/** The milliseconds between the frames of some seconds. The client sends a command each second. */
+/** Measures the intervals between frames, in milliseconds, while the client sends one command per second. */
 function frames(page: Page): Promise<number[]> {
   return page.evaluate(async (seconds) => {
     const client = setInterval(() => document.querySelector<HTMLElement>(".send")!.click(), 1_000);

@@ -23,7 +23,7 @@ import "./style/space-time.css";
 import "./style/lesson.css";
 import "./style/phone.css";
 
-// An address that is wrong, or slow to open, still needs a run to show.
+// The page needs a run to render even if the URL's fragment is invalid, or takes time to open.
 if (location.hash !== "") startPlayground();
 await openHash();
 supportTranslation();

@@ -38,7 +38,7 @@ test("a status line sets the state of a board, and events carry the state only w
   expect(board.push(status, 2)).toMatchObject([{ did: "note", text: "", now: undefined }]);
   expect(board.end(3)).toMatchObject([{ at: 3, node: 3, did: "crash" }]);
   expect(board.end(4)).toEqual([]);
-  // It comes back.
+  // The next status line shows that the board has restarted.
   expect(board.push(status, 5)).toMatchObject([{ did: "start" }]);
 });
 

@@ -38,7 +38,7 @@ const PATIENCE_US = 15_000_000;
 
 describe.each(LESSONS)("a playground without a bug elects a leader after $name", (opened) => {
   test.each([...stepsOf(opened).keys()])("is left at step %i", async (step) => {
-    // Outside a long run, the steps take turns with the exits.
+    // A long run tries every exit at every step. Otherwise each step tries one exit, in rotation.
     const exits = process.env.RAFTBARE_LONG === undefined ? [EXITS[step % EXITS.length]!] : EXITS;
     for (const [name, exit] of exits) {
       openLesson(opened, step);

@@ -40,7 +40,7 @@ describe("a recording", () => {
     run.seekTime(2_400_000);
     const text = record(run);
     const playback = playbackOf(text);
-    // Rows are counted differently where a state is repeated, so places are compared, and what is there.
+    // A recording repeats states, so its row numbers differ. Compare everything except those numbers.
     const scene = (timeline: Run | Playback, now: number) => {
       const { bars, flights, marks, lanes, ticks } = spaceTime(
         timeline.trace,

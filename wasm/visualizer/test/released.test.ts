@@ -7,7 +7,7 @@ import { formatEvent, parseRecording } from "../src/engine/recording.js";
 import { playScenario } from "../src/engine/scenario.js";
 import { notesBefore } from "../src/model/describe.js";
 
-// The folder of the sources, from the task or relative to this file.
+// `cargo xtask` runs a copy of these sources, so it passes the repository's root.
 const folder = join(process.env.RAFTBARE_ROOT ?? "../..", "tests/released");
 const versions = readdirSync(folder).filter((name) => /^\d/.test(name));
 

@@ -9,7 +9,7 @@ import { frameOf, leaders, runningCluster } from "./tools.js";
 
 const CALL = "1 t1 #2 AppendEntriesCall commit 2 prev 1/2[]";
 
-/** A trace of what happens at these times; `state` of a node is its role and term. */
+/** Builds a trace. To set a node's state, pass its role as `to`, and its term as `text`. */
 function traceOf(...events: [at: number, node: number, did: string, to?: number | string, text?: string][]): Trace {
   const trace = new Trace();
   events.forEach(([at, node, did, to, text = CALL], line) => {

@@ -7,10 +7,10 @@ import { decode, linesOf } from "../src/engine/text.js";
 import type { Timeline } from "../src/engine/timeline.js";
 import type { Frame } from "../src/model/space-time.js";
 
-/** The tests of the Rust crate: where the task has put the sources; else this is their place. */
+/** The repository's `tests` directory. `cargo xtask` runs a copy of these sources, so it passes the root. */
 export const TESTS = join(process.env.RAFTBARE_ROOT ?? "../..", "tests");
 
-/** A file of those tests, whatever line ends git has given it. */
+/** Reads a file below {@link TESTS}, with its line ends normalized. */
 export function fileText(path: string): string {
   return linesOf(decode(readFileSync(join(TESTS, path)))).join("\n");
 }
@@ -44,12 +44,12 @@ export function visibleState({ moment }: Run): unknown {
   });
 }
 
-/** The nodes that believe to be leader. */
+/** The nodes in the leader role, including stale leaders. */
 export function leaders({ moment }: Run): number[] {
   return [...moment.outline].filter(([, node]) => node?.role === "leader").map(([id]) => id);
 }
 
-/** All of a run in one picture, or a part of it. */
+/** A frame of the space-time diagram that starts at time 0. `part` overrides its fields. */
 export function frameOf(run: Timeline, part: Partial<Frame> = {}): Frame {
   const nodes = run.servers.map(({ id }) => Number(id));
   const { now } = run.moment;

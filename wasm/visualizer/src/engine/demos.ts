@@ -1,6 +1,6 @@
 import type { Run } from "./run.js";
 
-/** More than the default latencies differ, so that a delayed request arrives second. */
+/** Exceeds the spread of the default latencies, so that a delayed request always arrives second. */
 const DELAY_US = 12_000;
 
 /**
@@ -47,7 +47,7 @@ export function forgetVote(run: Run): void {
   drainActions(run, leader);
   timeout(rival);
   timeout(leader);
-  // The old leader's vote of the old term is what the voter finds on its disk, so its call comes last.
+  // The voter restarts with its vote of the old term, which was for the old leader. So that node's request comes last.
   for (const id of [rival, leader]) {
     run.act([`deliver ${id}->${voter} next`]);
     drainActions(run, voter);

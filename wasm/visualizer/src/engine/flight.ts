@@ -3,7 +3,7 @@ import type { Flight } from "raftbare/simulator";
 /** The fraction of the link after which a lost message of a recording disappears, as in a simulation. */
 const LOST_AT = 0.6;
 
-/** When a message would have arrived that was lost at this time. */
+/** The time at which a lost message would have arrived. */
 export function arrivalOfLost(sentAt: number, lostAt: number): number {
   return sentAt + Math.round((lostAt - sentAt) / LOST_AT);
 }

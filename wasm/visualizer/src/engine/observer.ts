@@ -31,7 +31,7 @@ function afterStep(annotations: Annotations, step: Step, state: Readonly<Cluster
   moment.lines = step.place;
   if (!isCommand) follow(moment, step);
   for (const [id, node] of moment.outline) {
-    // A node alone can have committed a command before its text is known.
+    // A cluster of one node can commit a command before the line with its text is played.
     if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) recordCommitted(moment, id);
   }
   followReads(moment, step);

@@ -19,7 +19,7 @@ export interface Event {
   readonly durable?: number | undefined;
   /** Whether the node is a witness. Only events with `now` say so. */
   readonly witness?: true | undefined;
-  /** The leader that this witness lets go on alone. Only events with `now` say so. */
+  /** The leader that holds this witness's grant to commit without the other server. Only set together with `now`. */
   readonly alone?: number | undefined;
 }
 
@@ -53,10 +53,10 @@ const EVENT_KINDS: readonly string[] = [
   "note",
 ] satisfies EventKind[];
 
-/** The start of the next object on the same line, where two files were joined without a line end. Never in a string. */
+/** The boundary between two objects where files were joined without a line end. It cannot match in a JSON string. */
 const OBJECT_BOUNDARY = /(?<=\})\s*(?=\{\s*"\w)/;
 
-/** Whether an event is of a message. */
+/** Whether an event concerns a message. */
 export function isMessageEvent(did: EventKind): boolean {
   return did === "send" || did === "receive" || did === "drop";
 }
@@ -69,7 +69,7 @@ export function formatEvent({ at, node, did, to, text, now, witness, alone }: Ev
 
 const NODE = /^(\d+) (follower|candidate|leader) t(\d+) vote (\d+|-) commit (\d+) (snapshot .*?)(?: alone (\d+))?$/;
 
-/** Appends to the text of a witness the leader that it lets go on alone. */
+/** Appends the holder of a witness's grant, if any, to the text of its state. */
 export function withGrant(now: string, alone: number | bigint | undefined): string {
   return alone === undefined ? now : `${now} alone ${alone}`;
 }
@@ -86,7 +86,7 @@ export function isRecording(text: string): boolean {
   return /^[ \t]*"?[{[]/m.test(text);
 }
 
-/** Reads JSON lines. Throws a `SyntaxError` that says in which line what is wrong, and what to do. */
+/** Parses JSON lines. Throws a `SyntaxError` with the line number, the problem and a remedy. */
 export function parseRecording(text: string): Event[] {
   if (text.length > MAX_BYTES) {
     throw new SyntaxError(`the recording is longer than ${MAX_BYTES / 1e6} MB: cut a piece out of it`);
@@ -114,7 +114,7 @@ export function parseRecording(text: string): Event[] {
   return relativeToStart(events.sort((one, other) => one.at - other.at));
 }
 
-/** The objects of a line. A spreadsheet saves a line as a cell: in quotes, with those in it doubled. */
+/** Splits a line into JSON objects. A spreadsheet saves a line in quotes, and doubles the quotes within it. */
 function objectsOf(line: string): string[] {
   const text = /^"\{.*\}"$/.test(line) ? line.slice(1, -1).replaceAll('""', '"') : line;
   return text.split(OBJECT_BOUNDARY);

@@ -1,4 +1,6 @@
-/** The text of a file: in UTF-8 or UTF-16, as its byte-order mark or its first two characters say, which are ASCII. */
+/**
+ * Decodes UTF-8 or UTF-16. Without a byte-order mark, the zero bytes of the first two ASCII characters reveal UTF-16.
+ */
 export function decode(bytes: Uint8Array): string {
   const [a, b, c, d] = bytes;
   const isLittle = (a === 0xff && b === 0xfe) || (a && b === 0 && c && d === 0);
@@ -16,7 +18,7 @@ export function decode(bytes: Uint8Array): string {
 
 /** The lines of a text without byte-order marks, which joined files have in the middle, and trailing whitespace. */
 export function linesOf(text: string): string[] {
-  // Only old files have \r alone, and then in all lines.
+  // A lone \r ends a line only in files from classic Mac OS, which have no \n at all.
   return text.split(text.includes("\n") ? "\n" : "\r").map((line) => line.replace(/^\uFEFF+/, "").trimEnd());
 }
 

@@ -79,7 +79,7 @@ export class Trace {
     const row = this.#push(event.at, line, event.did, event.node, event.to, event.text);
     if (isMessageEvent(event.did)) this.#pairUp(row, event);
     if (event.did === "crash") this.#crashes[this.#slot(event.node)]!.push(row);
-    // A node that has crashed is in no state.
+    // A crashed node has no role or term to record.
     if (event.state !== undefined && event.did !== "crash") this.#addState(event, event.state, line);
   }
 
@@ -162,12 +162,12 @@ export class Trace {
     return this.#at.countUntil(time);
   }
 
-  /** How many rows the first lines have led to. */
+  /** The number of rows that the first `lines` lines of the run have added. */
   countOfLines(lines: number): number {
     return this.#line.countUntil(lines - 1);
   }
 
-  /** The rows from a time to another, and the sends before whose messages were still on their way. */
+  /** The rows within a time range, and the earlier sends whose messages are still in flight at its start. */
   window(
     from: number,
     to: number,

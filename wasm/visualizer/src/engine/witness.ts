@@ -2,7 +2,10 @@ import { LogPosition, type Step, type WitnessRecord, formatPosition } from "raft
 import type { Moment } from "./moment.js";
 import { addNote } from "./notes.js";
 
-/** The highest index that exists. A witness replies with it while it lets a leader go on alone. */
+/**
+ * The highest possible index. A witness replies with it under a grant, which lets a leader commit without the other
+ * server.
+ */
 export const END = 2n ** 64n - 1n;
 
 /** The position that the log of a candidate must reach for the vote of a witness. */
@@ -50,7 +53,7 @@ export function isWitnessed({ records }: Moment, term: bigint, index: bigint): b
   return [...records.values()].some(({ lastPosition }) => lastPosition.term === term && lastPosition.index >= index);
 }
 
-/** Returns whether a leader that goes on alone is the only running server with the entry at this position. */
+/** Returns whether the holder of a grant is the only running server with the entry at this position. */
 export function isStoredUnderGrant({ records, outline }: Moment, term: bigint, index: bigint): boolean {
   return [...records.values()].some(({ lastPosition, alone }) => {
     if (alone === undefined || lastPosition.term !== term || lastPosition.index >= index) return false;

@@ -3,12 +3,12 @@ import type { Moment } from "../engine/moment.js";
 
 type Role = "leader" | "candidate" | "follower";
 
-/** The nodes that believe to have this role. */
+/** The nodes that have this role, in any term. */
 export function nodesWithRole(moment: Moment, role: Role): number[] {
   return [...moment.outline].filter(([, node]) => node?.role === role).map(([id]) => id);
 }
 
-/** A node has this role; without a node, any. */
+/** The node `id` has this role. Without an ID, any node has it. */
 export function has(role: Role, id?: number): (moment: Moment) => boolean {
   return (moment) =>
     id === undefined ? nodesWithRole(moment, role).length > 0 : nodesWithRole(moment, role).includes(id);
@@ -29,7 +29,7 @@ export function commits(id: number, index: number): (moment: Moment) => boolean 
   return ({ outline }) => Number(outline.get(id)?.commitIndex ?? 0n) >= index;
 }
 
-/** The feed contains this text. */
+/** The event log contains this text. */
 export function isNoted(words: RegExp): (moment: Moment) => boolean {
   return ({ notes }) => notes.some(({ text }) => words.test(text));
 }

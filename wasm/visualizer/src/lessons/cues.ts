@@ -16,7 +16,7 @@ export interface Disk {
   readonly log: readonly number[];
 }
 
-/** Nothing that a lesson waits for takes longer. */
+/** The timeout for a condition that a lesson waits for. */
 const MAX_US = 5_000_000;
 
 /** Starts a new cluster. */
@@ -70,7 +70,7 @@ export function until(...conditions: readonly ((moment: Moment) => boolean)[]): 
   };
 }
 
-/** Waits for as long as an answer takes to the client. */
+/** Waits for as long as a message takes between the client and a node. */
 export const waitForClient: Cue = (run) => run.runTo(run.moment.now + clientLatency(run.moment));
 
 /** The client sends a command, or this number of its next ones. Waits until they have arrived. */

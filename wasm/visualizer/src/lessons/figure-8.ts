@@ -31,7 +31,7 @@ function calls(moment: Moment, id: number) {
   return flights.filter(({ from, to, text }) => from === 1 && to === id && text.includes("AppendEntriesCall"));
 }
 
-/** Node 1 knows that this one has x = 7. */
+/** Node 1 knows that the node `id` has x = 7. */
 function matches(moment: Moment, id: number): boolean {
   return node(moment, 1)?.matchIndexes.get(BigInt(id)) === 3n;
 }

@@ -10,7 +10,7 @@ export interface Excerpt {
   readonly lines: readonly { readonly number: number; readonly text: string }[];
 }
 
-/** The function that decides. Lines that contain one of these texts are highlighted. */
+/** The function of the core that a step illustrates. Lines that contain one of the texts in `lines` are highlighted. */
 export interface Code {
   readonly excerpt: Excerpt;
   readonly lines: readonly string[];
@@ -23,7 +23,7 @@ export type Drawer = "Node" | "Logs" | "Messages" | "Network" | "Setup";
 export interface Step {
   /** The one sentence of the step. A lecture shows only this, in two large lines. */
   readonly headline: string;
-  /** More for those who read alone: what a teacher would add. */
+  /** The smaller text under the headline. A lecture omits it, because the teacher explains the step. */
   readonly explanation: string;
   /** Events during this step. */
   readonly script?: readonly Cue[];
@@ -38,7 +38,7 @@ export interface Step {
   readonly speed?: number;
 }
 
-/** Something to try at the end. Its `more` is a hint, which is shown on request. */
+/** The task at the end of a lesson. Its `explanation` is a hint, which is shown on request. */
 export interface Exercise extends Step {
   /** The step at whose end it begins, if not the last one. */
   readonly from?: number;
@@ -50,7 +50,7 @@ export interface Exercise extends Step {
   readonly done: string;
 }
 
-/** Some minutes about one rule of Raft. */
+/** A few minutes of steps that explain one rule of Raft, and an exercise. */
 export interface Lesson {
   /** The name in the page's URL: `#lesson=election`. */
   readonly name: string;

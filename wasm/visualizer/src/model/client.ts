@@ -18,7 +18,7 @@ export interface ClientMessage {
   readonly kind: "command" | "done" | "stale" | "failed";
 }
 
-/** As many calls fit beside the client on a phone. */
+/** The number of calls that fit beside the client on a phone. */
 const SHOWN = 3;
 
 const OUTCOMES = {

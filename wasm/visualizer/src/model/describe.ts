@@ -15,7 +15,7 @@ export function markOf(trace: Trace, row: number): MarkKind | undefined {
   if (kind === "send" || kind === "receive" || kind === "drop") return undefined;
   if (kind === "note") return trace.text(row) === "" ? undefined : "note";
   const before = kind === "state" || kind === "timeout" ? trace.stateBefore(trace.node(row), row) : undefined;
-  // The timer of a leader fires all the time: its heartbeats are seen.
+  // A leader's timer fires for each heartbeat, which is already drawn as a message.
   if (kind === "timeout" && before !== undefined && trace.state(before).role === "leader") return undefined;
   if (kind !== "state") return kind;
   // Only recordings have the text of a state.

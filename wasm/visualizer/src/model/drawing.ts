@@ -16,7 +16,9 @@ import {
 import { type Bar, GUTTER, type Mark, type Path, type Scene, sizeOf } from "./space-time.js";
 import type { MarkKind } from "./describe.js";
 
-/** With more bars, messages and marks than this, only the important parts are drawn: no kinds of messages, no labels. */
+/**
+ * With more bars, messages and marks than this, only the important parts are drawn: no kinds of messages, no labels.
+ */
 export const CROWDED = 500;
 
 /** The height of the header with the node names. */
@@ -57,7 +59,7 @@ function withoutOverprints(shapes: readonly Shape[]): Shape[] {
   return [...shapes.filter(({ type }) => type !== "text"), ...labels];
 }
 
-/** A scene with the names of the nodes as a file. */
+/** Renders a scene and its node labels as an SVG file. */
 export function spaceTimeSvg(scene: Scene, hex: (colour: Colour) => string): string {
   const { width, height } = scene;
   const shapes = [
@@ -74,7 +76,7 @@ export function drawHeads({ lanes }: Scene): Shape[] {
   return lanes.map(({ node, x }) => label(x, 18, String(node), "ink", { anchor: "middle", isBold: true, size: 15 }));
 }
 
-/** A time that is closer to "now" is not written. */
+/** A time label within this many pixels of the label "now" is omitted. */
 const NOW_CLEARANCE = 12;
 
 function drawGrid({ width, height, lanes, ticks, now }: Scene): Shape[] {
@@ -86,7 +88,7 @@ function drawGrid({ width, height, lanes, ticks, now }: Scene): Shape[] {
   return [...times, ...lanes.map(({ x }) => line(x, 0, x, height, { stroke: "faint", width: 1, dash: [1, 5] }))];
 }
 
-/** The future is pale. */
+/** Draws the line for the current time, and fades everything after it. */
 function drawNow({ width, height, now }: Scene): Shape[] {
   if (now >= height) return [];
   const y = Math.max(0, now);

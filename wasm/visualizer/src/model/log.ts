@@ -20,7 +20,7 @@ export interface Cell {
 /** The marks of a witness. */
 export interface WitnessMarks extends LogPosition {
   readonly label: string;
-  /** The later indexes in the window for which it counts, because it has let a leader go on alone. */
+  /** The later indexes in the window that the witness acknowledges under a grant, without storing them. */
   readonly counted: readonly number[];
 }
 
@@ -35,7 +35,7 @@ export interface Row {
   readonly last: number;
   readonly commit: number;
   readonly match: number | undefined;
-  /** As in the paper, it only passes an entry that the follower has acknowledged, or that a later call follows. */
+  /** The leader's next index for this node: where its newest request began, but at least one above the match index. */
   readonly next: number | undefined;
   /** The cells in the window, by index. */
   readonly cells: ReadonlyMap<number, Cell>;

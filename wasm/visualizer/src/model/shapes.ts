@@ -50,7 +50,7 @@ export function area(points: readonly Point[], fill: Colour, stroke?: Colour, wi
   return { type: "area", points, fill, ...(stroke && { stroke, width }) };
 }
 
-/** Small letters at a place. */
+/** A small text label. */
 export function label(
   x: number,
   y: number,

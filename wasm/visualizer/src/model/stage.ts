@@ -15,7 +15,7 @@ export interface StageCell extends Cell {
   readonly caption: readonly string[];
 }
 
-/** The disk of a node, where it has something to show. */
+/** The status of a disk that is asynchronous or frozen. Other disks are not drawn. */
 export interface DiskStatus {
   readonly writes: number;
   readonly isFrozen: boolean;
@@ -39,7 +39,7 @@ export interface StageRow {
   readonly last: number;
   /** The leader's indexes for this node. */
   readonly progress: { readonly match: number; readonly next: number } | undefined;
-  /** Of a witness: its one position, and the later indexes for which it counts. */
+  /** For a witness, its stored position, and the later indexes that it acknowledges under a grant. */
   readonly witnessed:
     | { readonly term: number; readonly index: number; readonly label: string; readonly counted: readonly number[] }
     | undefined;

@@ -20,11 +20,11 @@ export interface Trip extends Exchange {
   readonly callerId: number | undefined;
   /** Its progress, from 0 to 1. */
   readonly share: number;
-  /** Its gist. Heartbeats and their responses have none. */
+  /** Its short label. Heartbeats and their responses have none. */
   readonly word: string | undefined;
 }
 
-/** The token of a message. Its place is its centre. */
+/** The symbol that moves along a message's arrow. The coordinates are those of its centre. */
 export interface Token extends Coordinates {
   /** The room that it takes in its lane. */
   readonly width: number;
@@ -48,7 +48,7 @@ export function port(layout: Layout, row: number, isSending: boolean): Coordinat
   return { x: x + width, y: rowY(layout, row) + (isSending ? 1 : -1) * laneOffset(layout) };
 }
 
-/** The width of the strip in which arrows run from row to row. */
+/** The width of the strip for the trunks, which are the vertical parts of the arrows. */
 export function trunksWidth({ isNarrow }: Layout): number {
   return isNarrow ? 22 : 46;
 }
@@ -99,7 +99,7 @@ function placeLane(layout: Layout, trips: readonly Trip[]): Token[] {
   for (const [at, trip] of trips.entries()) {
     if (trip.word !== undefined && slack() < -GAP / 2) sizes[at] = size(layout, trip, false);
   }
-  // Tokens move by shares of the free room, so they cannot meet. Without any, they overlap evenly.
+  // Each token moves only within the lane's free space, so tokens never collide. In a full lane, they overlap evenly.
   const free = slack();
   let taken = 0;
   return sizes.map((token, at) => {

@@ -2,7 +2,7 @@ import { LogPosition, type ServerState } from "raftbare/simulator";
 import { positionFor } from "../engine/witness.js";
 import { currentConfig } from "./membership.js";
 
-/** The part that a witness plays at the moment. */
+/** What a witness currently does for the cluster. */
 export interface WitnessStatus {
   readonly kind: "rests" | "ready" | "stands-in" | "waits" | "away";
   readonly text: string;

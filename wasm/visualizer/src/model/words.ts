@@ -30,7 +30,7 @@ export function positionText({ term, index }: LogPosition): string {
   return index === 0n ? "no position" : `the position of entry ${index} in term ${term}`;
 }
 
-/** The position of a witness, and the leader that it lets go on alone in its current term. */
+/** Describes the stored position of a witness, or its grant if that is for the current term. */
 export function witnessLabel({ alone, disk }: ServerState): string {
   const { term, index } = disk.log.lastPosition;
   const hasGrant = alone !== undefined && term === disk.currentTerm;
@@ -70,7 +70,7 @@ export function flightSummary(payload: Payload, commands: Commands): string {
   return named ?? flightLabel(payload, commands, false) ?? (isResponse(payload) ? "response" : "heartbeat");
 }
 
-/** A message in a word. Heartbeats and replies to them are too many to have one. */
+/** The short label of a message. Heartbeats and their responses are so frequent that they get none. */
 export function flightLabel(payload: Payload, commands: Commands, isSimplified: boolean): string | undefined {
   if (payload.type === "snapshot") return "snapshot";
   const { message } = payload;

@@ -14,7 +14,7 @@ import { message, recording } from "./store.js";
 import { PlayOnly, Transport } from "./transport.js";
 import { WitnessStatuses } from "./witness.js";
 
-/** The sentence above the stage, with its buttons. */
+/** The headline above the stage, with its buttons. */
 function Narration() {
   if (recording.value !== undefined) return <RecordingBar />;
   return lesson.value === undefined ? <Playground /> : <LessonPanel />;

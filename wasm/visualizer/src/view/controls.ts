@@ -26,7 +26,7 @@ export function hasTab(name: DrawerName): boolean {
   return showsAll.value || usedDrawers.value.includes(name) || drawers.value.includes(name);
 }
 
-/** The steps of the first lesson stop by themselves. Time that runs on needs at least a button that pauses it. */
+/** The first lesson hides the time controls, because its steps stop by themselves. Free play still needs Pause. */
 export const timeControls = computed((): "none" | "play" | "all" => {
   if (showsAll.value || hasMovedTime.value || lesson.value !== LESSONS[0]) return "all";
   return isExercise.value || isOwnBranch.value ? "play" : "none";

@@ -1,6 +1,6 @@
 import { signal } from "@preact/signals";
 
-/** The drawers that have a handle, in the order in which they are shown. */
+/** The drawers that have a tab, in the order in which they are shown. */
 export const DRAWER_TABS = [
   "Node",
   "Events",

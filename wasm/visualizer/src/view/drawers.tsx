@@ -69,13 +69,13 @@ const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
   ),
 };
 
-/** Whether a drawer has anything in it now. A running cluster is not steered from drawers. */
+/** Whether a drawer has content now. The drawers that change a simulation do not apply to a running cluster. */
 function hasContent(name: DrawerName): boolean {
   if (name === "Code") return step.value?.code !== undefined;
   return !recording.value?.live || !["Network", "Setup", "Break it"].includes(name);
 }
 
-/** The open drawers, beside or below the stage. Closed ones cost no time. */
+/** The open drawers, beside or below the stage. Closed drawers are not rendered. */
 export function Drawers() {
   const column = useRef<HTMLElement>(null);
   const open = drawers.value.filter(hasContent);

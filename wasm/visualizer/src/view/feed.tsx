@@ -6,7 +6,7 @@ import { isPlaying, move, view } from "./store.js";
 const SHOWN = 40;
 const notes = computed(() => view.value.moment.notes);
 
-/** Events and their reasons, newest first. A click goes to the event. Screen readers announce the sentence instead. */
+/** Events and their reasons, newest first. A click goes to the event. Screen readers announce the headline instead. */
 export function Feed() {
   const shown = notes.value.slice(-SHOWN).reverse();
   const go = (line: number): void => {

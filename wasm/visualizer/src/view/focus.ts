@@ -10,7 +10,7 @@ let focused: Focused | undefined;
 
 function remember(control: Element): void {
   const parts = [control.parentElement?.closest("section, nav")];
-  // A drawer that closes leaves the focus at the handles. The list of lessons has no handle.
+  // When a drawer closes, the focus moves to the tabs. The list of lessons has no tab.
   if (control.closest(".drawer:not([data-drawer=Lessons])")) parts.push(document.querySelector(".drawer-tabs"));
   focused = {
     control,

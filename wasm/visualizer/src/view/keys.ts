@@ -19,7 +19,7 @@ interface Binding {
 
 export const areKeysListed = signal(false);
 
-/** An action on the time, which also shows the controls of the time if a lesson has hidden them. */
+/** Wraps an action so that it also reveals the time controls, which the first lesson hides. */
 function revealingTimeControls(action: () => void): () => void {
   return () => {
     hasMovedTime.value = true;
@@ -27,7 +27,7 @@ function revealingTimeControls(action: () => void): () => void {
   };
 }
 
-/** An exercise waits for the result, so the time goes on, as it does after a press on the power button. */
+/** Crashes or restarts the selected node. In an exercise, playback also resumes, so that the result appears. */
 function power(): void {
   if (isExercise.value && selectedNode.value !== undefined) switchPower(selectedNode.value);
   else crashOrRestart();
@@ -72,7 +72,7 @@ export const BINDINGS: readonly Binding[] = [
 
 const KEYS: Actions = Object.fromEntries(BINDINGS.flatMap(({ actions = {} }) => Object.entries(actions)));
 
-/** In a lecture, the keys are those of slides. */
+/** In a lecture, the keys work as in a slide show. */
 function lectureKeys(): Actions {
   const space = isExercise.value ? togglePlay : next;
   return { ...KEYS, " ": space, "Shift+ ": back, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
@@ -90,7 +90,7 @@ function isHandledByTarget(event: KeyboardEvent): boolean {
   return event.key === " " && target.closest('button, summary, [tabindex="0"]') !== null;
 }
 
-/** The name of a key in {@link Actions}. Shift is no part of it where it only selects a character, such as `?`. */
+/** The name of a key in {@link Actions}. Shift is not part of it where it only selects a character, such as `?`. */
 function nameOf({ key, shiftKey }: KeyboardEvent): string {
   const isShifted = shiftKey && (key.length > 1 || key === " ");
   return isShifted || key === "P" ? `Shift+${key}` : key;

@@ -1,6 +1,6 @@
 import { GLOSSARY } from "../lessons/glossary.js";
 
-/** A word with its meaning, which a press on it shows. No line begins with the punctuation after it. */
+/** A glossary term, whose definition opens on a click. The punctuation after the term stays on its line. */
 function Term({ marked, id }: { marked: string; id: string }) {
   const [, shown = "", word = shown, punctuation] = /^\[\[([^|\]]*)(?:\|(.*))?\]\](.?)$/.exec(marked)!;
   return (
@@ -18,9 +18,9 @@ function Term({ marked, id }: { marked: string; id: string }) {
   );
 }
 
-/** A text in which `[[term]]` and `[[shown|term]]` are explained. Each on the page needs its own name. */
+/** A text in which `[[term]]` and `[[shown|term]]` link to the glossary. `name` must be unique on the page. */
 export function Caption({ text, name }: { text: string; name: string }) {
-  // Commands stay in one line, and numbers with their nouns.
+  // No-break spaces keep "x = 7" and "node 1" on one line.
   const parts = text.replace(/ (?=[=\d])/g, "\u00A0").split(/(\[\[.*?\]\][,.:?]?)/);
   return (
     <>{parts.map((part, at) => (at % 2 === 0 ? part : <Term key={part + at} marked={part} id={`${name}-${at}`} />))}</>

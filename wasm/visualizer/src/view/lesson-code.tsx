@@ -14,7 +14,7 @@ function Line({ text, isHighlighted }: { text: string; isHighlighted: boolean })
   );
 }
 
-/** The function of the core that decides in this step, as it was compiled. */
+/** The source of the core's function that this step illustrates. */
 export function CodePanel() {
   const code = step.value?.code;
   const listing = useRef<HTMLPreElement>(null);

@@ -41,7 +41,7 @@ export const isSimplified = computed(() => lesson.value?.isSimplified === true &
 
 /** Whether the exercise cannot be solved from the shown moment. */
 export const isLost = computed(() => {
-  void view.value; // The run is no signal, so this subscribes to its changes.
+  void view.value; // The run is not a signal, so this subscribes to its changes.
   return isExercise.value && lesson.value?.exercise.isLost?.(branch.value.run.moment) === true;
 });
 
@@ -52,7 +52,10 @@ const NO_COUNTS: readonly Count[] = [];
 /** Whether the user has intervened in a lesson, so that the shown run is not the one that the texts describe. */
 export const isOwnBranch = computed(() => lesson.value !== undefined && branch.value.run !== played?.run);
 
-/** Whether the shown moment is outside the script. An intervention at the script's end extends its run, without a branch. */
+/**
+ * Whether the shown moment is outside the script. An intervention at the script's end extends its run, without a
+ * branch.
+ */
 export const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.lines ?? 0) || isOwnBranch.value);
 
 /** What a user who experiments within a lesson must know about its run. */
@@ -99,7 +102,7 @@ export function leaveLesson(): void {
   });
 }
 
-/** The caller replaces the lesson's run, or has done so. */
+/** Resets the state of the lesson. The caller is responsible for replacing the lesson's run. */
 function closeLesson(): void {
   leaveLecture();
   lesson.value = undefined;
@@ -218,7 +221,7 @@ export function startLessons(): void {
     if (open === undefined || played === undefined || recording.peek() !== undefined) return;
     // A user who has started another run has left the lesson.
     if (branches.value.some(({ run, forkedAt }) => forkedAt === undefined && run !== played?.run)) return closeLesson();
-    // An exercise that begins in the past is no part of the lesson's own run, which can neither reach nor solve it.
+    // An exercise that begins in the past is not part of the lesson's own run, which can neither reach nor solve it.
     const isInRun = open.exercise.from === undefined;
     const { run } = branch.peek();
     if (isExercise.peek()) {

@@ -75,7 +75,7 @@ function More({ showsBoards }: { showsBoards: boolean }) {
   );
 }
 
-/** A running cluster: what it is, and what can be done to it. */
+/** The headline of a running cluster, and the buttons that control its nodes. */
 export function LiveBar() {
   const showsBoards = recording.value?.live === "boards";
   return (

@@ -97,7 +97,7 @@ class Connection {
     if (follows) follow();
   }
 
-  /** Shows what is new. Returns whether there can be more. */
+  /** Shows the new events. Returns whether the connection should stay open. */
   #show(): boolean {
     const events = this.#incoming.take(performance.now());
     leaderChange.value = lastLeaderChange(leaderChange.value, events);
@@ -129,7 +129,7 @@ export function follow(): void {
   });
 }
 
-/** Does something to a node of the running cluster. */
+/** Asks the running cluster to kill, stop, start, isolate or reconnect a node. */
 export async function sendNodeAction(act: NodeAction, node: number): Promise<void> {
   try {
     const response = await request("acts", { method: "POST", body: JSON.stringify({ act, node }) });

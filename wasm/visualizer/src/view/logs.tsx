@@ -14,7 +14,7 @@ const lastShown = signal<number | undefined>(undefined);
 /** With more nodes than this, commands are written without spaces. */
 const MAX_NODES_WITH_SPACES = 5;
 
-/** An entry as on the stage: its command, or what Raft has it for, or else its term. */
+/** An entry as on the stage: its command, the purpose of an internal entry, or else its term. */
 function Entry({ cell, command }: { cell: Cell; command: string | undefined }) {
   const isTight = view.value.ids.length > MAX_NODES_WITH_SPACES;
   const text = isTight ? command?.replace(" = ", "=") : command;
@@ -52,7 +52,7 @@ function ServerCell({ log, index }: { log: Row; index: number }) {
   );
 }
 
-/** A witness has a mark at its one position, dashed marks while a leader goes on alone, and no entries. */
+/** A witness has no entries: only a mark at its stored position, and dashed marks for the entries under a grant. */
 function WitnessCell({ id, position, index }: { id: number; position: WitnessMarks; index: number }) {
   const isStored = index === Number(position.index);
   if (!isStored && !position.counted.includes(index)) return <td />;
@@ -69,7 +69,7 @@ function WitnessCell({ id, position, index }: { id: number; position: WitnessMar
   );
 }
 
-/** One index of each server, above the entries. */
+/** A table row with the commit, match, next or snapshot index of each server. */
 function Indexes({ name, logs }: { name: "commit" | "match" | "next" | "snapshot"; logs: readonly Row[] }) {
   return (
     <tr class={name}>

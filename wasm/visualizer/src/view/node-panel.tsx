@@ -125,7 +125,7 @@ function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous
   );
 }
 
-/** A leader hands over to a voter of one's choice. */
+/** The buttons that transfer the leadership to another node. */
 function TransferLeadership({ id, others }: { id: number; others: readonly number[] }) {
   return (
     <div class="row" role="group" aria-label="Transfer leadership to">

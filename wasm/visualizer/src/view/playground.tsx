@@ -5,7 +5,7 @@ import { Situation, suggestion } from "./situation.js";
 import { branch, servers, view } from "./store.js";
 
 const command = computed(() => {
-  void view.value; // The run is no signal, so this subscribes to its changes.
+  void view.value; // The run is not a signal, so this subscribes to its changes.
   return branch.value.run.nextCommands()[0];
 });
 const hasLeader = computed(() => servers.value.some(({ node }) => node?.role === "leader"));

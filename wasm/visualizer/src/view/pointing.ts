@@ -15,7 +15,7 @@ function rowOfLine(line: number): number | undefined {
   return row < trace.length && trace.line(row) === line ? row : undefined;
 }
 
-/** The row of an element: the element or one around it has the number of a message, or of a line. */
+/** The trace row that the nearest `data-flight` or `data-line` attribute around an element refers to. */
 function rowOfElement(target: EventTarget | null): number | undefined {
   const { flight, line } = (target as Element).closest<HTMLElement>("[data-flight], [data-line]")?.dataset ?? {};
   const found = flight === undefined ? undefined : view.value.moment.flights.get(Number(flight));
@@ -57,7 +57,7 @@ export function pointedEnds(): Ends | undefined {
   return { from: trace.node(send), to: trace.to(send)!, isResponse: isResponse(payloadOf(trace.text(send))) };
 }
 
-/** Shows the moment of a row; a message that is on its way then is chosen. */
+/** Seeks to a row of the trace, and selects its message if that is then in flight. */
 export function goToRow(row: number): void {
   isPlaying.value = false;
   const line = view.value.trace.line(row);

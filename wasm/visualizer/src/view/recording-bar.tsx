@@ -3,7 +3,7 @@ import { LiveBar } from "./live-bar.js";
 import { Situation } from "./situation.js";
 import { readOnly, recording, servers, watchRecording } from "./store.js";
 
-/** Says that this is a recording, and leads back. */
+/** The headline of a recording, with a button that returns to the simulation. */
 export function RecordingBar() {
   if (recording.value === undefined) return null;
   if (recording.value.live) return <LiveBar />;

@@ -5,7 +5,7 @@ import { copy, copyLink, currentScenario, scenarioWithEvents } from "./sharing.j
 
 const text = signal("");
 
-/** Plays a text to its end, or says why it is no scenario. */
+/** Plays a text to its end, or says why it is not a scenario. */
 export function openScenario(text: string): void {
   try {
     isPlaying.value = false;

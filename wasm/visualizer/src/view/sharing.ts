@@ -80,7 +80,7 @@ export function startSharing(): void {
 /** Shows what the URL's fragment names. Without a fragment, that is the first view. */
 export async function openHash(): Promise<void> {
   acceptHash();
-  // The browser has made the entry for this address, so the visit begins before the URL is kept in step.
+  // The browser already has a history entry for this URL. The batch keeps `startSharing` from pushing a second entry.
   const isLesson = batch(() => {
     const isOpened = openLessonOf(location.hash);
     beginVisit();

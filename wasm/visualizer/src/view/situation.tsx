@@ -3,7 +3,7 @@ import { situation } from "../model/situation.js";
 import { fixedSpeed } from "./speed.js";
 import { isPlaying, timeline, view } from "./store.js";
 
-/** From this speed on, nobody can listen to every change. */
+/** From this speed on, the headline changes too often for a screen reader to announce it. */
 const MIN_UNANNOUNCED_SPEED = 0.5;
 
 export const shownSituation = computed(() => {

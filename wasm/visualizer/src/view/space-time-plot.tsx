@@ -59,7 +59,7 @@ interface Picture {
   readonly height: number;
 }
 
-/** Few shapes, as elements. */
+/** Draws a sparse diagram as SVG elements. */
 export function SvgPlot({ shapes, width, height }: Picture) {
   return (
     <svg class="plot" width={width} height={height} viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
@@ -70,7 +70,7 @@ export function SvgPlot({ shapes, width, height }: Picture) {
   );
 }
 
-/** Many shapes, as pixels. */
+/** Draws a crowded diagram on a canvas, which is faster than SVG. */
 export function CanvasPlot({ shapes, width, height }: Picture) {
   const canvas = useRef<HTMLCanvasElement>(null);
   useLayoutEffect(() => {

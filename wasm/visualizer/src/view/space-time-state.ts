@@ -11,7 +11,7 @@ export const hidden = signal<ReadonlySet<number>>(new Set());
 export const hiddenKinds = signal<ReadonlySet<Filter>>(new Set());
 /** Whether the shown moment stays in sight. */
 export const isFollowing = signal(true);
-/** The upper edge while it does not follow, in pixels. */
+/** The scroll position while the diagram does not follow the current time, in pixels. */
 export const top = signal(0);
 export const width = signal(800);
 

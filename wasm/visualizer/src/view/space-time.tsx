@@ -107,7 +107,7 @@ function Plot() {
         onKeyDown={onKey}
       >
         <div class="scroll-content" ref={(element) => void element?.style.setProperty("height", `${wholeHeight()}px`)}>
-          {/* biome-ignore lint/a11y: the strip around this element handles the keyboard. */}
+          {/* biome-ignore lint/a11y: the viewport around this element handles the keyboard. */}
           <div
             class="sticky"
             onPointerMove={(event) => point(rowAt(event))}

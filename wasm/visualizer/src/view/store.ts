@@ -43,7 +43,7 @@ export const readOnly = computed(() => (recording.value?.live ? LIVE : READ_ONLY
 export const focusedRow = signal<number | undefined>(undefined);
 /** The last error or result, shown to the user. */
 export const message = signal("");
-/** Counts the changes of the shown moment, which is no signal itself. */
+/** Counts the changes of the shown moment, which is not a signal itself. */
 const tick = signal(0);
 
 export const branch = computed(() => branches.value.find(({ id }) => id === currentId.value)!);
@@ -156,7 +156,7 @@ export function watchRecording(what: typeof recording.value): void {
   });
 }
 
-/** The page stops where a guarantee breaks. */
+/** Updates the view after the run has changed. Pauses if the run has ended, as it does at a violation. */
 export function afterChange(): void {
   if (timeline.value.isOver) isPlaying.value = false;
   const { flights } = timeline.value.moment;

@@ -12,7 +12,7 @@ function twoLeaders(): void {
   act(forgetVote);
 }
 
-/** Runs that are hard to make by hand. */
+/** Buttons for demonstrations that would be hard to set up manually. */
 export function TryIt() {
   return (
     <section class="card demos" aria-label="Demonstrations">

@@ -21,7 +21,7 @@ function leader(): number | undefined {
   return found && Number(found.id);
 }
 
-/** Crashes or restarts a node, and goes on. */
+/** Crashes or restarts a node, and resumes playback. */
 export function switchPower(id: number): void {
   togglePower(id);
   resume();
@@ -45,13 +45,13 @@ export function send(): void {
   resume();
 }
 
-/** The leader gets commands at once. */
+/** Proposes commands at the leader, without the client's latency. */
 export function proposeToLeader(count = 1): void {
   const id = leader();
   if (id !== undefined) act((run) => run.propose(id, run.nextCommands(count)));
 }
 
-/** The selected node gets commands, which it can refuse. */
+/** Proposes commands at the selected node, which rejects them unless it leads. */
 export function propose(count = 1): void {
   const id = runningNode();
   if (id !== undefined) act((run) => run.propose(id, run.nextCommands(count)));

@@ -5,7 +5,7 @@ import { crashOrRestart } from "./user-actions.js";
 import { SimulationControls } from "./read-only.js";
 import { act, servers, timeline } from "./store.js";
 
-/** A sentence about each witness: whether it rests or stands in, and which server must wait. */
+/** The status of each witness: whether it is idle or acknowledges entries in the place of a missing server. */
 export function WitnessStatuses() {
   const statuses = witnessStatuses(servers.value, (from, to) => timeline.value.isCut(from, to));
   if (statuses.length === 0) return null;

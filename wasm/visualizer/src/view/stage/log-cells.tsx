@@ -24,7 +24,7 @@ function Command({ text, width }: { text: string; width: number }) {
   );
 }
 
-/** The text in a cell: its command, or what Raft has the entry for. Without room for that, its term. */
+/** The text in a cell: its command, or the purpose of an internal entry. If neither fits, its term. */
 function Label({
   cell: { kind, term, command, caption },
   width,
@@ -97,7 +97,7 @@ function Snapshot({ index, column }: { index: number; column: Column }) {
   );
 }
 
-/** A witness has no entries: only a mark at its one position, and dashed marks where it counts without one. */
+/** A witness has no entries: only a mark at its stored position, and dashed marks for the entries under a grant. */
 function Position({ term, index, label, counted }: NonNullable<StageRow["witnessed"]>) {
   const { log, isNarrow } = layout.value;
   const mark = (at: number, kind: string) => {

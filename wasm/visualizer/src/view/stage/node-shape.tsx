@@ -28,7 +28,7 @@ function crownAt(radius: number): string {
   return `translate(0 ${-radius * 0.5}) scale(${radius / 23})`;
 }
 
-/** A drum with the number of pending writes; dashed, with a cross, if the disk is frozen. */
+/** A disk with the number of pending writes; dashed, with a cross, if the disk is frozen. */
 export function DiskIcon({ disk: { writes, isFrozen } }: { disk: DiskStatus }) {
   const { nodeX, radius } = layout.value;
   const classes = ["disk-icon", writes > 0 ? "busy" : "", isFrozen ? "frozen" : ""].join(" ");

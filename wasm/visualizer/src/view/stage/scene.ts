@@ -20,7 +20,7 @@ export const showsProgress = computed(() => lesson.value?.showsProgress === true
 
 /** For each row, the nodes whose link to it is cut. */
 export const unreachable = computedByValue(() => {
-  void servers.value; // The run is no signal, so this subscribes to its changes.
+  void servers.value; // The run is not a signal, so this subscribes to its changes.
   const run = timeline.peek();
   return ids.value.map((to) => ids.value.filter((from) => from !== to && run.isCut(from, to)));
 });

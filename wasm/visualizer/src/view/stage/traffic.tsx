@@ -30,7 +30,7 @@ function pathOf(exchange: Exchange): string {
   return arrowPath(route(layout.value, exchange, ids.value.length));
 }
 
-/** A word on a tag that points where it goes. The badge of a request names its sender. */
+/** A label that points in the message's direction. The badge of a request names its sender. */
 function Tag({ token: { text, width, height, badge }, trip }: { token: Token; trip: Trip }) {
   const x = width / 2;
   const y = height / 2;
@@ -59,7 +59,7 @@ function HeartOrDot({ payload }: { payload: Payload }) {
   return isResponse(payload) ? <circle class="tag" r={5.5} /> : <path class="tag" d={HEART} />;
 }
 
-/** A message: a heart, a dot for a response, or its gist in a word. Its colour is that of its term. */
+/** A message in flight: a heart for a heartbeat, a dot for a response, or else a label. Its colour shows its term. */
 function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token: Token }) {
   const { witnesses, commands } = view.value.moment;
   const { number, payload, from, to } = flight;
@@ -130,7 +130,7 @@ function tripOfClientMessage({ node, share, text, kind }: ClientMessage): Trip {
   };
 }
 
-/** One arrow for all messages that take the same way. Arrows of words lie on top of the paler others. */
+/** One arrow for all messages on the same route. The arrows of labelled messages are darker, and drawn on top. */
 function Arrows({ trips }: { trips: readonly Trip[] }) {
   const arrows = (hasLabel: boolean) => {
     const paths = new Set(trips.filter(({ word }) => (word !== undefined) === hasLabel).map(pathOf));
