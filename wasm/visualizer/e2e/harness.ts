@@ -8,7 +8,7 @@ import { type DrawerName, DRAWER_TABS } from "../src/view/drawer-state.js";
 
 export function requiredEnv(name: string): string {
   const value = process.env[name];
-  if (value === undefined) throw new Error(`${name} is not set; cargo xtask e2e does it`);
+  if (value === undefined) throw new Error(`${name} is not set; cargo xtask e2e sets it`);
   return value;
 }
 
@@ -147,7 +147,7 @@ export async function rolesByNode(page: Page): Promise<Record<string, string>> {
 
 export async function leaderId(page: Page): Promise<string> {
   const found = Object.entries(await rolesByNode(page)).find(([, role]) => role === "leader");
-  expect(found, "somebody leads").toBeDefined();
+  expect(found, "the leader").toBeDefined();
   return found![0];
 }
 
@@ -163,7 +163,7 @@ export async function stepUntil(page: Page, condition: () => Promise<boolean>, m
     if (await condition()) return;
     await stepEvents(page, 1);
   }
-  throw new Error(`not so after ${max} events: ${condition}`);
+  throw new Error(`the condition is still false after ${max} events: ${condition}`);
 }
 
 export async function selectNode(page: Page, id: string | number): Promise<void> {

@@ -79,7 +79,7 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
       const headline = document.querySelector(".headline")!;
       const scale = stage.getScreenCTM()!.a;
       const problems = visibilityProblems(headline, headline.closest(".narration")!).map(
-        (problem) => `the sentence ${problem}`,
+        (problem) => `the headline ${problem}`,
       );
       for (const element of queryAll(".node :is(.shape, .log, .title, .value-box), .client")) {
         problems.push(

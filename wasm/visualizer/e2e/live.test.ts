@@ -124,7 +124,7 @@ test("a witness stands in for a server, and the page says when that server must 
     async (page) => {
       const status = page.getByRole("status", { name: "Witness" });
       const expectStatus = (text: string) => expect.poll(() => status.innerText(), { timeout: 60_000 }).toContain(text);
-      await expectStatus("Witness 3 rests");
+      await expectStatus("Witness 3 is idle");
       expect(await page.locator(".stage .node.witness .id").textContent()).toBe("3");
       const first = await nextLeader(page, "");
       await press(page, first, "Kill");
@@ -136,7 +136,7 @@ test("a witness stands in for a server, and the page says when that server must 
       expect(await accessibilityViolations(page)).toEqual([]);
       await expectLayoutFits(page);
       await press(page, second, "Start");
-      await expectStatus("Witness 3 rests");
+      await expectStatus("Witness 3 is idle");
     },
     { url: clusterUrl, isPaused: false, drawers: [] },
   );

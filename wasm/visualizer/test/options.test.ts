@@ -24,7 +24,7 @@ function stepUntil(run: Run, condition: () => boolean): void {
     if (condition()) return;
     run.step();
   }
-  throw new Error(`in vain: ${condition}`);
+  throw new Error(`timed out waiting for: ${condition}`);
 }
 
 describe("options", () => {

@@ -31,7 +31,7 @@ function stepUntil(run: Run, condition: () => boolean): void {
     if (condition()) return;
     run.step();
   }
-  throw new Error(`in vain: ${condition}`);
+  throw new Error(`timed out waiting for: ${condition}`);
 }
 
 describe("asynchronous storage", () => {

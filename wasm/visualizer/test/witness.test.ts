@@ -19,10 +19,10 @@ function status(run: Timeline): string {
   return statuses.map(({ text }) => text).join();
 }
 
-const IDLE = "Witness 3 rests: it stores no new position while the servers keep up.";
+const IDLE = "Witness 3 is idle: it stores no new position while the servers keep up.";
 const STANDS_IN = "Witness 3 stands in for 1: the newest entries are only on the disk of 2.";
 const WAITS = "Server 1 must wait for 2: witness 3 votes only for a server that has entry 6 of term 2.";
-const GRANTED = "Witness 3 stands in for 1: it has let 2 go on alone, and would not vote for 1.";
+const GRANTED = "Witness 3 stands in for 1: it has let 2 commit alone, and would not vote for 1.";
 
 describe("the lesson on the witness", () => {
   const { run, marks } = playLesson(witness);
@@ -49,7 +49,7 @@ describe("the lesson on the witness", () => {
       [14n, GRANTED],
     ]);
     expect(logTable(timeline.servers, new Map(), 24).rows[2]!.witnessed).toMatchObject({
-      label: "lets node 2 go on alone from entry 14",
+      label: "lets node 2 commit alone from entry 14",
       counted: [15, 16, 17],
     });
     expect(timeline.servers[1]!.node!.matchIndexes.get(3n)).toBe(17n);
@@ -87,25 +87,27 @@ describe("a grant", () => {
     const { moment } = playScenario(scenario.replaceAll(/^settle$/gm, "deliver\ndeliver\nsettle"));
     expect(moment.notes.map(({ text }) => text)).toEqual(
       expect.arrayContaining([
-        "1 asks to go on alone from position 1/9. Witness 3 stores that once, and each of its replies now counts for the entries that 1 had stored at the call.",
-        "1 commits up to index 10: it goes on alone, so its own disk and a reply of the witness are enough.",
-        "The command at 1/10 is committed: a leader that goes on alone has stored it.",
-        "1 no longer goes on alone. Witness 3 stores position 1/10, and votes for any log that reaches it.",
+        "1 asks for a grant to commit alone from position 1/9. Witness 3 stores the grant, and each of its replies now acknowledges the entries that 1 had stored before its request.",
+        "1 commits up to index 10: it holds a grant, so its own disk and a reply of the witness are enough.",
+        "The command at 1/10 is committed: a leader with a grant has stored it.",
+        "1 no longer holds a grant. Witness 3 stores position 1/10, and votes for any log that reaches it.",
       ]),
     );
     const [run] = played("timeout 2\ndeliver 2->3\n");
     expect(run!.moment.notes.at(-1)!.text).toBe(
-      "3 would not vote for 2: it has let 1 go on alone in term 1, and 2 has no entry of a later term.",
+      "3 would not vote for 2: it has let 1 commit alone in term 1, and 2 has no entry of a later term.",
     );
   });
 
   test("has its messages described in words, with `end` for the highest index", () => {
     const { trace, moment } = played("")[1]!;
     const rows = Array.from({ length: trace.length }, (_, row) => describeRow(trace, row)).join("\n");
-    expect(rows).toContain("1 to 3: No other server keeps up in term 1. Let me go on alone from position 1/9.");
-    expect(rows).toContain("3 to 1: You can go on alone: I count for every entry that you had stored at your call.");
+    expect(rows).toContain("1 to 3: No other server keeps up in term 1. Let me commit alone from position 1/9.");
     expect(rows).toContain(
-      "Witness 3 stores term 1, its vote for 1 and position 1/9, from which it has let 1 go on alone.",
+      "3 to 1: You can commit alone: I acknowledge every entry that you had stored before your request.",
+    );
+    expect(rows).toContain(
+      "Witness 3 stores term 1, its vote for 1 and position 1/9, from which it has let 1 commit alone.",
     );
     expect(rows).not.toMatch(/\d{20}/);
     const text = `3 t1 #9 AppendEntriesReply last 1/${2n ** 64n - 1n}`;
@@ -116,10 +118,10 @@ describe("a grant", () => {
   test.each([
     [
       "mend\ncrash 1\n",
-      "Server 2 must wait for 1: witness 3 has let 1 go on alone, and does not know",
-      "lets node 1 go on alone from entry 9",
+      "Server 2 must wait for 1: witness 3 has let 1 commit alone, and does not know",
+      "lets node 1 commit alone from entry 9",
     ],
-    ["crash 3\n", "Witness 3 is down: it has let 1 go on alone", "lets node 1 go on alone from entry 9"],
+    ["crash 3\n", "Witness 3 is down: it has let 1 commit alone", "lets node 1 commit alone from entry 9"],
     ["mend\ntimeout 1\nsettle\n", IDLE, "has the position of entry 10 in term 1"],
     ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", IDLE, "has the position of entry 9 in term 1"],
   ])("has a status after the other server has passed the position, and %j", (lines, text, label) => {

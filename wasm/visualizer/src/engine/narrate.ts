@@ -60,7 +60,7 @@ export function narrate(moment: Moment, step: Step): void {
 
 function reasonToCommit(moment: Moment, { currentTerm, commitIndex }: NodeSummary): string {
   if (isStoredUnderGrant(moment, currentTerm, commitIndex))
-    return "it goes on alone, so its own disk and a reply of the witness are enough";
+    return "it holds a grant, so its own disk and a reply of the witness are enough";
   const counts = isWitnessed(moment, currentTerm, commitIndex);
   return counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
 }
@@ -211,7 +211,7 @@ function narrateVoteRequest(
     return addNote(moment, "vote", [to, from], `${to} votes for ${from} in term ${call.term}.`);
   }
   if (isNewer && alone !== undefined && last.index === END) {
-    return refuse(`it has let ${alone} go on alone in term ${last.term}, and ${from} has no entry of a later term`);
+    return refuse(`it has let ${alone} commit alone in term ${last.term}, and ${from} has no entry of a later term`);
   }
   if (isNewer && moment.witnesses.has(to)) {
     const end = formatPosition(call.lastPosition);

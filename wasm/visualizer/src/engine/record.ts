@@ -116,7 +116,7 @@ function recordStatus(
   const [it, its] = isOne ? ["it", "its"] : ["them", "their"];
   const { term, index } = last.position!;
   const stored = isStoredUnderGrant(moment, term, index)
-    ? `a leader that goes on alone has stored ${it}`
+    ? `a leader with a grant has stored ${it}`
     : `a majority has stored ${it}${isWitnessed(moment, term, index) ? `, or ${its} position` : ""}`;
   const why = status === "committed" ? stored : `entries of another leader took ${its} place`;
   addNote(moment, "client", [first.node], `${subject} ${status}: ${why}.`);

@@ -20,7 +20,7 @@ export function positionFor(
 export function recordText({ currentTerm, votedFor, lastPosition, alone }: WitnessRecord): string {
   const vote = votedFor === undefined ? "no vote" : `its vote for ${votedFor}`;
   const position = lastPosition.index === 0n ? "no position" : `position ${formatPosition(lastPosition)}`;
-  const grant = alone === undefined ? "" : `, from which it has let ${alone} go on alone`;
+  const grant = alone === undefined ? "" : `, from which it has let ${alone} commit alone`;
   return `term ${currentTerm}, ${vote} and ${position}${grant}`;
 }
 
@@ -38,14 +38,14 @@ function changeText(name: string, was: WitnessRecord | undefined, record: Witnes
   const { lastPosition, alone } = record;
   const position = `position ${formatPosition(lastPosition)}`;
   if (was?.alone !== undefined && alone === undefined && was.lastPosition.term === lastPosition.term) {
-    return `${was.alone} no longer goes on alone. ${name} stores ${position}, and votes for any log that reaches it.`;
+    return `${was.alone} no longer holds a grant. ${name} stores ${position}, and votes for any log that reaches it.`;
   }
   if (LogPosition.compare(was?.lastPosition ?? LogPosition.ZERO, lastPosition) === 0) {
     return `${name} stores ${recordText(record)}.`;
   }
   if (alone === undefined) return `${name} stands in for a server: it stores ${position}, but not the entry.`;
-  const grant = `${name} stores that once, and each of its replies now counts for the entries that ${alone} had stored at the call`;
-  return `${alone} asks to go on alone from ${position}. ${grant}.`;
+  const grant = `${name} stores the grant, and each of its replies now acknowledges the entries that ${alone} had stored before its request`;
+  return `${alone} asks for a grant to commit alone from ${position}. ${grant}.`;
 }
 
 /** Returns whether a witness has acknowledged the entry at this position of a leader's own term. */

@@ -70,7 +70,7 @@ export const agreement: Lesson = {
       nodes: [2],
     },
     {
-      headline: "One node alone is no majority, so the client must wait for x = 9.",
+      headline: "One node alone is not a majority, so the client must wait for x = 9.",
       explanation:
         "The leader cannot know whether the others have crashed, or work on without it. So it prefers no answer to a wrong one.",
       counts: [{ entry: "x = 9", knownTo: 2 }],

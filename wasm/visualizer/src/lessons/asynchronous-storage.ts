@@ -35,7 +35,7 @@ export const asynchronousStorage: Lesson = {
     {
       headline: "With [[asynchronous storage]], a node keeps working while its disk writes.",
       explanation:
-        "All nodes have this option now, and a drum counts the pending writes of each. The disk of node 1 works again, but every write takes 40 ms.",
+        "All nodes have this option now, and a disk icon counts the pending writes of each. The disk of node 1 works again, but every write takes 40 ms.",
       script: [freezeDisk(1, false), options({ asynchronousStorage: true }), settings({ disk: 40_000 }), wait(160)],
       nodes: [2],
       drawer: "Setup",

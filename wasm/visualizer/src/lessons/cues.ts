@@ -63,7 +63,7 @@ export function until(...conditions: readonly ((moment: Moment) => boolean)[]): 
     const end = run.moment.now + MAX_US;
     for (const condition of conditions) {
       while (!condition(run.moment)) {
-        if (run.moment.now > end || !run.step()) throw new Error(`a lesson waits in vain: ${condition}`);
+        if (run.moment.now > end || !run.step()) throw new Error(`a lesson has timed out waiting for: ${condition}`);
       }
       run.runTo(run.moment.now); // the actions that follow at once
     }

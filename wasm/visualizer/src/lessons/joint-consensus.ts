@@ -22,7 +22,7 @@ export const jointConsensus: Lesson = {
   steps: [
     {
       headline: "[[Nodes|node]] 4 and 5 will replace nodes 2 and 3 while the [[cluster]] keeps working.",
-      explanation: "The new machines are running, but are no members yet.",
+      explanation: "The new machines are running, but are not members yet.",
       script: [cluster(3, { seed: 5 }), until(has("leader", 1)), wait(60), start(4, 5), wait(60)],
       nodes: [4, 5],
       drawer: "Setup",
@@ -82,7 +82,7 @@ export const jointConsensus: Lesson = {
   ],
   exercise: {
     headline: "Your turn: take node 5 out of the cluster.",
-    explanation: "Under “Setup”, choose “no member” for node 5, and press “Propose the change”. Then press Play.",
+    explanation: "Under “Setup”, choose “not a member” for node 5, and press “Propose the change”. Then press Play.",
     drawer: "Setup",
     nodes: [5],
     code: { excerpt: followConfig, lines: ["is_joint_consensus()", "leave_joint_consensus"] },

@@ -37,7 +37,7 @@ export const witness: Lesson = {
       drawer: "Node",
     },
     {
-      headline: "While both servers store x = 7 and x = 8, the witness rests.",
+      headline: "While both servers store x = 7 and x = 8, the witness is idle.",
       explanation:
         "The servers are a majority. The witness gets only [[heartbeats|heartbeat]] and writes nothing, so it is never ahead of a server.",
       counts: [{ entry: "x = 8", knownTo: 1 }],
@@ -79,15 +79,15 @@ export const witness: Lesson = {
     },
     {
       headline: "Server 2 returns, is elected, and copies the missing entries to server 1.",
-      explanation: "No command was lost, and the witness rests again.",
+      explanation: "No command was lost, and the witness is idle again.",
       script: [restart(2), until(has("leader", 2), commits(1, 7)), wait(20)],
       nodes: [2, 1],
       speed: 0.1,
     },
     {
-      headline: "To spare its flash, the witness lets a busy leader go on alone.",
+      headline: "To spare its flash, the witness gives a busy leader a grant to commit alone.",
       explanation:
-        "After six positions, it stores that once. Then it only replies, which counts for new entries, such as x = 19. Meanwhile, it would not vote for server 1.",
+        "After six positions, it stores the grant. Then it acknowledges entries such as x = 19 without writing, and would not vote for server 1.",
       counts: [{ entry: "x = 19", knownTo: 2 }],
       script: [
         crash(1),

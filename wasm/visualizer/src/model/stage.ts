@@ -114,7 +114,7 @@ function detailOf(server: ServerState, servers: readonly ServerState[], config: 
   const term = `term ${(node ?? disk).currentTerm}`;
   const part = membership(config, id);
   if (refusedBy(servers, id) !== undefined) return `${term}, rejected`;
-  if (part !== "voter") return `${term}, ${part === "non-member" ? "no member" : part}`;
+  if (part !== "voter") return `${term}, ${part === "non-member" ? "not a member" : part}`;
   if (server.isWitness) return `${term}, ${disk.votedFor === undefined ? "no vote" : `voted for ${disk.votedFor}`}`;
   const refuses = refusal(server, servers);
   if (refuses !== undefined) return refuses;

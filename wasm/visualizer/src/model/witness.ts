@@ -4,7 +4,7 @@ import { currentConfig } from "./membership.js";
 
 /** What a witness currently does for the cluster. */
 export interface WitnessStatus {
-  readonly kind: "rests" | "ready" | "stands-in" | "waits" | "away";
+  readonly kind: "idle" | "ready" | "stands-in" | "waits" | "unreachable";
   readonly text: string;
 }
 
@@ -33,9 +33,9 @@ function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: I
     const how = witness.node === undefined ? "down" : "cut off";
     const result =
       alone !== undefined && servers.some(isItsLeader)
-        ? `it has let ${alone} go on alone, but the next election needs a majority without it`
+        ? `it has let ${alone} commit alone, but the next election needs a majority without it`
         : "the servers need a majority without it";
-    return { kind: "away", text: `${name} is ${how}: ${result}.` };
+    return { kind: "unreachable", text: `${name} is ${how}: ${result}.` };
   }
   const lacks = (server: ServerState): boolean => {
     const needed = positionFor({ lastPosition: position, alone }, server.id);
@@ -51,18 +51,18 @@ function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: I
     const why =
       alone === undefined || reachable.some(({ id }) => id === alone)
         ? `witness ${witness.id} votes only for a server that has entry ${position.index} of term ${position.term}`
-        : `witness ${witness.id} has let ${alone} go on alone, and does not know where the log of ${alone} ends`;
+        : `witness ${witness.id} has let ${alone} commit alone, and does not know where the log of ${alone} ends`;
     return { kind: "waits", text: `Server ${names(reachable, "and")} must wait for ${awaited}: ${why}.` };
   }
   if (behind.length > 0 && ahead.length > 0 && !isMajority(ahead)) {
     const risk =
       alone === undefined
         ? `the newest entries are only on the disk of ${names(ahead, "and")}`
-        : `it has let ${alone} go on alone, and would not vote for ${names(behind, "or")}`;
+        : `it has let ${alone} commit alone, and would not vote for ${names(behind, "or")}`;
     return { kind: "stands-in", text: `${name} stands in for ${names(behind, "and")}: ${risk}.` };
   }
   return isMajority(reachable)
-    ? { kind: "rests", text: `${name} rests: it stores no new position while the servers keep up.` }
+    ? { kind: "idle", text: `${name} is idle: it stores no new position while the servers keep up.` }
     : { kind: "ready", text: `${name} can stand in for ${names(unreachable, "or") || "a server"}.` };
 }
 

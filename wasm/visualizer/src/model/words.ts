@@ -34,7 +34,7 @@ export function positionText({ term, index }: LogPosition): string {
 export function witnessLabel({ alone, disk }: ServerState): string {
   const { term, index } = disk.log.lastPosition;
   const hasGrant = alone !== undefined && term === disk.currentTerm;
-  return hasGrant ? `lets node ${alone} go on alone from entry ${index}` : `has ${positionText({ term, index })}`;
+  return hasGrant ? `lets node ${alone} commit alone from entry ${index}` : `has ${positionText({ term, index })}`;
 }
 
 /** A message in the notation. In the reply of a witness, the word `end` replaces the highest index. */
@@ -119,7 +119,7 @@ export function payloadText(payload: Payload, involvesWitness = false, commands:
       const { term, index } = entries.prevPosition;
       if (involvesWitness && entries.isEmpty) {
         if (message.commitIndex > index) {
-          return `No other server keeps up in term ${message.term}. Let me go on alone from position ${term}/${index}.`;
+          return `No other server keeps up in term ${message.term}. Let me commit alone from position ${term}/${index}.`;
         }
         const task = index === 0n ? "You need no position" : `Store position ${term}/${index}`;
         return `I lead in term ${message.term}. ${task}.`;
@@ -132,8 +132,8 @@ export function payloadText(payload: Payload, involvesWitness = false, commands:
     case "appendEntriesReply":
       if (involvesWitness && message.lastPosition.index === END) {
         return message.lastPosition.term === message.term
-          ? "You can go on alone: I count for every entry that you had stored at your call."
-          : `I follow you. In term ${message.lastPosition.term}, I let the leader go on alone.`;
+          ? "You can commit alone: I acknowledge every entry that you had stored before your request."
+          : `I follow you. In term ${message.lastPosition.term}, I let the leader commit alone.`;
       }
       if (involvesWitness) return `I follow you, and have stored ${positionText(message.lastPosition)}.`;
       return `My log agrees with yours up to ${message.lastPosition.term}/${message.lastPosition.index}.`;

@@ -66,7 +66,7 @@ export function ClusterPanel() {
             >
               <option value="voter">voter</option>
               <option value="non-voter">non-voter</option>
-              <option value="none">no member</option>
+              <option value="none">not a member</option>
             </select>
           </label>
         ))}

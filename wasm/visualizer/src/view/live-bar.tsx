@@ -13,10 +13,10 @@ const NAMES: Readonly<Record<NodeAction, string>> = {
 };
 
 const TITLES: Readonly<Record<NodeAction, string>> = {
-  kill: "End the process: no goodbye, no last write",
-  stop: "Let the process stop in good order",
+  kill: "Kill the process, without a graceful shutdown",
+  stop: "Shut the process down gracefully",
   start: "Start the process again, with its store",
-  cut: "Nothing that it sends arrives, and nothing arrives there",
+  cut: "Drop all messages to and from this node",
   mend: "Connect the node with the others again",
 };
 

@@ -61,7 +61,7 @@ function WitnessCell({ id, position, index }: { id: number; position: WitnessMar
       class={isStored ? `position term-${termColour(position.term)}` : "position counted"}
       data-node={id}
       title={
-        isStored ? `${positionText(position)}, without the entry` : "counted, but not stored: the leader goes on alone"
+        isStored ? `${positionText(position)}, without the entry` : "counted, but not stored: the leader holds a grant"
       }
     >
       <span />
@@ -177,7 +177,7 @@ export function Logs() {
         {moment.witnesses.size > 0 && (
           <>
             <span class="swatch position" /> the position of a witness <span class="swatch position counted" /> counted
-            while a leader goes on alone
+            while a leader holds a grant
           </>
         )}
       </p>

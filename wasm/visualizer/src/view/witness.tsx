@@ -54,15 +54,17 @@ export function WitnessPanel({ server }: { server: ServerState }) {
             <td>{positionText(disk.log.lastPosition)}</td>
           </tr>
           <tr>
-            <th scope="row">goes on alone</th>
-            <td>{alone === undefined ? "nobody" : `${alone}, in term ${disk.log.lastPosition.term}`}</td>
+            <th scope="row">grant</th>
+            <td>
+              {alone === undefined ? "none" : `node ${alone} may commit alone in term ${disk.log.lastPosition.term}`}
+            </td>
           </tr>
         </tbody>
       </table>
       <p class="faint about">
-        A witness votes, but has no log and no commands, and never leads. It learns a position only while a server is
-        missing, and then votes for no server whose log ends before it. If it lets a leader go on alone, it votes only
-        for that leader, or for a log with a later term.
+        A witness votes, but has no log and never leads. While a server is missing, the witness stores the position of
+        new entries, and refuses its vote to a server that lacks them. A grant lets one leader commit without the other
+        server. The witness then votes only for that leader, or for a server whose log has a later term.
       </p>
     </>
   );
