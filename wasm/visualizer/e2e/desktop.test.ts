@@ -75,6 +75,7 @@ test("the drawer Logs opens at the newest entries, and shows fourteen of each no
 test("the demo splits a vote, and the event log explains why", () =>
   withPage(DESKTOP, async (page) => {
     await openDrawers(page, ["Break it"]);
+    await page.getByLabel("Speed").selectOption({ label: "1/100" });
     await page.getByRole("button", { name: "Split the vote" }).click();
     await pause(page);
     const majorities = page.locator(".majorities");

@@ -17,6 +17,7 @@ withBrowser();
 test("two taps split a vote, and the event log explains why", needs("touch"), () =>
   withPage(PHONE, async (page) => {
     await page.getByRole("button", { name: "Break it" }).tap();
+    await page.getByLabel("Speed").selectOption({ label: "1/100" });
     await page.getByRole("button", { name: "Split the vote" }).tap();
     await pause(page);
     await stepUntil(page, async () => /it already voted for \d in term 2/.test(await eventLogText(page)));

@@ -71,7 +71,7 @@ export function laneOf(layout: Layout): { left: number; right: number } {
   return { left: x + (layout.isNarrow ? 0 : trunksWidth(layout)), right: x + width - HEAD };
 }
 
-/** A request has a badge with its sender, and a response names its receiver. A short tag has only a badge or a word. */
+/** A request can have a badge with its sender, and a response names its receiver. Crowded tags are shortened. */
 function size(layout: Layout, { word, isResponse, callerId }: Trip, isWhole: boolean): Omit<Token, keyof Coordinates> {
   const height = Math.min(layout.isNarrow ? 22 : 26, 2 * laneOffset(layout) - 1);
   const badge = isResponse ? undefined : callerId;
