@@ -94,7 +94,7 @@ pub struct Actions {
 
 impl Actions {
     /// Maximum number of pending messages for nodes outside the configuration.
-    const MAX_STRANGERS: usize = 16;
+    const MAX_NON_MEMBERS: usize = 16;
 
     /// Returns whether no action is pending.
     ///
@@ -112,14 +112,14 @@ impl Actions {
             && self.install_snapshots.is_empty()
     }
 
-    /// Queues a message to one node, merged with a message that waits for it.
+    /// Queues a message to one node, merged with any message that is pending for that node.
     ///
     /// At most 16 messages wait for nodes outside the configuration. When the queue is full, a rejection or the message
     /// of the oldest term makes room for the next one, and new rejections are dropped.
     pub(crate) fn send(&mut self, to: NodeId, message: Message, log: &Log) {
         // There cannot be too many if there are fewer messages in total.
         let has_room =
-            self.send_messages.len() < Self::MAX_STRANGERS || self.make_room(to, &message, log);
+            self.send_messages.len() < Self::MAX_NON_MEMBERS || self.make_room(to, &message, log);
         if !has_room {
             return;
         }
@@ -136,18 +136,18 @@ impl Actions {
     #[cold]
     fn make_room(&mut self, to: NodeId, message: &Message, log: &Log) -> bool {
         let config = log.latest_config();
-        let is_stranger = !config.contains(to);
+        let is_non_member = !config.contains(to);
         // Members may have left the configuration while their messages were pending.
-        let most = Self::MAX_STRANGERS.saturating_add(config.most_nodes());
-        if !is_stranger && self.send_messages.len() < most {
+        let capacity = Self::MAX_NON_MEMBERS.saturating_add(config.most_nodes());
+        if !is_non_member && self.send_messages.len() < capacity {
             return true;
         }
-        while self.strangers(to, config).count() >= Self::MAX_STRANGERS {
-            if is_stranger && message.is_refusal() {
+        while self.non_member_messages(to, config).count() >= Self::MAX_NON_MEMBERS {
+            if is_non_member && message.is_refusal() {
                 return false;
             }
             let least = self
-                .strangers(to, config)
+                .non_member_messages(to, config)
                 .min_by_key(|(_, message)| (!message.is_refusal(), message.term()));
             least
                 .map(|(id, _)| id)
@@ -157,7 +157,7 @@ impl Actions {
     }
 
     /// The pending messages for nodes outside the configuration, except for `to`.
-    fn strangers<'a>(
+    fn non_member_messages<'a>(
         &'a self,
         to: NodeId,
         config: &'a ClusterConfig,
@@ -223,7 +223,7 @@ impl Iterator for Actions {
 
     /// Takes the pending action of the highest priority.
     fn next(&mut self) -> Option<Action> {
-        // Checked before anything is written, because most actions are not pending.
+        // Most actions are not pending, so testing a field before clearing it saves a memory write.
         if self.set_election_timeout {
             self.set_election_timeout = false;
             return Some(Action::SetElectionTimeout);

@@ -1,4 +1,4 @@
-//! Short names for values, and nodes in a wanted state.
+//! Test fixtures: short constructors for values, messages, and nodes in a given role.
 
 use std::collections::BTreeSet;
 
@@ -87,7 +87,7 @@ pub fn header(from: u64, term: u64, seqno: u64) -> MessageHeader {
     }
 }
 
-/// A candidate's call for votes.
+/// A `RequestVote` request.
 pub fn vote_call(from: u64, term: u64, seqno: u64, last_position: LogPosition) -> Message {
     Message::RequestVoteCall {
         header: header(from, term, seqno),
@@ -111,34 +111,34 @@ pub fn refusal(from: u64, term: u64, seqno: u64) -> Message {
     }
 }
 
-/// The number of a pre-vote.
+/// The bit of a sequence number that marks a pre-vote.
 const PRE_VOTE: u64 = 1 << 50;
 
-/// A node asks whether it would get the vote in a term to come.
+/// A pre-vote request.
 pub fn pre_vote_call(from: u64, term: u64, seqno: u64, last_position: LogPosition) -> Message {
     vote_call(from, term, PRE_VOTE | seqno, last_position)
 }
 
-/// It would.
+/// A granted pre-vote.
 pub fn pre_vote(from: u64, term: u64, seqno: u64) -> Message {
     vote(from, term, PRE_VOTE | seqno)
 }
 
-/// It would not: that term is over.
+/// A pre-vote that is rejected because its term is stale.
 pub fn pre_vote_refusal(from: u64, term: u64, seqno: u64) -> Message {
     refusal(from, term, PRE_VOTE | seqno)
 }
 
-/// The numbers of a vote that the leader asked for, and of its order to campaign.
+/// The bits of a sequence number that mark a vote in a leadership transfer, and `TimeoutNow` (thesis §3.10).
 const TRANSFER_VOTE: u64 = 2 << 50;
 const CAMPAIGN_NOW: u64 = 3 << 50;
 
-/// A candidate by order of the leader asks for a vote.
+/// A `RequestVote` request from the target of a leadership transfer.
 pub fn transfer_vote_call(from: u64, term: u64, seqno: u64, last_position: LogPosition) -> Message {
     vote_call(from, term, TRANSFER_VOTE | seqno, last_position)
 }
 
-/// It gets the vote.
+/// A vote granted to the target of a leadership transfer.
 pub fn transfer_vote(from: u64, term: u64, seqno: u64) -> Message {
     vote(from, term, TRANSFER_VOTE | seqno)
 }
@@ -168,7 +168,7 @@ pub fn with_events(node: Node) -> Node {
     with_options(node, |options| options.events = true)
 }
 
-/// Takes all events that wait, in words; no more than could be waited for.
+/// Takes the pending events as text: at most 100, so that an endless stream cannot hang a test.
 pub fn take_events(node: &mut Node) -> Vec<String> {
     core::iter::from_fn(|| node.next_event())
         .take(100)
@@ -176,7 +176,7 @@ pub fn take_events(node: &mut Node) -> Vec<String> {
         .collect()
 }
 
-/// A leader's call.
+/// An `AppendEntries` request.
 pub fn append_call(
     from: u64,
     term: u64,
@@ -191,7 +191,7 @@ pub fn append_call(
     }
 }
 
-/// A follower's answer.
+/// An `AppendEntries` response.
 pub fn append_reply(from: u64, term: u64, seqno: u64, last_position: LogPosition) -> Message {
     Message::AppendEntriesReply {
         header: header(from, term, seqno),
@@ -230,7 +230,7 @@ pub fn assert_actions(node: &mut Node, expected: &[&str]) {
     );
 }
 
-/// A follower that has come back from its disk, with nothing pending. The log is written in the notation,
+/// A follower that has restarted from its stored state, with nothing pending. The log is written in the notation,
 /// for example `snapshot {1,2,3} log 0/0[term(1) cmd*3]`.
 ///
 /// # Panics
@@ -244,7 +244,7 @@ pub fn follower(id: u64, term: u64, voted_for: Option<u64>, log: &str) -> Node {
     node
 }
 
-/// A candidate of `term` with this log, with nothing pending. The number of its call is 1.
+/// A candidate of `term` with this log, with nothing pending. The sequence number of its request is 1.
 ///
 /// # Panics
 ///
@@ -258,7 +258,7 @@ pub fn candidate(id: u64, term: u64, log: &str) -> Node {
 }
 
 /// The leader of `term`, with nothing pending, elected with all votes; its `Term` entry follows `log`. The
-/// number of its newest call is 2, or 1 if it has no peers: the election and the `Term` entry. No follower
+/// sequence number of its last request is 2, or 1 if it has no peers: the election and the `Term` entry. No follower
 /// has answered yet.
 ///
 /// # Panics

@@ -1,4 +1,4 @@
-//! The recipe in the loop of a counter.
+//! Runs the [`PreferredLeader`] policy in the event loop of a replicated counter.
 
 use std::collections::BTreeMap;
 
@@ -20,9 +20,9 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) fn start(id: NodeId, table: BTreeMap<u64, Vec<u8>>) -> Result<Self> {
+    pub(super) fn start(id: NodeId, disk: BTreeMap<u64, Vec<u8>>) -> Result<Self> {
         Ok(Self {
-            counter: Counter::start(id, ReplicaOptions::default(), table)?,
+            counter: Counter::start(id, ReplicaOptions::default(), disk)?,
             policy: PreferredLeader::new(PREFERRED),
             transfers: 0,
         })
@@ -62,14 +62,14 @@ pub(crate) fn run() -> Result<()> {
     println!("Node 1 creates the cluster. Node {PREFERRED} is preferred, and leads after {ms} ms.");
     cluster.run(120_000)?;
 
-    let table = cluster.crash(PREFERRED).counter.table;
+    let disk = cluster.crash(PREFERRED).counter.table;
     let ms = cluster.run_until(|cluster| write(cluster).is_some())?;
     println!("Node {PREFERRED} crashes. Another node leads after {ms} ms.");
     cluster.run(10_000)?;
 
     cluster
         .nodes
-        .insert(PREFERRED, Server::start(PREFERRED, table)?);
+        .insert(PREFERRED, Server::start(PREFERRED, disk)?);
     let ms = cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
     println!("Node {PREFERRED} restarts, and leads again after {ms} ms.");
     println!("That took {} transfers in all.", transfers(&cluster));

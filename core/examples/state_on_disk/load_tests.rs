@@ -1,4 +1,4 @@
-//! A node joins under steady writes, while work takes time.
+//! A node joins under steady writes, while disk I/O takes simulated time.
 
 use raftbare::replica::ReplicaOptions;
 use raftbare::{LogIndex, NodeId};
@@ -19,7 +19,7 @@ struct Join {
 }
 
 impl Join {
-    /// Imports so many rows, and runs until the new node needs a copy.
+    /// Imports `rows` rows, and runs until the new node needs a snapshot.
     fn begin(rows: u64, options: &ReplicaOptions) -> Result<Self> {
         let start = |id| {
             let state = State::new(Disk::default().boot()?)?;
@@ -68,9 +68,10 @@ impl Join {
     }
 }
 
-/// Copying or loading the state at once would take 100 ms, and so would deleting the entries that the outage holds back.
+/// Copying or loading the state at once would take 100 ms, and so would deleting the entries that the leader
+/// retains while the new node is partitioned.
 #[test]
-fn no_turn_grows_with_the_state_or_with_the_log() -> Result<()> {
+fn event_loop_latency_does_not_grow_with_the_state_or_the_log() -> Result<()> {
     let mut options = recipe::options();
     options.snapshot_after = 500;
     options.max_call_bytes = 64 << 10;
@@ -93,7 +94,7 @@ fn no_turn_grows_with_the_state_or_with_the_log() -> Result<()> {
 }
 
 #[test]
-fn a_copy_that_the_writes_outpace_is_abandoned() -> Result<()> {
+fn a_snapshot_transfer_that_the_writes_outpace_is_abandoned() -> Result<()> {
     for (budget, max_log) in [(500_000, u64::MAX), (usize::MAX, 180)] {
         let mut options = recipe::options();
         options.snapshot_after = 20;

@@ -32,7 +32,7 @@ pub(crate) const MAX_FRAME: usize = 64 << 20;
 /// The maximum length of a command, an answer or a state in such a frame.
 pub(crate) const MAX_CONTENT: usize = MAX_FRAME - 64;
 
-/// The start of the reason for a skipped command. It is a wire format, because the response has no other mark.
+/// The prefix of the error text for a skipped poison command. Do not change it: clients recognize the error only by this text.
 const SKIPPED: &str = "`apply` has failed at this command";
 
 /// A client's request. Nodes before version 0.1.4 know only the first three variants.

@@ -148,7 +148,7 @@ impl<'a> Reader<'a> {
         Ok(byte)
     }
 
-    /// The value and the kind of a tag of a known version.
+    /// Reads the tag byte and checks its version. Returns the type (bits 0 to 2) and the kind (bits 3 and 4).
     #[inline]
     pub(crate) fn tag(&mut self) -> Result<(u8, u8)> {
         let error = self.error(DecodeProblem::Version(0));
@@ -201,16 +201,17 @@ impl<'a> Reader<'a> {
         self.rest
     }
 
+    /// Reads an unsigned LEB128 varint.
     #[inline]
     pub(crate) fn number(&mut self) -> Result<u64> {
         if let [byte @ ..0x80, rest @ ..] = self.rest {
             self.rest = rest;
             return Ok(u64::from(*byte));
         }
-        self.long_number()
+        self.multi_byte_varint()
     }
 
-    fn long_number(&mut self) -> Result<u64> {
+    fn multi_byte_varint(&mut self) -> Result<u64> {
         let mut value = 0_u64;
         for shift in (0..u64::BITS).step_by(7) {
             let byte = self.byte()?;
@@ -230,12 +231,13 @@ impl<'a> Reader<'a> {
         Err(self.error(DecodeProblem::NotCanonical))
     }
 
-    /// A number that is a checksum.
+    /// Reads a varint that must fit in 32 bits, such as a checksum.
     pub(crate) fn number_u32(&mut self) -> Result<u32> {
         let number = self.number()?;
         u32::try_from(number).map_err(|_| self.error(DecodeProblem::NotCanonical))
     }
 
+    /// Reads a zigzag varint, and returns it in two's complement.
     #[inline]
     fn signed(&mut self) -> Result<u64> {
         let number = self.number()?;
@@ -290,7 +292,7 @@ impl<'a> Reader<'a> {
         let from = NodeId::new(self.number()?);
         let term = Term::new(self.number()?);
         let number = self.number()?;
-        // A kind that the number itself has would be another form of the same number.
+        // The kind bits of a sequence number belong in the tag. Accepting them in the varint would allow two encodings.
         let is_canonical = match kind {
             0 => !matches!(number >> KIND_SHIFT, 1..=3),
             _ => number >> KIND_SHIFT == 0,
@@ -305,8 +307,8 @@ impl<'a> Reader<'a> {
     #[inline]
     fn position(&mut self, term_of_header: Term) -> Result<LogPosition> {
         let index = LogIndex::new(self.number()?);
-        let below = self.number()?;
-        let term = Term::new(term_of_header.get().wrapping_sub(below));
+        let term_delta = self.number()?;
+        let term = Term::new(term_of_header.get().wrapping_sub(term_delta));
         Ok(LogPosition { term, index })
     }
 
@@ -325,28 +327,28 @@ impl<'a> Reader<'a> {
         self.entries_of(u64::MAX)
     }
 
-    /// The entries of a record. There should be one: a second item is read to show that there are more, and then no
-    /// other, whatever a damaged record says.
+    /// Reads a stored log record, which should hold one entry. Reads at most two items, whatever count a corrupt
+    /// record claims: that is enough for the caller to detect extra entries.
     pub(crate) fn record(&mut self) -> Result<LogEntries> {
         self.entries_of(2)
     }
 
-    fn entries_of(&mut self, most_items: u64) -> Result<LogEntries> {
+    fn entries_of(&mut self, max_items: u64) -> Result<LogEntries> {
         self.stored(stored::ENTRIES)?;
         let index = LogIndex::new(self.number()?);
         let term = Term::new(self.number()?);
-        self.items(LogPosition { term, index }, most_items)
+        self.items(LogPosition { term, index }, max_items)
     }
 
-    fn items(&mut self, prev: LogPosition, most: u64) -> Result<LogEntries> {
+    fn items(&mut self, prev: LogPosition, max_items: u64) -> Result<LogEntries> {
         let mut entries = LogEntries::new(prev);
         let mut terms_and_configs = 0_usize;
         let mut is_run_before = false;
-        for _ in 0..self.number()?.min(most) {
+        for _ in 0..self.number()?.min(max_items) {
             let is_run = match self.number()? {
                 item::TERM => {
-                    let above = self.number()?;
-                    let term = entries.last_position().term.get().wrapping_add(above);
+                    let delta = self.number()?;
+                    let term = entries.last_position().term.get().wrapping_add(delta);
                     self.push(
                         &mut entries,
                         LogEntry::Term(Term::new(term)),
@@ -409,10 +411,10 @@ impl<'a> Reader<'a> {
         }
         let mut ids = BTreeSet::new();
         for _ in 0..count {
-            let above = self.number()?;
+            let delta = self.number()?;
             let id = match ids.last() {
-                None => Some(above),
-                Some(&before) => NodeId::get(before).checked_add(above).filter(|_| above > 0),
+                None => Some(delta),
+                Some(&before) => NodeId::get(before).checked_add(delta).filter(|_| delta > 0),
             };
             let Some(id) = id else {
                 return Err(self.error(DecodeProblem::NotCanonical));

@@ -40,7 +40,7 @@ impl Config {
 
 /// Timeouts of a node.
 ///
-/// The shortest election timeout should be ten times as long as the longest interruption of a board. Erasing a flash
+/// The shortest election timeout should be ten times the longest time for which a board is blocked. Erasing a flash
 /// sector takes about 50 ms.
 #[derive(Debug, Clone, Copy)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]

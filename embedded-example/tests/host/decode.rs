@@ -1,4 +1,4 @@
-//! Recorded traffic becomes a recording.
+//! The `decode` example converts captured serial traffic into a recording for the visualizer.
 
 #[path = "../../examples/decode.rs"]
 #[expect(dead_code, reason = "its main function is not called here")]
@@ -11,7 +11,7 @@ use raftbare_embedded::link::frame::MAX_WIRE;
 use raftbare_embedded::link::{Frame, Kind};
 use raftbare_embedded::node::OPTIONS;
 
-/// A call for votes of node 1 for node 2, as it goes over a wire.
+/// The encoded frame of a `RequestVoteCall` from node 1 to node 2.
 fn frame(number: u16) -> Vec<u8> {
     let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), OPTIONS);
     replica.create_cluster(&[1, 2, 3].map(NodeId::new));

@@ -108,7 +108,7 @@ impl RawChecker {
         self.violation = verdict.err();
     }
 
-    /// [`Checker::check_stored`] of the entries in the buffer, whose commands are the integers behind them.
+    /// [`Checker::check_stored`] of the entries in the buffer. One integer for each command follows the entries.
     #[wasm_bindgen(js_name = checkStored)]
     pub fn check_stored(&mut self, entries_len: usize) {
         let argument = self.buffer.argument().split_at_checked(entries_len);

@@ -62,7 +62,9 @@ test("the heartbeat of a read runs into the partition, and is no longer shown on
   const fromOldLeader = () => blockedMessages(run).filter(({ from }) => from === 1);
   run.act(["read 1"]);
   run.runTo(run.moment.now);
-  expect(fromOldLeader()).toEqual([{ from: 1, to: 2, text: expect.stringContaining("AppendEntriesCall"), share: 0 }]);
+  expect(fromOldLeader()).toEqual([
+    { from: 1, to: 2, text: expect.stringContaining("AppendEntriesCall"), progress: 0 },
+  ]);
   run.act(["mend"]);
   expect(fromOldLeader()).toEqual([]);
 });

@@ -148,7 +148,7 @@ test("a server also waits for a partitioned server, and the status agrees with w
   expect(run.moment.broken).toEqual([]);
 });
 
-test("a leader does not wait if the events of its witness come first", () => {
+test("a leader is not shown as waiting if its witness is ahead of it in a recording", () => {
   const lines = [
     { node: 1, did: "crash" },
     { node: 2, did: "note", now: "2 leader t2 vote 2 commit 1 snapshot {1,2,3} log 1/1[term(2)]" },

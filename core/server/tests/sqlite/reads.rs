@@ -1,4 +1,4 @@
-//! Reads beside writes, and reads that never end.
+//! Reads that are concurrent with writes, and reads that never end.
 
 use std::future::pending;
 use std::iter::repeat_with;
@@ -19,7 +19,7 @@ const ENDLESS: &str =
     "WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up) SELECT max(n) FROM up";
 
 #[tokio::test]
-async fn a_long_read_sees_one_moment_and_delays_nobody() {
+async fn a_long_read_has_snapshot_isolation_and_blocks_no_other_request() {
     let (_cluster, [node]) = running().await;
     let ((begin, begun), (end, ended)) = (oneshot::channel(), channel());
     let report = node.read(move |db| {
@@ -44,7 +44,7 @@ async fn a_long_read_sees_one_moment_and_delays_nobody() {
 }
 
 #[tokio::test]
-async fn an_endless_query_is_interrupted_with_a_remedy() {
+async fn an_endless_query_is_interrupted_and_the_error_suggests_a_fix() {
     let (cluster, [node]) = running().await;
     let client = cluster.client([1]).await;
     assert_invalid(

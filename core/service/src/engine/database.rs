@@ -22,7 +22,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.is_poisoned()
     }
 
-    /// Returns whether the other members have had time to report, and no member has applied this index.
+    /// Returns whether no member can supply a copy of the state: all have had time to answer a status poll, and none
+    /// that still applies entries has reached `index`.
     pub fn lacks_donor(&self, index: u64) -> bool {
         // A new member polls nobody until it has installed a snapshot with the configuration.
         let node = self.replica().node();

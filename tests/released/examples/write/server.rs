@@ -36,19 +36,19 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     let key = "size".into();
     three.write(Write::Delete { key }).await?;
     nodes.processes[1].shut_down();
-    nodes.keep(1, to, "alone-stopped")
+    nodes.save_fixture(1, to, "alone-stopped")
 }
 
-/// A voter alone that was killed while eight clients were writing.
+/// A single voter that was killed while eight clients were writing.
 async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"]);
     nodes.start(1, &["--found", "1"]);
     nodes.wait_for_membership().await?;
     nodes.kill_under_load(1).await?;
-    nodes.keep(1, to, "alone-killed")
+    nodes.save_fixture(1, to, "alone-killed")
 }
 
-/// Three voters whose members change, and who take snapshots of more than one chunk.
+/// A cluster of three voters, with membership changes and snapshots of more than one chunk.
 async fn members(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 5, &["--snapshot-after", "40"]);
     nodes.start(1, &["--found", "1,2,3"]);
@@ -63,32 +63,34 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
     for number in 0..40 {
         client.write(put("count", &number.to_string())).await?;
     }
-    // Its log is cut: node 4 gets the snapshot.
+    // The leader has compacted its log, so node 4 gets the snapshot.
     nodes.start(4, &[]);
     client.add_node(4, &nodes.processes.addresses[&4]).await?;
     client.remove_node(2).await?;
     // Node 5 does not run, and so is not a voter in the end.
-    let mut hasty = Client::new(
+    let mut short_timeout_client = Client::new(
         nodes.processes.addresses.clone(),
         Duration::from_millis(200),
     );
-    let added = hasty.add_node(5, &nodes.processes.addresses[&5]).await;
+    let added = short_timeout_client
+        .add_node(5, &nodes.processes.addresses[&5])
+        .await;
     ensure!(added.is_err(), "node 5 is there");
     for number in 0..5 {
         client.write(put("count", &number.to_string())).await?;
     }
     nodes.processes[4].shut_down();
-    nodes.keep(4, to, "joined-and-stopped")?;
+    nodes.save_fixture(4, to, "joined-and-stopped")?;
     client.transfer_leadership(1).await?;
     nodes.start(4, &[]);
     nodes.kill_under_load(1).await?;
-    nodes.keep(1, to, "leader-killed")?;
+    nodes.save_fixture(1, to, "leader-killed")?;
     client.write(put("count", "last")).await?;
     nodes.processes[3].shut_down();
-    nodes.keep(3, to, "member-stopped")
+    nodes.save_fixture(3, to, "member-stopped")
 }
 
-/// Three nodes elect one, write, lose it and elect another one.
+/// Three nodes elect a leader and commit a write. Then the leader is killed, and the others elect a new leader.
 pub(crate) async fn record(programs: &Programs, directory: &Path) -> Result<()> {
     let file = directory.join("recordings/server.jsonl");
     let mut nodes = Nodes::new(programs, 3, &["--record"]);
@@ -133,7 +135,7 @@ impl<'a> Nodes<'a> {
         self.processes.start(id, &mut serve);
     }
 
-    /// Only a cluster whose members are listed serves the client of a service.
+    /// Waits until the membership is in the replicated state. A `raftbare_server::Client` cannot connect before that.
     async fn wait_for_membership(&self) -> Result<()> {
         Ok(
             raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
@@ -176,8 +178,8 @@ impl<'a> Nodes<'a> {
         Ok(())
     }
 
-    /// Keeps the store of a node that has ended, and what it holds.
-    fn keep(&self, id: u64, to: &Path, name: &str) -> Result<()> {
+    /// Saves the store of a stopped node as a fixture, with a text dump of its contents.
+    fn save_fixture(&self, id: u64, to: &Path, name: &str) -> Result<()> {
         let store = self.processes.dir().join(format!("node-{id}.redb"));
         let to = to.join(name);
         files::pack_store(&store, &to)?;

@@ -1,4 +1,4 @@
-//! Suggestions for a verb that cannot be read.
+//! Suggestions for a script line that does not parse. The verb is the first word of a line.
 
 use alloc::format;
 use alloc::string::String;

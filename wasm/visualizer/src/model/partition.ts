@@ -1,5 +1,5 @@
 // The simulator drops a message on a cut link as soon as it is sent, so the message is never in flight. The stage
-// takes it from the trace instead, and draws it from its sender up to the partition.
+// (the cluster view) takes it from the trace instead, and draws it from its sender up to the partition.
 
 import { clientLatency } from "../engine/client.js";
 import type { Timeline } from "../engine/timeline.js";
@@ -16,7 +16,7 @@ export interface BlockedMessage {
   readonly text: string;
 
   /** Its progress from the sender to the partition, from 0 to 1. */
-  readonly share: number;
+  readonly progress: number;
 }
 
 /** Longer than the default heartbeat interval, so that a paused stage always shows what a leader cannot deliver. */
@@ -40,18 +40,18 @@ export function blockedMessages(timeline: Timeline): BlockedMessage[] {
     const nearest = shown.get(direction)?.to ?? to;
     if (!timeline.isCut(from, to) || Math.abs(to - from) > Math.abs(nearest - from)) continue;
 
-    const share = Math.min(1, (moment.now - trace.at(send)) / Math.max(1, clientLatency(moment)));
-    shown.set(direction, { from, to, text: trace.text(send), share });
+    const progress = Math.min(1, (moment.now - trace.at(send)) / Math.max(1, clientLatency(moment)));
+    shown.set(direction, { from, to, text: trace.text(send), progress });
   }
   return [...shown.values()];
 }
 
-/** The way of a blocked message: left from its sender, then up or down to the edge of its receiver's row. */
+/** The path of a blocked message: left from its sender, then up or down to the edge of its receiver's row. */
 export function blockedRoute(
   layout: Layout,
   fromRow: number,
   toRow: number,
-  share: number,
+  progress: number,
 ): Record<"start" | "end" | "position", Coordinates> {
   const { left, right } = laneOf(layout);
   const direction = Math.sign(toRow - fromRow);
@@ -61,7 +61,7 @@ export function blockedRoute(
   const end = { x, y: rowY(layout, toRow) - (direction * layout.rowHeight) / 2 };
 
   const width = start.x - x;
-  const distance = share * (width + Math.abs(end.y - start.y) - STOP_DISTANCE);
+  const distance = progress * (width + Math.abs(end.y - start.y) - STOP_DISTANCE);
   const position = { x: Math.max(x, start.x - distance), y: start.y + direction * Math.max(0, distance - width) };
   return { start, end, position };
 }

@@ -2,7 +2,7 @@ const PAPER_URL = "https://raft.github.io/raft.pdf";
 const PAPER_TITLE = "In Search of an Understandable Consensus Algorithm (Extended Version)";
 const THESIS_URL = "https://github.com/ongardie/dissertation";
 
-/** A site that has the manual names it in a `<link rel="help">`. The page alone has no manual to link to. */
+/** The documentation site links to the manual with `<link rel="help">`. The standalone page has no such link. */
 function manualUrl(): string | undefined {
   return document.querySelector<HTMLLinkElement>('link[rel="help"]')?.href;
 }

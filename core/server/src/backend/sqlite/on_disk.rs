@@ -36,11 +36,11 @@ use super::failed_command;
 use super::fetch_snapshot::Fetcher;
 use super::finalizer::Finalizer;
 use super::hash::hash;
+use super::lag_diagnosis::LagDiagnosis;
 use super::library;
 use super::open::{self, OpenDatabase, SqliteEngine};
 use super::schema::Schema;
 use super::scrub::Divergence;
-use super::setbacks::Setbacks;
 use super::shrink::{self, Shrinker};
 use super::state::Sqlite;
 use super::validation::DryRun;
@@ -79,7 +79,7 @@ pub(super) struct SqliteBackend<D> {
     other_libraries: Vec<(NodeId, u32)>,
     fetcher: Fetcher,
     catch_up: CatchUp,
-    setbacks: Setbacks,
+    lag_diagnosis: LagDiagnosis,
     /// The outcome of the transfer for a resync, until the node takes it.
     resync: Option<Poll<Result<(), String>>>,
     divergence: Divergence,
@@ -132,7 +132,7 @@ impl<D: Database> SqliteBackend<D> {
             other_libraries: Vec::new(),
             fetcher: Fetcher::new(context.peers, files.staged(), context.store_dir.clone()),
             catch_up: CatchUp::default(),
-            setbacks: Setbacks::new(NodeId::new(context.id)),
+            lag_diagnosis: LagDiagnosis::new(NodeId::new(context.id)),
             files,
             store: context.store_dir,
             inbox: context.inbox,
@@ -343,7 +343,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             }
         }
         self.retention.add_problems(problems);
-        self.setbacks.add_problems(problems);
+        self.lag_diagnosis.add_problems(problems);
         let (damaged, trouble) = (self.fetcher.damaged().iter(), SENT_DAMAGED);
         problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
         problems.extend(self.other_libraries.iter().copied().map(library::problem));

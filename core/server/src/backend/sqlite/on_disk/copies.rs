@@ -65,9 +65,9 @@ impl<D: Database> SqliteBackend<D> {
         if needs_copy || !donors.is_empty() {
             let at_donor = self.source().map_or(0, |(_, it)| it.waiting_at_donor());
             let here = self.catch_up.unapplied_bytes();
-            self.setbacks.record_waiting(at_donor, here, now_ms);
+            self.lag_diagnosis.record_waiting(at_donor, here, now_ms);
         } else {
-            self.setbacks.clear();
+            self.lag_diagnosis.clear();
         }
         // Without a leader, the reports prove nothing. But this node must not pass for a copy of the data between two attempts.
         let is_alone =
@@ -91,7 +91,7 @@ impl<D: Database> SqliteBackend<D> {
         match self.catch_up.apply(engine, now_ms)? {
             Progress::Idle => {}
             Progress::HasMore => drop(self.inbox.send(Input::WakeBackend)),
-            Progress::Exhausted { donor, limit } => self.setbacks.record_failure(donor, limit),
+            Progress::Exhausted { donor, limit } => self.lag_diagnosis.record_failure(donor, limit),
         }
         Ok(())
     }
@@ -110,7 +110,7 @@ impl<D: Database> SqliteBackend<D> {
                 self.catch_up.follow(from, backlog);
             }
             Some(Outcome::Failed { from, limit }) if limit.is_some() => {
-                self.setbacks.record_failure(from, limit);
+                self.lag_diagnosis.record_failure(from, limit);
             }
             Some(Outcome::Failed { .. }) | None => {}
         }

@@ -63,7 +63,8 @@ pub(in crate::backend::sqlite) fn update_vocabularies(connection: &Connection) -
     Ok(())
 }
 
-/// Ignores the white space that may differ between the members' steps, and the statistics, which depend on the build.
+/// Ignores the white space that may differ between the members' schema migrations, and SQLite's statistics tables,
+/// which depend on the build.
 fn schema_checksum(connection: &Connection) -> Result<u32> {
     let sql = "SELECT tbl_name, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*' ORDER BY type, name";
     let mut hasher = Hasher::new();
@@ -131,7 +132,7 @@ fn table(connection: &Connection, name: &str) -> Result<Source> {
         })
         .collect();
     let index = if key.is_empty() {
-        // Columns can hide the names of the rowid. If they hide all three, only the first slice is read.
+        // Columns can hide the names of the rowid. If they hide all three, the scan cannot resume after its first batch.
         let is_free = |name: &&str| !columns.iter().any(|it| it.0.eq_ignore_ascii_case(name));
         let rowid = ["_rowid_", "rowid", "oid"].into_iter().find(is_free);
         key.extend(rowid.map(ascending));

@@ -1,4 +1,4 @@
-//! [`Setbacks`]: tells why a node that copies a database does not catch up.
+//! [`LagDiagnosis`]: tells why a node that copies a database does not catch up.
 
 use raftbare::NodeId;
 
@@ -9,7 +9,7 @@ use crate::cluster::problem_table::{
 use crate::storage::database::backlog::Limit;
 
 #[derive(Debug)]
-pub(super) struct Setbacks {
+pub(super) struct LagDiagnosis {
     own_id: NodeId,
     /// Why the last copy has not sufficed, until this node has caught up.
     last_failure: Option<Problem>,
@@ -19,7 +19,7 @@ pub(super) struct Setbacks {
     here: Trend,
 }
 
-impl Setbacks {
+impl LagDiagnosis {
     pub(super) fn new(own_id: NodeId) -> Self {
         Self {
             own_id,
@@ -45,7 +45,7 @@ impl Setbacks {
         *self = Self::new(self.own_id);
     }
 
-    /// Records the bytes of the entries that wait at both ends of the transfer. Call this in each turn.
+    /// Records the bytes of the entries that wait at both ends of the transfer. Call this in each event loop iteration.
     pub(super) fn record_waiting(&mut self, at_donor: u64, here: u64, now_ms: u64) {
         self.at_donor.record(at_donor, now_ms);
         self.here.record(here, now_ms);
@@ -60,7 +60,7 @@ impl Setbacks {
     }
 }
 
-/// Tells a queue that keeps growing from one that bursts fill for a moment, by its least length in each period.
+/// Detects sustained growth of a queue. Compares the minimum lengths of consecutive periods, to ignore bursts.
 #[derive(Debug, Default)]
 struct Trend {
     period_end_ms: u64,
