@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_is_no_position_of_an_entry() {
+    fn invalid_is_not_the_position_of_an_entry() {
         assert!(LogPosition::INVALID.is_invalid());
         assert!(!at(u64::MAX, 1).is_invalid());
         assert!(!at(u64::MAX, u64::MAX).is_invalid());

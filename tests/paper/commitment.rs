@@ -207,7 +207,7 @@ fn section_6_a_joint_configuration_commits_by_both_majorities() {
 }
 
 #[test]
-fn section_6_a_leader_that_is_no_voter_does_not_count_itself() {
+fn section_6_a_leader_that_is_not_a_voter_does_not_count_itself() {
     let log = "snapshot {1,2,3} log 0/0[term(1) config({1,2,3}->{2,3,4}) config({2,3,4})]";
     let mut node = leader(1, 3, log); // ends at 3/4
     node.handle_message(append_reply(2, 3, 2, at(3, 4)));

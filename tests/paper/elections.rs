@@ -199,7 +199,7 @@ fn section_5_2_more_than_half_of_the_votes_make_a_leader() {
 }
 
 #[test]
-fn section_5_2_half_of_the_votes_are_no_majority() {
+fn section_5_2_half_of_the_votes_are_not_a_majority() {
     let mut node = candidate(1, 3, "snapshot {1,2,3,4} log 0/0[term(1) cmd*3]");
     node.handle_message(vote(2, 3, 1));
     assert_eq!(node.role(), Role::Candidate);

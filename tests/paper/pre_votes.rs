@@ -275,7 +275,7 @@ fn thesis_9_6_a_pre_vote_reply_replaces_no_pending_vote_or_acknowledgement() {
 }
 
 #[test]
-fn thesis_9_6_a_late_pre_vote_is_no_vote_even_without_its_kind() {
+fn thesis_9_6_a_late_pre_vote_is_not_a_vote_even_without_its_kind() {
     let mut node = pre_candidate();
     node.handle_message(pre_vote(3, 3, 1));
     drain(&mut node);

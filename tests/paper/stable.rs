@@ -106,7 +106,7 @@ fn thesis_6_2_timeouts_do_not_count_while_no_actions_are_taken() {
 }
 
 #[test]
-fn thesis_6_2_one_half_of_a_joint_configuration_is_no_majority() {
+fn thesis_6_2_one_half_of_a_joint_configuration_is_not_a_majority() {
     let log = "snapshot {1,2,3}->{1,4,5} log 0/0[term(1)]";
     let mut node = follower(1, 1, None, log);
     node.handle_election_timeout();

@@ -188,7 +188,7 @@ fn a_missing_log_is_not_taken_for_a_new_store() {
 }
 
 #[test]
-fn an_empty_file_is_no_new_store() {
+fn an_empty_file_is_not_a_new_store() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node-1.redb");
     fs::write(&path, "").unwrap();

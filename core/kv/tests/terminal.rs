@@ -147,7 +147,7 @@ fn an_interrupted_benchmark_cleans_up() {
 
 /// As in `raftbare-kv status | true`.
 #[test]
-fn output_that_nobody_reads_is_no_error() {
+fn output_that_nobody_reads_is_not_an_error() {
     let closed = || Stdio::from(std::io::pipe().unwrap().1);
     let dir = tempfile::tempdir().unwrap();
     let (mut command, peers) = serve(&dir.path().join("node"));

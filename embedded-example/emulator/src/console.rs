@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_is_no_event() {
+    fn a_value_is_not_an_event() {
         let line = "* 1/3 put k * restarted after lunch";
         assert_eq!(without_truncated(line), line);
     }

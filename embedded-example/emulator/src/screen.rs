@@ -103,7 +103,7 @@ put KEY VALUE · get KEY VALUE · kill|start|cycle NODE · cut|mend NODE [NODE] 
     }
 
     #[test]
-    fn a_small_screen_is_no_error() {
+    fn a_small_screen_is_not_an_error() {
         for size in [(1, 1), (10, 3), (200, 5)] {
             text(&example(), "put a b", size);
         }

@@ -110,7 +110,7 @@ test("a part that the emulator lacks is named", () => {
   }
 });
 
-test("a file that is no program for a Pico is rejected", () => {
+test("a file that is not a program for a Pico is rejected", () => {
   assert.match(run(2, Buffer.from("fn main() {}"), ""), /neither a UF2 file nor/);
   assert.match(run(2, elf().subarray(0, 200), ""), /truncated/);
   assert.match(run(2, readFileSync(imageFile()).subarray(0, 1024), ""), /truncated/);

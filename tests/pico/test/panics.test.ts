@@ -108,7 +108,7 @@ test("a panic within the logger resets the chip, and keeps its own line", () => 
   assert.match(bench.log(), /panic:main\.rs:\d+/);
 });
 
-test("an application's own reset is no hang, after the boot loader or after a hang", () => {
+test("an application's own reset is not a hang, after the boot loader or after a hang", () => {
   const bench = new Bench("RAFTBARE_LOGGED_UF2");
   assert.match(bench.log(), /power/);
   for (let round = 0; round < 2; round += 1) {

@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     #[should_panic = "RAFTBARE_SEED is \"0..9\": set it to one number"]
-    fn a_seed_that_is_no_number_is_refused() {
+    fn a_seed_that_is_not_a_number_is_refused() {
         seeds_to_run(2..5, Some("0..9"));
     }
 

@@ -248,7 +248,7 @@ fn a_recording_shows_the_grant_of_a_witness_and_its_end() {
 }
 
 #[test]
-fn what_is_no_script_is_refused_with_its_line() {
+fn text_that_is_not_a_script_is_refused_with_its_line() {
     for text in [
         "fly 1",
         "start",

@@ -77,7 +77,7 @@ fn a_taken_port_is_named() {
 }
 
 #[test]
-fn a_file_that_is_no_store_is_named_and_left_alone() {
+fn a_file_that_is_not_a_store_is_named_and_left_alone() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
     std::fs::write(&file, vec![b'x'; 10_000]).unwrap();

@@ -327,7 +327,7 @@ fn each_listed_peer_is_meant_to_be_a_member() {
 
 #[test]
 #[rustfmt::skip]
-fn a_lost_quorum_is_no_dead_end() {
+fn a_lost_quorum_is_not_a_dead_end() {
     cluster("sl").all(|it| it.new_voters = vec![1, 2]).down(2).leaderless()
         .gives("member_silent unknown: Start2 | MajorityLost Recover1");
     cluster("ss").down(2).leaderless().troubled(1, 1, ConsistencyCheck::DIVERGED)
@@ -405,7 +405,7 @@ fn a_diverged_node_gets_the_binary_that_can_read_the_state_of_the_majority() {
 
 #[test]
 #[rustfmt::skip]
-fn a_withheld_snapshot_is_no_dead_end_after_the_loss_of_a_member() {
+fn a_withheld_snapshot_is_not_a_dead_end_after_the_loss_of_a_member() {
     let withholding = || cluster("sss").leaderless().down(3).with(1, |it| it.last_entry = (2, 50))
         .troubled(1, 1, ConsistencyCheck::DIVERGED).troubled(1, 1, ConsistencyCheck::WITHHOLDS);
     withholding().gives("member_silent diverged snapshot_withheld: Start3; Resync1");

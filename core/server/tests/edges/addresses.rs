@@ -39,7 +39,7 @@ async fn two_nodes_that_have_moved_hear_of_each_other_from_the_third() {
 }
 
 #[tokio::test]
-async fn a_node_with_two_addresses_is_no_duplicate() {
+async fn a_node_with_two_addresses_is_not_a_duplicate() {
     let mut cluster = running(3).await;
     cluster.kill(3).await;
     // Its former address is a proxy, which still leads to it.

@@ -101,7 +101,7 @@ async fn by_default_a_diverged_node_serves_but_gives_its_state_to_nobody() {
 }
 
 #[tokio::test]
-async fn a_copy_of_a_wrong_state_is_no_majority_after_a_restart() {
+async fn a_copy_of_a_wrong_state_is_not_a_majority_after_a_restart() {
     let mut cluster = running(3).await;
     cluster[3].read(|_| ()).await.unwrap();
     cluster.kill(3).await;

@@ -147,7 +147,7 @@ impl StateMachine for Other {
 }
 
 #[tokio::test]
-async fn a_node_of_another_service_is_no_peer() {
+async fn a_node_of_another_service_is_not_a_peer() {
     let mut hosts: Hosts = Hosts::new(2);
     let other = Service::<Other>::with_peers(hosts.path(1), [&hosts.addresses[1]]);
     let other = other.start().await.unwrap();

@@ -352,7 +352,7 @@ async fn a_rebuild_that_leaves_a_reference_to_a_missing_table_is_refused() {
 }
 
 #[tokio::test]
-async fn a_rebuild_refuses_a_double_quoted_name_that_is_no_column() {
+async fn a_rebuild_refuses_a_double_quoted_name_that_is_not_a_column() {
     with_steps!(
         Misspelt,
         TABLES,

@@ -6,7 +6,7 @@ const ENDURANCE = 100_000;
 const DAYS_PER_YEAR = 365.25;
 /** In seconds. */
 const YEAR = DAYS_PER_YEAR * 24 * 3600;
-/** Fewer erases than this are no reliable rate. */
+/** Fewer erases than this do not give a reliable rate. */
 const MIN_RELIABLE_ERASES = 3;
 const BAR_WIDTH = 20;
 

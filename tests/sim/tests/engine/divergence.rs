@@ -338,7 +338,7 @@ fn a_halted_node_keeps_a_state_that_differs_from_the_donor() {
 }
 
 #[test]
-fn a_quarantined_node_is_no_source_of_results_or_states() {
+fn a_quarantined_node_is_not_a_source_of_results_or_states() {
     let mut fleet = fleet(true);
     fleet.deploy(2, PANICS);
     fleet.pass(3_000);

@@ -226,7 +226,7 @@ fn a_skip_request_never_drops_other_writes() {
 }
 
 #[test]
-fn the_report_of_a_member_with_version_0_1_4_is_no_evidence() {
+fn the_report_of_a_member_with_version_0_1_4_is_not_evidence() {
     let mut fleet = Fleet::new([BAD; 3]);
     fleet.settle();
     // Node 3 sends only the kinds of frames that version 0.1.4 has.

@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_running_step_is_no_hang() {
+    fn a_running_step_is_not_a_hang() {
         let (mut writer, progress) = (
             Writer::in_memory(|_| Ok(())).unwrap(),
             Progress::of_this_thread(),

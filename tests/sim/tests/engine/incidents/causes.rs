@@ -232,7 +232,7 @@ fn cause_after_suspending(ids: &[u64], ms: u64, reconnect_ms: Option<u64>) -> Op
 }
 
 #[test]
-fn a_pause_that_stops_the_clock_is_no_lost_link() {
+fn a_pause_that_stops_the_clock_is_not_a_lost_link() {
     for reconnect_ms in [None, Some(0), Some(700)] {
         for ms in (400..2_000).step_by(300) {
             let cause = cause_after_suspending(&[1], ms, reconnect_ms);

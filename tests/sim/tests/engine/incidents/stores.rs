@@ -83,7 +83,7 @@ fn both_sets_of_a_joint_configuration_need_their_stores() {
 }
 
 #[test]
-fn a_witness_is_no_substitute_for_the_store_of_the_leader() {
+fn a_witness_is_not_a_substitute_for_the_store_of_the_leader() {
     for (deleted, is_follower_up, expected) in [
         (&[1][..], true, false),
         (&[1], false, false),

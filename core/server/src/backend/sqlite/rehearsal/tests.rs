@@ -70,7 +70,7 @@ fn disk<const MEGABYTES: u64>(database: &Path) -> io::Result<u64> {
 }
 
 #[test]
-fn a_trial_that_restarts_the_wal_is_no_write_of_another_program() {
+fn a_trial_that_restarts_the_wal_is_not_a_write_of_another_program() {
     let mut node = Node::new("", &["CREATE TABLE spills AS SELECT zeroblob(12000000)"]);
     assert!(!node.rehearse(START, Stage::Waiting));
     assert!(node.rehearsal.has_passed(START));
