@@ -38,7 +38,7 @@ pub fn run_with(nodes: &mut [Node], mut passes: impl FnMut(u64, u64, &Message) -
     }
 }
 
-/// The same; messages pass between those that `connects` says.
+/// Like [`run_with`], but delivers a message only if `connects` returns `true` for its sender and receiver.
 pub fn run(nodes: &mut [Node], connects: impl Fn(u64, u64) -> bool) {
     run_with(nodes, |from, to, _| connects(from, to));
 }

@@ -1,6 +1,6 @@
 //! A disk that does what the documentation of the actions says, and nothing else.
 //!
-//! It keeps its entries as a plain list of its own, so that it cannot share a mistake with `LogEntries`.
+//! The entries are in a plain list, so that the disk cannot share a bug with `LogEntries`.
 
 use raftbare::{Action, ClusterConfig, Log, LogEntries, LogEntry, LogPosition, Node, NodeId, Term};
 
@@ -69,11 +69,11 @@ impl Disk {
         }
     }
 
-    /// Drops what is stored after the entries' start, then appends them.
+    /// Truncates the log after the previous position of `entries`, then appends `entries`.
     ///
     /// # Panics
     ///
-    /// If that leaves a gap, or the entry before the first one is another one here.
+    /// If the stored log does not contain that previous position.
     pub fn append(&mut self, entries: &LogEntries) {
         let prev = entries.prev_position();
         assert!(
@@ -85,7 +85,7 @@ impl Disk {
         self.entries.extend(entries.iter_with_positions());
     }
 
-    /// Stores a snapshot. The entries after it stay if it stands for this very log, else all are dropped.
+    /// Stores a snapshot. Keeps the entries after `position` if the log contains it, and otherwise discards all entries.
     pub fn install_snapshot(&mut self, position: LogPosition, config: ClusterConfig) {
         match self.contains(position) {
             true => self
@@ -103,7 +103,7 @@ impl Disk {
             || self.entries.iter().any(|&(stored, _)| stored == position)
     }
 
-    /// Whether the entry at `position` is stored, or stood for by the snapshot.
+    /// Whether the entry at `position` is stored, or covered by the snapshot.
     pub fn covers(&self, position: LogPosition) -> bool {
         position.index < self.snapshot_position.index || self.contains(position)
     }
@@ -131,11 +131,11 @@ impl Disk {
         Node::restart(id, self.term, self.voted_for, self.log())
     }
 
-    /// Checks that what is stored is what `node` has in memory. It must be so whenever nothing is pending.
+    /// Asserts that the stored state equals the in-memory state of `node`, as it must whenever no action is pending.
     ///
     /// # Panics
     ///
-    /// If it is not.
+    /// If the states differ.
     #[track_caller]
     pub fn assert_equals_memory(&self, node: &Node) {
         assert!(

@@ -7,7 +7,7 @@ use raftbare_sim::random::Random;
 
 use crate::values::{at, id, index, term};
 
-/// Random values, edge values among them more often than chance would have it.
+/// A generator of random values, biased towards edge cases.
 #[derive(Debug, Clone)]
 pub struct Generator(pub Random);
 
@@ -28,7 +28,7 @@ impl Generator {
         }
     }
 
-    /// A position, any or a special one.
+    /// An arbitrary position, `ZERO` or `INVALID`.
     pub fn position(&mut self) -> LogPosition {
         match self.0.below(8) {
             0 => LogPosition::ZERO,
@@ -37,7 +37,7 @@ impl Generator {
         }
     }
 
-    /// A configuration, sane or not.
+    /// A configuration, which may be invalid.
     pub fn config(&mut self) -> ClusterConfig {
         let mut set = || (0..self.0.below(4)).map(|_| id(self.number())).collect();
         ClusterConfig {
@@ -56,7 +56,7 @@ impl Generator {
         }
     }
 
-    /// Entries, with runs of commands, and terms that may fall.
+    /// Entries, with runs of commands, and terms that may decrease.
     pub fn entries(&mut self) -> LogEntries {
         let mut entries = LogEntries::new(self.position());
         for _ in 0..self.0.below(5) {

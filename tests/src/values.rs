@@ -95,7 +95,7 @@ pub fn vote_call(from: u64, term: u64, seqno: u64, last_position: LogPosition) -
     }
 }
 
-/// A vote that is given.
+/// A granted vote.
 pub fn vote(from: u64, term: u64, seqno: u64) -> Message {
     Message::RequestVoteReply {
         header: header(from, term, seqno),
@@ -103,7 +103,7 @@ pub fn vote(from: u64, term: u64, seqno: u64) -> Message {
     }
 }
 
-/// A vote that is refused.
+/// A rejected vote.
 pub fn refusal(from: u64, term: u64, seqno: u64) -> Message {
     Message::RequestVoteReply {
         header: header(from, term, seqno),
@@ -208,7 +208,7 @@ pub fn drain(node: &mut Node) -> Vec<Action> {
 ///
 /// # Panics
 ///
-/// If they are not, or if `expected` is not in the notation.
+/// If the actions differ, or if `expected` cannot be parsed.
 #[track_caller]
 pub fn assert_actions(node: &mut Node, expected: &[&str]) {
     let expected: Vec<_> = expected
@@ -248,7 +248,7 @@ pub fn follower(id: u64, term: u64, voted_for: Option<u64>, log: &str) -> Node {
 ///
 /// # Panics
 ///
-/// If it may not campaign, or needs no other vote.
+/// If the node cannot campaign, or needs no other vote.
 pub fn candidate(id: u64, term: u64, log: &str) -> Node {
     let mut node = follower(id, term - 1, None, log);
     node.handle_election_timeout();
@@ -263,7 +263,7 @@ pub fn candidate(id: u64, term: u64, log: &str) -> Node {
 ///
 /// # Panics
 ///
-/// If it is not elected.
+/// If the node is not elected.
 pub fn leader(id: u64, term: u64, log: &str) -> Node {
     let mut node = follower(id, term - 1, None, log);
     node.handle_election_timeout();

@@ -163,7 +163,7 @@ impl RawService {
         self.request(|engine| engine.write_for_client(write, now_ms as u64))
     }
 
-    /// Starts a linearizable read. The result is that of [`write`](Self::write).
+    /// Starts a linearizable read. The return value has the same meaning as for [`write`](Self::write).
     pub fn read(&mut self, now_ms: f64) -> f64 {
         self.request(|engine| engine.read(now_ms as u64))
     }

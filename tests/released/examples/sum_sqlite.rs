@@ -14,14 +14,14 @@ use raftbare_server::sqlite::{Database, Sqlite};
 
 const TOTAL: &str = "SELECT coalesce(sum(number), 0) FROM numbers";
 
-/// Nodes compare hashes of the steps. The last step has each kind of text that the hash treats in its own way.
+/// Nodes compare hashes of the migration steps. The last step has each kind of text that the hash treats specially.
 const STEPS: &[&str] = &[
     "CREATE TABLE numbers (number INTEGER)",
     "ALTER TABLE numbers ADD COLUMN version INTEGER",
     " -- a  comment\r\n CREATE TABLE [odd  name] (\ttext /* another\n one */ DEFAULT 'a  b') ",
 ];
 
-/// The sum with the first `N` steps.
+/// The sum with the first `N` migration steps.
 struct Sum<const N: usize>;
 
 impl<const N: usize> Database for Sum<N> {

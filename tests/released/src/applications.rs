@@ -15,10 +15,10 @@ use raftbare_embedded::store::Store;
 use crate::boards::{LAYOUT, nor::Nor};
 use crate::service::Numbers;
 
-/// With words of 4 bytes, as on an nRF52840.
+/// A flash with 4-byte words, as on an nRF52840.
 pub(crate) type Flash = Nor<4, 4096>;
 
-/// The wires of a board that is alone.
+/// The network of a board that has no peers.
 struct Nobody;
 
 impl Network for Nobody {
@@ -33,8 +33,8 @@ pub(crate) struct Bare;
 
 impl Board for Bare {}
 
-/// Runs the node of a board whose flash has these bytes, in simulated time, until `work` has ended. Returns its result, and
-/// the bytes after that.
+/// Runs a board's node on this flash image, in simulated time, until `work` completes. Returns the result of `work`
+/// and the final image.
 pub fn run<T>(
     image: Vec<u8>,
     work: impl AsyncFnOnce(&Service<Numbers>) -> Result<T>,
@@ -67,7 +67,7 @@ pub fn erased() -> Vec<u8> {
     Flash::erased(LAYOUT.sectors()).bytes()
 }
 
-/// Describes the state in this flash image, and lets the node go on.
+/// Describes the state in this flash image, and checks that the node makes progress.
 pub fn describe(mut image: Vec<u8>) -> Result<String> {
     let mut text = String::new();
     for what in ["stored", "after another write, and a restart"] {

@@ -27,7 +27,7 @@ pub const LAYOUT: Layout = Layout {
 /// A flash with words of 1 byte, as on an RP2040, or of 4 bytes, as on an nRF52840 and in QEMU.
 type Flash<const WORD: usize> = Nor<WORD, 4096>;
 
-/// A node without its wires.
+/// A node without a transport.
 struct Board<const WORD: usize> {
     store: Store<Flash<WORD>>,
     settings: Settings,
@@ -65,7 +65,7 @@ impl<const WORD: usize> Service<Payload> for Board<WORD> {
     }
 }
 
-/// Describes the store in this flash image, then how its node goes on.
+/// Describes the store in this flash image, then the progress of its node after a restart.
 pub fn describe<const WORD: usize>(image: Vec<u8>, id: u64) -> Result<String> {
     let id = NodeId::new(id);
     let flash = Flash::<WORD>::holding(image);

@@ -14,7 +14,7 @@ pub trait Service<P> {
     fn apply(&mut self, index: u64, payload: &P) -> Result<()>;
 }
 
-/// The replica of a store, and one with the same log for each other voter.
+/// The replica under test, and a replica with the same log for each other voter.
 #[derive(Debug)]
 pub struct Cluster<P, S> {
     first: Replica<P>,
@@ -22,11 +22,11 @@ pub struct Cluster<P, S> {
     pub service: S,
 }
 
-/// More timeouts than an election takes without a competitor.
+/// More timeouts than an uncontested election takes.
 const PATIENCE: usize = 10;
 
 impl<P: Payload, S: Service<P>> Cluster<P, S> {
-    /// Restarts the node that the store is of, and the others.
+    /// Restarts the node that owns the store, and the other voters.
     pub fn restart(
         id: NodeId,
         options: &ReplicaOptions,
@@ -48,12 +48,12 @@ impl<P: Payload, S: Service<P>> Cluster<P, S> {
         })
     }
 
-    /// The replica of the store.
+    /// The replica under test.
     pub fn replica(&self) -> &Replica<P> {
         &self.first
     }
 
-    /// Elects the replica of the store. All of its log is committed and applied then.
+    /// Elects the replica under test, which commits and applies its whole log.
     pub fn elect(&mut self) -> Result<()> {
         for _ in 0..PATIENCE {
             self.first.handle_timeout();
@@ -119,7 +119,7 @@ impl<P: Payload, S: Service<P>> Cluster<P, S> {
     }
 }
 
-/// The message in an output, and whom it is for.
+/// Returns the receiver and the encoded message, if the output is a message.
 fn letter<P: Payload>(output: &Output<'_, P>) -> Option<(NodeId, Vec<u8>)> {
     let Output::Send(to, envelope) = output else {
         return None;

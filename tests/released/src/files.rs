@@ -15,7 +15,7 @@ pub fn directory() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Reads a text.
+/// Reads a text file.
 pub fn read(path: &Path) -> Result<String> {
     fs::read_to_string(path).with_context(|| path.display().to_string())
 }
@@ -36,7 +36,7 @@ pub fn pack(path: &Path, bytes: &[u8]) -> Result<()> {
     Ok(())
 }
 
-/// Keeps a store of the key-value server: its file, and the directory of its log if it has one.
+/// Archives a store of the key-value server: its file, and its log directory if it has one.
 pub fn pack_store(store: &Path, to: &Path) -> Result<()> {
     pack(&to.with_extension("redb.gz"), &fs::read(store)?)?;
     let log = store.with_extension("store");
@@ -46,7 +46,7 @@ pub fn pack_store(store: &Path, to: &Path) -> Result<()> {
     }
 }
 
-/// Restores what [`pack_store`] has kept.
+/// Restores a store that [`pack_store`] has archived.
 pub fn unpack_store(from: &Path, store: &Path) -> Result<()> {
     fs::write(store, unpack(&from.with_extension("redb.gz"))?)?;
     let log = from.with_extension("store");
@@ -56,7 +56,7 @@ pub fn unpack_store(from: &Path, store: &Path) -> Result<()> {
     }
 }
 
-/// Keeps the regular files in a directory, except for its lock.
+/// Archives the regular files in a directory, except for the lock file.
 pub fn pack_directory(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in entries(from)? {
@@ -67,7 +67,7 @@ pub fn pack_directory(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Restores what [`pack_directory`] has kept.
+/// Restores a directory that [`pack_directory`] has archived.
 pub fn unpack_directory(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in entries(from)? {

@@ -1,4 +1,4 @@
-//! Opens files that released versions have stored, and lets their nodes go on.
+//! Opens files written by released versions, and checks that nodes restarted from them make progress.
 //!
 //! | Module | What |
 //! |---|---|

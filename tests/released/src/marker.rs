@@ -45,7 +45,7 @@ impl Service<Vec<u8>> for Disk {
     }
 }
 
-/// Describes the [`Disk`] with this JSON, and lets its replica go on.
+/// Describes the [`Disk`] that this JSON encodes, and checks that its replica makes progress.
 pub fn describe(json: &[u8]) -> Result<String> {
     let disk: Disk = serde_json::from_slice(json)?;
     let mut stored = Stored::default();

@@ -21,7 +21,7 @@ type Payload = heapless::Vec<u8, MAX_PAYLOAD>;
 #[derive(Debug, Default)]
 pub struct Bus {
     inboxes: RefCell<[VecDeque<(u8, Payload)>; 16]>,
-    /// Each message so far.
+    /// All messages sent so far.
     pub sent: RefCell<Vec<Payload>>,
 }
 

@@ -41,7 +41,8 @@ impl Service<Payload> for Server {
     }
 }
 
-/// Describes the state that the service makes of the whole store in this file. An old one is converted, as by its leader.
+/// Describes the state of the service after replaying the whole store in this file. A state in the old format is
+/// converted, as the leader would convert it.
 #[expect(deprecated, reason = "the names of 0.1.4 must keep working")]
 pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     let (store, loaded) = store::open(path, NodeId::new(id), Form::Log, false)?;
@@ -80,7 +81,7 @@ pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     Ok(text)
 }
 
-/// Describes the store of a version up to 0.1.3 in this file, then how its node and a client go on. That changes the file.
+/// Describes a store written by 0.1.3 or earlier, then the progress of its node and a client. Modifies the file.
 pub fn describe(path: &Path, id: u64, form: Form) -> Result<String> {
     let (id, options) = (NodeId::new(id), ReplicaOptions::default());
     let (store, loaded) = store::open(path, id, form, false)?;
@@ -108,7 +109,7 @@ pub fn describe(path: &Path, id: u64, form: Form) -> Result<String> {
     Ok(text + &text::last_commands(&replica, 2))
 }
 
-/// Repeats the last write of the oldest client, which must not be done twice, then makes its next one.
+/// Retries the oldest client's last write, which must be deduplicated, then sends that client's next write.
 fn serve_a_client(cluster: &mut Cluster<Payload, Server>) -> Result<String> {
     let (session, last) = oldest_client(&cluster.service.state)?;
     let mut text = "the oldest client\n".to_owned();
@@ -145,7 +146,7 @@ fn rows(state: &State) -> Result<String> {
     Ok(text)
 }
 
-/// The session of the oldest client, and the number of its last write.
+/// The session of the oldest client, and the sequence number of its last write.
 fn oldest_client(state: &State) -> Result<(u64, u64)> {
     let state = serde_json::to_value(state)?;
     let sessions = state["sessions"].as_object().context("a table")?;

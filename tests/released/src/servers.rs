@@ -1,4 +1,4 @@
-//! Describes the stores of three servers: those of a peer list, and those with the markers `diverged`, `copied` and `removed`.
+//! Describes the stores of three servers: bootstrapped from a peer list, or marked `diverged`, `copied` or `removed`.
 
 use std::path::Path;
 
@@ -21,11 +21,11 @@ pub type Cluster = raftbare_kit::Cluster<Faulty>;
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Faulty(Vec<u64>);
 
-/// A number, and the mistakes that nodes make at it.
+/// A number to append, and the faults to inject when it is applied.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Command {
     pub number: u64,
-    /// The node that keeps the number twice.
+    /// The node that appends the number twice.
     pub doubles_at: Option<u64>,
     pub panics_at: Option<u64>,
 }
@@ -75,7 +75,7 @@ pub fn with_peers(cluster: &Cluster, host: u64) -> Builder<Faulty> {
     builder.address(cluster.address(host)).timeout(TIMEOUT)
 }
 
-/// The nodes that a node names in its findings of this kind.
+/// Returns the node IDs in the findings of this kind that `node` reports.
 pub fn named(node: &Service<Faulty>, kind: &str) -> Vec<u64> {
     let findings = node.status().findings().into_iter();
     let findings = findings.filter(|it| it.kind == kind);
@@ -104,7 +104,7 @@ pub async fn describe_peers(mut cluster: Cluster) -> Result<String> {
 
 /// Restarts a cluster in which node 1 has diverged, and repairs that node.
 pub async fn describe_diverged(mut cluster: Cluster) -> Result<String> {
-    // Without another node, only the file `diverged` can tell.
+    // No peer is running, so the node can learn of its divergence only from the file `diverged`.
     cluster.start(1).await;
     let mut text = format!("diverged: {:?}\n", named(&cluster[1], "diverged"));
     cluster.start(2).await;
@@ -136,7 +136,7 @@ pub async fn describe_copied(mut cluster: Cluster) -> Result<String> {
 
 /// Restarts a cluster whose node 3 has learned of a removal that its log lacks.
 pub async fn describe_removed(mut cluster: Cluster) -> Result<String> {
-    // Without another node, only the file `removed` can tell.
+    // No peer is running, so the node can learn of its removal only from the file `removed`.
     let removed = cluster.builder(3).start().await?;
     let stop = timeout(TIMEOUT, removed.stopped()).await;
     let mut text = format!(

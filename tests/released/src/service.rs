@@ -8,7 +8,7 @@ use anyhow::Result;
 use raftbare_server::{Context, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 
-/// The sum of all numbers, and the last ones.
+/// The sum of all numbers, and the most recent numbers.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Numbers {
     sum: u64,
@@ -49,7 +49,7 @@ impl StateMachine for Versioned {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Dated(Vec<(u64, Option<u64>)>);
 
-/// A number, and a text that only takes space in the log.
+/// A number, with padding that enlarges its log entry.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Padded(pub u64, pub String);
 
@@ -70,7 +70,8 @@ impl StateMachine for Dated {
     }
 }
 
-/// Describes the store in this directory, in which node 1 was the only member, and lets the node go on. That changes the store.
+/// Describes the store in this directory, whose only member was node 1, and checks that the node makes progress.
+/// Modifies the store.
 pub async fn describe<M: StateMachine<Command: From<u64>> + Debug + Send>(
     directory: &Path,
 ) -> Result<String> {

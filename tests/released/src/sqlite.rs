@@ -69,7 +69,8 @@ impl Shown for DatedRows {
     const ROW: &str = "concat_ws('/', number, version, iif(number < 100, date, NULL))";
 }
 
-/// Describes this directory, in which node 1 was the only member, and lets the node go on. That changes the directory.
+/// Describes this data directory, whose only member was node 1, and checks that the node makes progress.
+/// Modifies the directory.
 pub async fn describe<D: Shown>(directory: &Path) -> Result<String> {
     let mut text = String::new();
     for (what, number) in [("stored", 100), ("after another write, and a restart", 101)] {

@@ -1,4 +1,4 @@
-//! Describes a store that has the order of its commands, and the sessions of the JSON API's tokens.
+//! Describes a store that records the order of its command variants, and the sessions of the JSON API's tokens.
 
 use std::path::Path;
 
@@ -32,7 +32,7 @@ impl StateMachine for Account {
     }
 }
 
-/// A service that would misread that log.
+/// A service that would misread the log, because its command variants are in a different order.
 #[derive(Default, Serialize, Deserialize)]
 struct Reordered(u64);
 

@@ -17,7 +17,7 @@ use crate::sqlite::{Rows, rows};
 
 /// The frame with which a member asks for a copy of the database, and for the entries after that copy.
 pub const REQUEST: &[u8] = &[5, 1];
-/// No frame of these small nodes is longer.
+/// An upper bound on the frame length of these small nodes.
 pub const MAX_FRAME: usize = 1 << 20;
 
 /// Starts the donor, which is node 1 in `directory`, and lets node 2 join. Node 2 gets the `recorded` bytes instead of a

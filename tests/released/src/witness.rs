@@ -53,7 +53,7 @@ impl<'a> Cluster<'a> {
         Ok(servers)
     }
 
-    /// Restarts a cluster in which only server 1 has the last writes, and lets each server go on with the witness.
+    /// Restarts a cluster in which only server 1 has the last writes. Each server must make progress with the witness.
     pub async fn describe(&self) -> Result<String> {
         let _witness = self.witness().await?;
         let two = self.server(2).start().await?;

@@ -1,4 +1,4 @@
-//! Opens the files of each released version: today's code must find all that they hold, and go on with it.
+//! Opens the files of each released version: the current code must read all their data, and make progress from it.
 
 #[path = "files/tables.rs"]
 mod tables;
@@ -35,7 +35,7 @@ fn compare(name: &str, found: &str) {
 #[test]
 fn released_server_stores_open_and_remain_usable() {
     for &(name, id) in SERVERS {
-        // As it is, and converted into the other form.
+        // Opens the store in its original format, and converted to the other format.
         for form in [Form::Redb, Form::Log] {
             let copies = tempfile::tempdir().expect("a directory");
             let copy = copies.path().join("node.redb");
@@ -177,7 +177,7 @@ async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
 
 #[test]
 fn released_databases_and_backups_open_and_remain_usable() {
-    // Each start of a node waits for an election, so the cases run side by side.
+    // Each start of a node waits for an election, so the cases run in parallel.
     std::thread::scope(|scope| {
         for (name, endings) in DATABASES {
             scope.spawn(move || compare_database(name, endings).expect(name));
@@ -257,7 +257,7 @@ fn flash_images_of_applications_open_and_remain_usable() {
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
     }
-    // A test of its own would advance the simulated clock of this one.
+    // Not a separate test, because both tests would advance the same simulated clock.
     let image = |id| unpack(&directory().join(format!("{REPLACED}.{id}.bin.gz")));
     let images = [1, 2, 3].map(|id| image(id).expect("it is there"));
     let found = replaced::describe(images).expect(REPLACED);
@@ -302,7 +302,7 @@ fn scenarios_are_played_to_the_same_end() {
     }
 }
 
-/// `wasm/visualizer/test/released.test.ts` tests how the visualizer reads them.
+/// `wasm/visualizer/test/released.test.ts` tests how the visualizer reads the recordings.
 #[test]
 fn recordings_are_in_the_notation() {
     for name in RECORDINGS {
@@ -362,7 +362,7 @@ fn every_released_file_is_in_a_table() {
         "0.1.4/npm/versioned",
     ];
     let npm = npm.iter().flat_map(|name| forms(name, &["rows.gz", "txt"]));
-    // And `wasm/js/test/tabs-storage.test.mjs` these.
+    // `wasm/js/test/tabs-storage.test.mjs` tests these files.
     let tabs = [
         "0.1.4/npm/tabs",
         "0.1.5/npm/deleted",
@@ -390,13 +390,13 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.6/npm/checksum", &["bin", "txt"]))
         .chain(forms("0.1.7/npm/backup", &["json.gz"]))
         .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
-        // And the unit tests of `embedded-example` these.
+        // The unit tests of `embedded-example` test these files.
         .chain(forms("0.1.6/link/hellos", &["bin"]))
         .chain(forms("0.1.7/replaced/announcements", &["bin"]))
         .chain(forms("0.1.7/replaced/stamped", &["bin"]))
         .collect();
     let there = released().expect("the directory can be read").into_iter();
-    // The directory of a log belongs to the text beside it.
+    // The files in `NAME.store/` count as part of `NAME.txt`.
     let there = there.map(|file| match file.split_once(".store/") {
         Some((name, _)) => format!("{name}.txt"),
         None => file,

@@ -21,7 +21,7 @@ use super::single_voter::{campaign_if_alone, recover};
 #[derive(Debug)]
 pub(super) struct Member {
     pub(super) id: u64,
-    /// The store ID: a random number that tells a node that has lost its data from its former self.
+    /// The store ID: a random number by which peers detect that a node has lost its data.
     pub(super) store: u64,
     pub(super) engine: Engine<Machine, Payload>,
     pub(super) disk: Disk,

@@ -25,7 +25,7 @@ pub(super) fn engine_options(seed: u64, store: u64, is_dynamic: bool) -> Options
     let replica = &mut options.driver.replica;
     replica.snapshot_after = 1_000;
     replica.keep_bytes = 1 << 20;
-    // A store that takes up to two seconds keeps its leader.
+    // The leader does not step down while writes to a store take up to two seconds.
     let silent_timeouts = 20;
     replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
     options

@@ -1,4 +1,4 @@
-//! The start of a node that needs no other vote.
+//! Startup of a node that is the only voter.
 
 use alloc::vec::Vec;
 

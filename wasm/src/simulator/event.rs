@@ -82,7 +82,7 @@ pub(super) fn put_event(result: &mut Vec<u8>, outcome: MessageOutcome, event: &E
     }
 }
 
-/// Returns the positions in a response: of a range, the first and the last.
+/// Returns the log positions in a response. For a range, returns its first and last position.
 fn positions(answer: &str) -> Vec<LogPosition> {
     let ends = answer.split("..").map(parse_position);
     ends.collect::<Result<_, _>>().unwrap_or_default()

@@ -141,7 +141,7 @@ impl RawScriptWorld {
             .result(|result| result.list(server, PutSimulator::server))
     }
 
-    /// The status of a proposal according to one node; `Unknown` while it is down, and of a witness.
+    /// The status of a proposal according to one node. `Unknown` if that node is down or is a witness.
     #[wasm_bindgen(js_name = getCommitStatus)]
     #[must_use]
     pub fn get_commit_status(&self, id: u64, term: u64, index: u64) -> CommitStatusCode {

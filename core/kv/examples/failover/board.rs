@@ -1,4 +1,4 @@
-//! [`Board`]: the emulator with a witness, through its console.
+//! [`Board`]: an emulated witness board, controlled through the emulator's console.
 
 use std::process::Command;
 
@@ -54,7 +54,7 @@ impl Board {
 }
 
 impl Drop for Board {
-    /// A killed emulator could not end its QEMU process.
+    /// Stops the emulator gracefully, because killing it would leave its QEMU process running.
     fn drop(&mut self) {
         self.emulator.close_stdin();
         self.emulator.wait();

@@ -1,4 +1,4 @@
-//! Kills the leader and the follower in turns, under writes.
+//! Alternately kills the leader and the follower, under write load.
 
 use std::time::{Duration, Instant};
 
@@ -17,14 +17,14 @@ use crate::{Options, median};
 const MEDIAN: f64 = 1.0;
 const LONGEST: f64 = 3.0;
 
-/// One kill, with the time after it until the next one.
+/// The measurements from one kill to the next.
 struct Round {
     kills_leader: bool,
-    /// Whether the other server went on alone.
+    /// Whether the surviving server kept committing writes.
     has_gone_on: bool,
-    /// The longest time without an acknowledgement, in seconds. It includes the return of the killed server.
+    /// The longest time without an acknowledgement, in seconds, including during the restart of the killed server.
     pause: f64,
-    /// The time at the end, in which both servers had caught up, and the records that the board stored in it.
+    /// The final period, in which both servers had caught up. `calm_records` counts the records stored by the board then.
     calm: Duration,
     calm_records: u64,
 }
@@ -128,7 +128,8 @@ impl Cluster {
         round
     }
 
-    /// Waits until a new write is acknowledged. Returns `false` if the lone server still must wait when its time is over.
+    /// Waits until a new write is acknowledged. Returns `false` if server `lone` must still wait for its peer after
+    /// `LONGEST` seconds.
     async fn until_written(&mut self, lone: Option<u64>) -> bool {
         let begun = Instant::now();
         wait::until_some("a write is acknowledged", async || {
@@ -142,7 +143,7 @@ impl Cluster {
         .await
     }
 
-    /// The time varies, so that kills and restarts meet the timers in every phase.
+    /// Sleeps for a random time, so that kills and restarts occur in every phase of the timers.
     async fn wait(&mut self) {
         sleep(Duration::from_millis(100 + self.random.below(400))).await;
     }

@@ -60,7 +60,7 @@ async fn main() -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// Returns the median; of an even number of values, the upper one. 0 without values.
+/// Returns the median (the upper median for an even count), or 0 if there are no values.
 fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<_> = values.collect();
     values.sort_by(f64::total_cmp);

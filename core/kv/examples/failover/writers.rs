@@ -12,7 +12,7 @@ use crate::servers::Servers;
 /// The writes of a client.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Load {
-    /// Each write expects the value of the one before, so the next write finds any that was lost.
+    /// Each write expects the value of the previous write, and so detects a lost write.
     Chain,
     /// Key and value have this number of bytes.
     Puts(usize),
@@ -54,18 +54,18 @@ impl Writers {
         self.seen.lock().unwrap().writes
     }
 
-    /// Returns whether a write that began after this time is acknowledged. Fails if a client has.
+    /// Returns whether a write that began after `time` is acknowledged. Panics if a client has panicked.
     pub(crate) fn have_written_since(&mut self, time: Instant) -> bool {
         self.tasks.try_join_next().transpose().unwrap();
         self.seen.lock().unwrap().last_begun > time
     }
 
-    /// Returns the longest time without any acknowledgement that has ended since the last call.
+    /// Returns the longest gap between acknowledgements, among the gaps that have ended since the last call.
     pub(crate) fn take_longest_gap(&self) -> Duration {
         std::mem::take(&mut self.seen.lock().unwrap().longest_gap)
     }
 
-    /// Ends the clients, each of which reads its last write back.
+    /// Stops the clients, each of which reads its last write back.
     pub(crate) async fn end(self) {
         self.seen.lock().unwrap().is_over = true;
         self.tasks.join_all().await;

@@ -39,7 +39,7 @@ pub(crate) trait Total: StateMachine<Command = u64, Answer = u64> + Send {
     fn total(&self) -> u64;
 }
 
-/// Returns what a command adds. For 13, that is one more at node 3, which then has diverged.
+/// Returns the amount that a command adds. For 13, node 3 adds 14, so that its state diverges.
 pub(crate) fn summand(number: u64) -> u64 {
     let is_third = || std::env::args().any(|argument| argument == "3");
     number + u64::from(number == 13 && is_third())

@@ -7,7 +7,7 @@ use anyhow::Result;
 use raftbare_released::applications::{describe, erased, run};
 use raftbare_released::files;
 
-/// A board alone: with a few commands, and after its first snapshots.
+/// Writes the images of a single-board cluster: after a few commands, and after its first snapshots.
 pub(crate) fn write(directory: &Path) -> Result<()> {
     for (name, commands) in [("plain", 5), ("snapshot", 150)] {
         let (_, image) = run(erased(), async |service| {

@@ -1,4 +1,4 @@
-//! Flash images of the firmware, and a recording of the wires between its boards.
+//! Flash images of the firmware, and a recording of the traffic between its boards.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +18,7 @@ use nor::{Nor, Step};
 
 pub(crate) fn write(programs: &Programs, directory: &Path) -> Result<()> {
     let to = directory.join("boards");
-    // Words as on a Pico, and as on an nRF52840-DK.
+    // The flash word sizes of a Pico and of an nRF52840-DK.
     images::<1>(&to, "pico")?;
     let wires = images::<4>(&to, "nrf")?;
     wires.decode(programs, &directory.join("recordings/wires.jsonl"))
@@ -60,7 +60,7 @@ fn images<const WORD: usize>(to: &Path, name: &str) -> Result<Wires> {
     three.power(3, true);
     three.beat(40)?;
     keep("received-snapshot", three.image(3), 3)?;
-    // Entries that only board 1 has give way to those of the next leader.
+    // The next leader overwrites the entries that only board 1 has.
     three.power(2, false);
     three.power(3, false);
     three.put(100..103)?;

@@ -12,7 +12,7 @@ pub(crate) struct Programs {
     pub(crate) ctl: PathBuf,
     /// Plays scenarios.
     pub(crate) play: PathBuf,
-    /// Makes a recording of what has gone over wires.
+    /// Decodes captured serial traffic into a recording.
     pub(crate) decode: PathBuf,
 }
 

@@ -31,7 +31,7 @@ pub(crate) fn write(directory: &Path) -> Result<()> {
         Timer::after_secs(90).await;
         Ok(())
     })?;
-    // The old board returns, and hears of its removal.
+    // The old board restarts, and learns that it was removed.
     let mut with_old_board = [images[0].clone(), images[1].clone(), dead];
     run(&mut with_old_board, &bus, async |_| {
         Timer::after_secs(10).await;

@@ -19,7 +19,7 @@ pub(crate) async fn write(directory: &Path) -> Result<()> {
     keep(removed().await?, &to("removed"), describe_removed).await
 }
 
-/// Kills the nodes, and keeps their stores with a description.
+/// Kills the nodes, and saves their stores as fixtures, with a description.
 async fn keep(
     mut cluster: Cluster,
     to: &Path,

@@ -48,7 +48,7 @@ async fn versioned(directory: &Path) -> Result<()> {
     Ok(fs::write(to.with_extension("txt"), text)?)
 }
 
-/// A node alone, with many writers at once.
+/// A single-node cluster with many concurrent writers.
 async fn alone(directory: &Path) -> Result<()> {
     let to = directory.join("service/alone");
     let dir = TempDir::new()?;

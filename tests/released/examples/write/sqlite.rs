@@ -21,8 +21,8 @@ pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
     imported(programs, &directory.join("sqlite/imported")).await
 }
 
-/// A node with two steps, a failed command and a skipped one. Its files are taken while it runs, as a kill leaves them, and
-/// again after a shutdown, which seals the database.
+/// A node with two migration steps, a failed command and a skipped command. Its files are copied while it runs, as a
+/// crash would leave them, and again after a shutdown, which seals the database.
 async fn killed_and_sealed(directory: &Path) -> Result<()> {
     let to = directory.join("sqlite/killed");
     let dir = TempDir::new()?;
@@ -49,8 +49,8 @@ async fn killed_and_sealed(directory: &Path) -> Result<()> {
     Ok(fs::write(to.with_extension("txt"), text)?)
 }
 
-/// A node that has got a third step, and with it the calendar time. Its database lacks the last commands of its log, as after a
-/// power failure.
+/// A node after a third migration step, which adds the calendar time. Its database lacks the last commands of its log,
+/// as after a power failure.
 async fn migrated(to: &Path) -> Result<()> {
     let dir = TempDir::new()?;
     let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
@@ -79,7 +79,7 @@ async fn migrated(to: &Path) -> Result<()> {
     Ok(fs::write(to.with_extension("txt"), text)?)
 }
 
-/// The result of `raftbare-ctl import`, which does not know the texts of the steps. No node has started on it.
+/// The output of `raftbare-ctl import`, which lacks the SQL of the migration steps. No node has opened this directory.
 async fn imported(programs: &Programs, to: &Path) -> Result<()> {
     let dir = TempDir::new()?;
     let file = dir.path().join("plain.sqlite");

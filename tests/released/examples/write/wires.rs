@@ -1,4 +1,4 @@
-//! Notes the bytes on the wires between boards, for the example `decode` of the firmware.
+//! Captures the serial traffic between boards, for the firmware's `decode` example.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -11,7 +11,7 @@ use raftbare_embedded::link::{Frame, Kind};
 
 use crate::programs::Programs;
 
-/// Between two lines, in microseconds.
+/// The interval between two lines of the capture, in microseconds.
 const PACE: u64 = 1_000;
 
 #[derive(Default)]
@@ -32,7 +32,7 @@ impl Wires {
         self.note(&format!("power {id} {what}"));
     }
 
-    /// A board sends an envelope; if `arrives`, the other one receives it.
+    /// Records that board `from` sends an envelope. Board `to` receives it only if `arrives` is set.
     pub(crate) fn carry(
         &mut self,
         from: u64,
@@ -59,7 +59,7 @@ impl Wires {
         Ok(())
     }
 
-    /// Makes a recording of it.
+    /// Decodes the captured traffic into a recording in `file`.
     pub(crate) fn decode(&self, programs: &Programs, file: &Path) -> Result<()> {
         let mut decode = Command::new(&programs.decode);
         decode.stdin(Stdio::piped()).stdout(File::create(file)?);

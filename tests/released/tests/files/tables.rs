@@ -91,7 +91,7 @@ pub(crate) const WITNESS_BOARDS: &[&str] = &[
     "0.1.4/witness-board/moved-release",
 ];
 
-/// Flash images of the firmware, each with its node ID and the bytes of a word.
+/// Flash images of the firmware, each with its node ID and its word size in bytes.
 pub(crate) const BOARDS: &[(&str, u64, u8)] = &[
     ("0.1.0/boards/nrf-overwritten", 1, 4),
     ("0.1.0/boards/nrf-plain", 1, 4),

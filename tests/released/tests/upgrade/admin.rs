@@ -1,5 +1,5 @@
-//! The admin protocol and the reports among servers, in both directions: the `raftbare-ctl` of one version at a node of the
-//! other version, which asks or tells members of the first version.
+//! The admin protocol and the reports among servers, in both directions: the `raftbare-ctl` of one version connects to
+//! a node of the other version, which in turn contacts members of the first version.
 
 use raftbare_kit::wait;
 use serde_json::Value;
@@ -65,7 +65,7 @@ fn resync(new_cluster: fn() -> Cluster) {
     }
 }
 
-/// The step is finalized only if both versions have the same hash for it.
+/// The migration step is finalized only if both versions compute the same hash for it.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_step_is_held_by_one_version_and_finalized_by_the_other() {

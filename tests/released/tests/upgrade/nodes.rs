@@ -27,7 +27,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    /// Starts nodes from 1 on, which create a cluster.
+    /// Bootstraps a cluster with one node per program. Node IDs start at 1.
     pub(crate) fn start(programs: &[Program]) -> Self {
         let processes = Processes::new(programs.len() as u64);
         let mut nodes = Self { processes };
@@ -44,7 +44,7 @@ impl Nodes {
         self.processes.addresses[&id].clone()
     }
 
-    /// Only a cluster with the new format serves the client of a service.
+    /// Waits until a `raftbare_server::Client` can connect, which requires the new format.
     pub(crate) async fn expect_new_format(&self) {
         let connect = async || {
             raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
@@ -137,7 +137,7 @@ impl Nodes {
         assert!(states.iter().all(|state| *state == states[0]), "{states:?}");
     }
 
-    /// Returns a snapshot of the state after all that is in the store of a node.
+    /// Returns a snapshot of the state after replaying a node's whole store.
     fn stored_state(&self, id: u64) -> Vec<u8> {
         let id = NodeId::new(id);
         let file = self.processes.dir().join(format!("node-{}.redb", id.get()));

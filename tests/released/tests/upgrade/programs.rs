@@ -26,7 +26,7 @@ impl Program {
         }
     }
 
-    /// Runs the program to its end.
+    /// Runs the program until it exits.
     pub(crate) fn run(self, arguments: &[&str]) -> Output {
         let mut command = Command::new(self.path());
         let output = command.args(arguments).stdin(Stdio::null()).output();

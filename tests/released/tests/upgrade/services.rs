@@ -191,7 +191,7 @@ fn witness(server: Version, first: Version, second: Version) {
     cluster.expect_progress([&mut nodes[1]]);
 }
 
-/// One node then loses its data, and a leader of the other version replaces it.
+/// After the bootstrap, one node loses its data, and a leader of the other version replaces that node.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn both_versions_bootstrap_from_a_peer_list() {

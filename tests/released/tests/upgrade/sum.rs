@@ -67,7 +67,7 @@ impl Cluster {
         self.start(version, &format!("restore {id}"), [id])
     }
 
-    /// Lets a new witness ask a node to add it as node 3.
+    /// Starts a new witness, which joins as node 3 through `member`.
     pub(crate) async fn witness(&self, member: usize, timeout: Duration) -> Result<Witness, Stop> {
         let directory = tempfile::tempdir_in(&self.directory).unwrap().keep();
         let witness = Witness::builder(&self.addresses[2], directory);

@@ -1,4 +1,4 @@
-//! Boards that hear each other at once, each with its flash.
+//! Simulated boards, each with its own flash, on a network without latency.
 
 use anyhow::{Context as _, Result, bail, ensure};
 use embassy_futures::block_on;
@@ -20,16 +20,16 @@ struct Board<const WORD: usize> {
     is_on: bool,
 }
 
-/// Boards that hear each other at once.
+/// A cluster of boards whose messages are delivered immediately.
 pub(super) struct Boards<const WORD: usize> {
     boards: Vec<Board<WORD>>,
-    /// The place of the leader among them.
+    /// The index of the leader in `boards`.
     leader: usize,
     pub(super) wires: Wires,
 }
 
 impl<const WORD: usize> Boards<WORD> {
-    /// Boards with empty stores, of which the first one founds a cluster.
+    /// Creates boards with empty stores. The first board bootstraps the cluster.
     pub(super) fn found(count: u64) -> Result<Self> {
         let mut wires = Wires::default();
         let boards = (1..=count).map(|id| {
@@ -69,7 +69,7 @@ impl<const WORD: usize> Boards<WORD> {
         self.boards[id as usize - 1].is_on = is_on;
     }
 
-    /// The leader takes these settings; each third one is deleted again.
+    /// Proposes one command per number at the leader. Every third command is a delete, and the others are puts.
     pub(super) fn put(&mut self, numbers: std::ops::Range<u32>) -> Result<()> {
         for number in numbers {
             let key = format!("lamp {}", number % 9);
@@ -88,7 +88,7 @@ impl<const WORD: usize> Boards<WORD> {
         Ok(())
     }
 
-    /// Returns the content of board 1's flash before `act`, and the steps that the flash made in it.
+    /// Returns the content of board 1's flash before `act`, and the flash operations during `act`.
     pub(super) fn watch(
         &mut self,
         act: impl FnOnce(&mut Self) -> Result<()>,
@@ -100,7 +100,7 @@ impl<const WORD: usize> Boards<WORD> {
         Ok((before, flash.take_steps()))
     }
 
-    /// Board 1 loses its power, comes back from its flash, and leads again.
+    /// Power-cycles board 1, which restarts from its flash and becomes the leader again.
     pub(super) fn restart(&mut self) -> Result<()> {
         let board = &mut self.boards[0];
         let id = board.replica.node().id();
@@ -109,7 +109,7 @@ impl<const WORD: usize> Boards<WORD> {
         self.beat(1)
     }
 
-    /// Board 1 erases what it can.
+    /// Erases the flash sectors that board 1 no longer needs.
     pub(super) fn tidy(&mut self) -> Result<()> {
         while block_on(self.boards[0].store.tidy())? {}
         Ok(())

@@ -27,9 +27,9 @@ const COMMANDS: [&str; 11] = [
     "bench --seconds 1 --log off",
 ];
 
-/// Three released nodes are replaced by nodes of today, one by one and under load. One of them is rolled back to each
-/// released program, and upgraded again. All programs lead, and leaders are replaced, too. With the last node, the cluster
-/// gets the new format, and the sessions of its clients go on.
+/// A rolling upgrade of three released nodes under load. One node is rolled back to each released binary, and upgraded
+/// again. Every binary leads at some point, and leaders are replaced, too. Once the last node is upgraded, the cluster
+/// switches to the new format, and client sessions remain valid.
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn a_cluster_is_upgraded_and_rolled_back() {
@@ -113,7 +113,7 @@ fn every_released_flag_is_taken() {
     assert_eq!(untried, ["help"]);
 }
 
-/// Otherwise, the released server would miss its file, and start as a new node that has never voted.
+/// A released server that found no store file would start as a new node that has never voted.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_released_server_refuses_the_log_of_todays() {

@@ -102,7 +102,7 @@ async fn a_witness_waits_until_all_nodes_are_upgraded() {
         [(1, Today), (2, V0_1_3)].map(|(id, version)| cluster.start_initial(version, id, 2));
     cluster.expect_progress(&mut nodes);
     for (member, text) in [(1, "waits for node 2"), (2, "0.1.4 or newer")] {
-        // The witness asks until its timeout, and then reports the last refusal, if one has arrived.
+        // The witness retries until its timeout, and then reports the last refusal, if one has arrived.
         wait::until_ok("the witness reports the refusal", async || {
             let joined = cluster.witness(member, Duration::from_secs(1)).await;
             let error = joined.unwrap_err().to_string();
