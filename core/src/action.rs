@@ -131,8 +131,7 @@ impl Actions {
         }
     }
 
-    /// Drops messages to nodes outside the configuration until there is room for one more. Returns `false` if the new
-    /// one is the least important.
+    /// Drops messages to non-members until one more fits. Returns `false` if `message` itself should be dropped.
     #[cold]
     fn make_room(&mut self, to: NodeId, message: &Message, log: &Log) -> bool {
         let config = log.latest_config();
@@ -183,7 +182,7 @@ impl Actions {
         self.withdraw(|message| matches!(message, Message::AppendEntriesReply { .. }));
     }
 
-    /// A loop, because there are few messages, and the code of `retain` is large.
+    /// Drops the matching messages. Avoids `retain` to reduce code size, because there are few messages.
     fn withdraw(&mut self, is_withdrawn: fn(&Message) -> bool) {
         let next = |messages: &BTreeMap<NodeId, Message>| {
             let mut messages = messages.iter();
@@ -197,7 +196,7 @@ impl Actions {
 
     /// Takes the first node that waits for a snapshot.
     ///
-    /// This is rare. The code that takes an element out of such a set is large, and nothing else needs it.
+    /// Rebuilds the set to reduce code size: this path is rare, and nothing else removes elements from a `BTreeSet`.
     #[cold]
     fn next_snapshot(&mut self) -> Option<NodeId> {
         let nodes = core::mem::take(&mut self.install_snapshots);

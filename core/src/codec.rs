@@ -45,16 +45,16 @@
 //! |---|---|
 //! | header | id of the sender; term; sequence number |
 //! | position | index; the header's term minus its term (difference) |
-//! | commit index | it minus the index of the position before the entries (signed difference) |
-//! | items | how many, and each: 0 for a `Term` entry, then its term minus that of the entry before (difference); 1 for a configuration, then its three sets; `n + 1` for `n` commands in a row |
-//! | set | how many ids; the first id; each other minus the one before |
+//! | commit index | the commit index minus the index of the position before the entries (signed difference) |
+//! | items | the count, then for each item: 0 for a `Term` entry, then its term minus that of the entry before (difference); 1 for a configuration, then its three sets; `n + 1` for `n` commands in a row |
+//! | set | the count; the first node ID; each further ID minus the previous ID |
 //!
 //! An *envelope* is a message, then for each command among its entries the length of its payload (a number) and
 //! the payload. A *record* is the entries with a single one among them; if that is a command, its payload follows
 //! to the end. Snapshots, chunks, answers and records are those of [`replica`](crate::replica).
 //!
-//! The kind of a message is that of its sequence number: 1, 2 or 3 if that is what its upper 14 bits say, and then
-//! only the lower 50 bits are written; otherwise 0, and all of it is.
+//! If the upper 14 bits of a message's sequence number are 1, 2 or 3, that value is the kind, and only the lower 50
+//! bits are written. Otherwise the kind is 0, and all 64 bits are written.
 
 mod decode;
 mod encode;

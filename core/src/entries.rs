@@ -1,8 +1,8 @@
 //! [`LogEntry`] and [`LogEntries`]: a part of a log, whose memory does not grow with its commands.
 //!
-//! A log is mostly commands, and the crate knows nothing of a command but its position. So a stretch is its
-//! first position, its last index, and two sorted lists: where a term starts and where a configuration
-//! stands. All other entries are commands, and the term of each is that of the nearest start before it.
+//! A log is mostly commands, and the crate knows only their positions. So a range of entries is represented by its
+//! bounds and two sorted lists: the `Term` entries and the configurations. All other entries are commands, whose term
+//! is that of the preceding `Term` entry.
 
 use crate::terms_and_configs::{self, TermsAndConfigs};
 use crate::{ClusterConfig, LogIndex, LogPosition, Term};
@@ -384,7 +384,7 @@ impl LogEntries {
             .filter(|position| position.term <= limit.term)
     }
 
-    /// §5.3: the last index at which both have the same term, if they agree where `other` starts.
+    /// §5.3: the last index at which `self` and `other` have the same term, if they match where `other` starts.
     ///
     /// By Log Matching everything before it is equal, so a binary search is possible.
     #[cold]
@@ -417,7 +417,7 @@ impl LogEntries {
         }
     }
 
-    /// Replaces everything after the start of `other` by `other`. It starts at one of these positions.
+    /// Replaces everything after the start of `other` by `other`, which must start at a position in `self`.
     pub(crate) fn overwrite(&mut self, other: &Self) {
         self.truncate_after(other.prev_position.index);
         self.terms_and_configs.extend(&other.terms_and_configs);

@@ -1,4 +1,4 @@
-//! [`Event`]: news about a node, for logs and counters.
+//! [`Event`]: notifications from a node, for logs and counters.
 
 use crate::{LogPosition, NodeId, Term};
 
@@ -61,7 +61,7 @@ pub enum StepDown {
     Removed,
     /// No majority has answered for too long (thesis §6.2).
     Silence,
-    /// Its own storage has not reported for too long (thesis §10.2.1).
+    /// The leader's storage has reported no completed write for too long (thesis §10.2.1).
     StorageStalled,
 }
 

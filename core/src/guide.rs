@@ -221,6 +221,6 @@ pub mod members {
     //!
     //! Each new node needs a node ID that was never used in the cluster. Stop a removed node only after the final
     //! configuration is committed, because its vote can be needed until then.
-    //! [`Replica::add_member`](crate::replica::Replica::add_member) takes these steps for you, and takes a node out
-    //! again that never answers.
+    //! [`Replica::add_member`](crate::replica::Replica::add_member) takes these steps for you, and removes a new node
+    //! that never responds.
 }

@@ -169,7 +169,7 @@ impl LogIndex {
 }
 
 integer!(
-    /// The number of a call. A reply carries the number of the call that it answers.
+    /// The sequence number of a call. A reply echoes the sequence number of its call.
     ///
     /// A node counts its calls from 1 in each term, so a term and a number identify a call. Always transmit all 64
     /// bits: numbers with the value 1, 2 or 3 in their upper 14 bits are reserved for kinds of vote requests. The
@@ -189,30 +189,30 @@ impl MessageSeqNo {
     /// No call has this number.
     pub(crate) const ZERO: Self = Self(0);
 
-    /// The largest number of an ordinary call; above it stand the reserved kinds.
+    /// The highest sequence number of an ordinary call. The bits above encode the message kind.
     const MAX_COUNTER: u64 = (1 << 50) - 1;
 
-    /// The number of the next call. It stays at the largest one, whose replies count once: after 35 years
-    /// at a million calls a second in one term the leader falls silent to its own count and is replaced.
+    /// The next sequence number. Saturates after 35 years at a million calls per second in one term. The leader then
+    /// ignores further replies as duplicates, and is replaced.
     pub(crate) fn next(self) -> Self {
-        // No counter is near to where this would wrap.
+        // Cannot wrap: the counter is far below `u64::MAX`.
         Self(self.0.wrapping_add(1).min(Self::MAX_COUNTER))
     }
 
-    /// Position of the kind of a call, above its number.
+    /// Bit offset of the message kind, above the counter.
     const KIND_SHIFT: u32 = Self::MAX_COUNTER.count_ones();
 
-    /// This counter, as the number of a call of a kind: 0 is that of the ordinary ones.
+    /// Combines this counter with a message kind. Ordinary calls have kind 0.
     pub(crate) const fn of_kind(self, kind: u64) -> Self {
         Self(self.0 | kind << Self::KIND_SHIFT)
     }
 
-    /// The kind of the call with this number, if it is one that has a kind.
+    /// The message kind in the upper bits.
     pub(crate) const fn kind(self) -> u64 {
         self.0 >> Self::KIND_SHIFT
     }
 
-    /// The number without its kind.
+    /// The sequence number without the kind bits.
     pub(crate) const fn counter(self) -> Self {
         Self(self.0 & Self::MAX_COUNTER)
     }

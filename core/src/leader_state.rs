@@ -274,8 +274,8 @@ impl LeaderState {
         (transfer.timeouts_left == 0).then_some(transfer.target)
     }
 
-    /// Returns whether a call that is sent now may delay the next timeout. It may not if no voter has answered since
-    /// the last one: a busy leader that nobody hears would never reach its timeouts.
+    /// Returns whether a call may reset the timer, which requires a voter's reply since the last reset. Otherwise a
+    /// busy leader that is partitioned would never time out.
     pub(crate) fn take_timer_reset(&mut self) -> bool {
         core::mem::take(&mut self.answered_since_timer)
     }
@@ -373,7 +373,7 @@ impl LeaderState {
         true
     }
 
-    /// Counts a follower for the entries up to `index`, without a reply that says so.
+    /// Sets a follower's match index directly, without an acknowledgement.
     fn set_match_index(&mut self, id: NodeId, index: LogIndex) {
         let Some(follower) = self.follower_mut(id) else {
             return;

@@ -118,7 +118,8 @@
 
 extern crate alloc;
 
-// Each module imports only from those above it; `codec`, `notation` and `defmt` hang at the side, `replica` is on top.
+// Each module imports only from those listed above it. `codec`, `notation` and `defmt` are auxiliary; `replica` is the
+// top layer.
 mod ids;
 mod options;
 mod position;

@@ -15,11 +15,11 @@ use crate::{Log, LogEntries, LogIndex, LogPosition, MessageSeqNo, NodeId, Term};
 /// assert_eq!((call.from(), call.term(), call.seqno()), (header.from, header.term, header.seqno));
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-#[repr(usize)] // Messages move often: so they do by whole words.
+#[repr(usize)] // Messages are moved often, so let them be copied in whole words.
 pub enum Message {
     /// A candidate asks for a vote (§5.2).
     RequestVoteCall {
-        /// The candidate, its term, the number of the call.
+        /// The candidate, its term, the sequence number of the call.
         header: MessageHeader,
         /// The last position in the candidate's log (§5.4.1).
         last_position: LogPosition,
@@ -28,14 +28,14 @@ pub enum Message {
     ///
     /// A voter refuses a vote by not answering, except to a candidate of an older term, which must learn the new term.
     RequestVoteReply {
-        /// The voter, its term, the number of the call.
+        /// The voter, its term, the sequence number of the call.
         header: MessageHeader,
         /// Whether the vote was granted.
         vote_granted: bool,
     },
     /// The leader replicates log entries. A call without entries is a heartbeat (§5.3).
     AppendEntriesCall {
-        /// The leader, its term, the number of the call.
+        /// The leader, its term, the sequence number of the call.
         header: MessageHeader,
         /// The leader's commit index.
         commit_index: LogIndex,
@@ -47,7 +47,7 @@ pub enum Message {
     /// Instead of the paper's `success`, it contains a position in the follower's log. So the leader finds the last
     /// common position in one round trip per term.
     AppendEntriesReply {
-        /// The follower, its term, the number of the call (0 if that was of an older term).
+        /// The follower, its term, the sequence number of the call (0 if that was of an older term).
         header: MessageHeader,
         /// If the leader's log contains this position, the follower has everything up to it. Otherwise the leader
         /// continues its search for the last common position from here.
@@ -82,7 +82,7 @@ impl Message {
         self.header().term
     }
 
-    /// The number of the call; in a reply, of the call that it answers.
+    /// The sequence number of the call; in a reply, of the call that it answers.
     ///
     /// ```
     /// # use raftbare::{Message, MessageHeader, MessageSeqNo, NodeId, Term};
@@ -166,7 +166,7 @@ impl Message {
 
     /// Replaces this message by `newer`, when both are pending for the same node.
     ///
-    /// Acknowledgements are combined: the highest number, and the newest position. (They have the same term, because
+    /// Acknowledgements are combined: the highest sequence number, and the newest position. (They have the same term, because
     /// those of a past term are withdrawn.) A late call does not undo the acknowledgement of a later one, if that
     /// position is still in the log. Otherwise the newer message contains everything that still matters, and the older
     /// one counts as lost.
@@ -211,8 +211,8 @@ impl Message {
 pub enum MessageKind {
     /// The usual kind for its variant.
     Ordinary,
-    /// A vote request that changes nothing, or its reply (thesis §9.6). The term in the header is the one that would
-    /// follow.
+    /// A pre-vote request, which changes no state, or its reply (thesis §9.6). The header carries the term of the
+    /// prospective election.
     PreVote,
     /// A vote request in an election that the leader has ordered (thesis §3.10). A voter must not refuse it because
     /// there is a leader.
@@ -222,7 +222,7 @@ pub enum MessageKind {
 }
 
 impl MessageKind {
-    /// The kind of the vote call with this number.
+    /// The kind of the vote call with this sequence number.
     const fn of(seqno: MessageSeqNo) -> Self {
         match seqno.kind() {
             1 => Self::PreVote,
@@ -232,7 +232,7 @@ impl MessageKind {
         }
     }
 
-    /// The number of a vote call of this kind.
+    /// The sequence number of a vote call of this kind.
     pub(crate) const fn number(self, counter: MessageSeqNo) -> MessageSeqNo {
         counter.of_kind(match self {
             Self::Ordinary => 0,
@@ -268,6 +268,6 @@ pub struct MessageHeader {
     pub from: NodeId,
     /// The sender's term.
     pub term: Term,
-    /// The number of the call; in a reply, of the call that it answers.
+    /// The sequence number of the call; in a reply, of the call that it answers.
     pub seqno: MessageSeqNo,
 }

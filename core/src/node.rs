@@ -15,7 +15,7 @@
 //! | §5.2 a timeout starts an election | [`Node::handle_election_timeout`], [`Node::start_election`] |
 //! | §5.2 one vote per term, first come first served | [`Node::handle_request_vote_call`] |
 //! | §5.2 a majority of votes makes a leader | [`Node::handle_request_vote_reply`], [`Votes::are_majority`] |
-//! | §5.2 a candidate that hears the leader of its term gives way | [`Node::handle_append_entries_call`] |
+//! | §5.2 a candidate that hears the leader of its term becomes a follower | [`Node::handle_append_entries_call`] |
 //! | §5.2 a leader's heartbeats | [`Node::heartbeat`] |
 //! | §5.3 the leader appends and replicates | [`Node::propose_command`], [`Node::propose`] |
 //! | §5.3 consistency check, overwriting at a conflict | [`Node::append_entries`], [`LogEntries::last_common_index`](crate::LogEntries) |
@@ -100,12 +100,12 @@ pub struct Node {
     log: Log,
     /// The highest index that this node has found committed. A leader may know more: see `commit_index()`.
     commit_index: LogIndex,
-    /// The number of the newest call of this term.
+    /// The sequence number of the newest call of this term.
     seqno: MessageSeqNo,
     /// Whether this node has heard from the leader of this term since its last timeout.
     has_contact: bool,
-    /// How much of [`NodeOptions::campaign_delay`] has passed. It restarts when a contact ends, a pre-vote fails, or
-    /// this node leads.
+    /// Elapsed timeouts of [`NodeOptions::campaign_delay`]. Reset when this node loses contact with the leader, fails a
+    /// pre-vote, or becomes the leader.
     timeouts_sat_out: u8,
     /// Whether the owner of this node measures time in its timeouts, so that calls must not postpone them.
     has_periodic_timer: bool,
@@ -131,14 +131,14 @@ enum RoleState {
 }
 
 impl Node {
-    /// Begins every input: records which actions the user has taken since the last one.
+    /// Begins every input: records which actions the user has taken since the previous input.
     fn begin_input(&mut self) {
         self.record_taken_append();
         self.advance_commit_index();
     }
 
-    /// §5.1: becomes a follower. In a higher term the vote is free; in the same term it is kept. A leader needs the
-    /// longer timer of a follower; that of a candidate keeps running.
+    /// §5.1: becomes a follower. A higher term clears the vote; the same term keeps it. A former leader restarts its
+    /// timer with the longer election timeout, while a candidate's timer keeps running.
     fn become_follower(&mut self, term: Term) {
         if term > self.current_term {
             if self.role().is_leader() {
@@ -261,7 +261,7 @@ impl Node {
         }
     }
 
-    /// The number for the next call.
+    /// Allocates the sequence number for the next call.
     fn next_seqno(&mut self) -> MessageSeqNo {
         self.seqno = self.seqno.next();
         self.seqno

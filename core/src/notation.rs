@@ -188,7 +188,7 @@ impl Message {
         }
     }
 
-    /// The header. Its number is shown without the kind if the name of the message contains it.
+    /// The header for display. Its sequence number omits the kind bits if the message name shows the kind.
     pub(crate) fn short_header(&self) -> MessageHeader {
         let header = self.header();
         let seqno = match self.kind() {

@@ -49,7 +49,7 @@ pub struct NodeOptions {
     #[doc(alias = "priority")]
     pub campaign_delay: u8,
     /// This node votes and stores entries, but does not start elections. Prefer
-    /// [`campaign_delay`](Self::campaign_delay), unless no leader is better than this one.
+    /// [`campaign_delay`](Self::campaign_delay), unless you would rather have no leader than have this node lead.
     ///
     /// It does become leader if it is the only voter, and in the first election of
     /// [`create_cluster`](crate::Node::create_cluster).

@@ -1,4 +1,4 @@
-//! Majorities (§5.2, §5.3), and both majorities of a joint configuration (§6). Pure: arguments in, answer out.
+//! Majorities (§5.2, §5.3), and both majorities of a joint configuration (§6). No side effects.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -19,7 +19,7 @@ pub(crate) fn is_majority(config: &ClusterConfig, agrees: &dyn Fn(NodeId) -> boo
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Votes {
     voters: BTreeSet<NodeId>,
-    /// The number of the call.
+    /// The sequence number of the call.
     call: MessageSeqNo,
 }
 
@@ -32,7 +32,7 @@ impl Votes {
         }
     }
 
-    /// The number of the call that asks for them.
+    /// The sequence number of the vote request.
     pub(crate) fn call(&self) -> MessageSeqNo {
         self.call
     }
@@ -73,10 +73,10 @@ impl MatchIndexes {
         this
     }
 
-    /// Records that one of the others has moved from `old` to `new`.
+    /// Records that a follower's match index has changed from `old` to `new`.
     pub(crate) fn replace(&mut self, old: LogIndex, new: LogIndex) {
         let mut place = self.others.partition_point(|&index| index > old);
-        // Step by step: it passes few others, because followers stay close together.
+        // One step of insertion sort. Few elements move, because the followers' match indexes stay close together.
         if new > old {
             while let Some([before, here]) = self.others.get_mut(place.wrapping_sub(1)..=place) {
                 if *before >= new {
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn section_5_2_more_than_half_is_a_majority_and_nobody_is_none() {
+    fn section_5_2_a_majority_is_more_than_half_of_a_non_empty_voter_set() {
         for (voters, needed) in [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3)] {
             let config = ClusterConfig {
                 voters: set(1..=voters),
@@ -157,7 +157,7 @@ mod tests {
         assert!(!is_majority(&config, &|id| [3, 4, 5].contains(&id.get())));
     }
 
-    /// Every small assignment against the definition: the highest index that more than half have reached.
+    /// Checks all small cases against the definition: the highest index that a majority has reached.
     #[test]
     fn section_5_3_majority_index_is_what_more_than_half_have_reached() {
         for voters in 1..=5_u64 {

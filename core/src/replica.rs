@@ -169,8 +169,8 @@ use alloc::vec::Vec;
 
 use crate::{LogPosition, Node, NodeId};
 
-// The documentation lists the methods in the order of these lines. It is the way of a command: a client or another node
-// brings it, it is stored, sent, and applied when it is committed.
+// Rustdoc lists the methods in the order of these modules, which follows a command's life cycle: it is proposed or
+// received, stored, sent, and applied once committed.
 //
 // On bare metal, the large entry points are never inlined. An event loop calls each of them once, so the compiler would
 // merge all their temporaries into one stack frame of about 7 kB. On other targets, inlining saves instructions.
@@ -251,7 +251,7 @@ pub struct Replica<P> {
     node: Node,
     payloads: PayloadLog<P>,
     output: OutputState,
-    /// The number of the newest batch.
+    /// The sequence number of the latest batch.
     batches: u64,
     store: Store,
     stall: Stall,
@@ -262,14 +262,14 @@ pub struct Replica<P> {
     max_log_during_transfer: Option<usize>,
     /// The snapshot that the leader is sending.
     incoming: Option<Incoming>,
-    /// How the other members answer, while this node leads.
+    /// The liveness of the other members, while this node leads.
     contacts: Contacts,
     exclusion: Exclusion,
     /// See [`failed_elections`](Self::failed_elections).
     failed_elections: u8,
-    /// The answer to the newest chunk, or a notice. It leaves with the next batch.
+    /// The reply to the latest chunk, or a notice. Sent with the next batch.
     chunk_reply: Option<(NodeId, ChunkReply)>,
-    /// Kept for their capacity: the list of a batch, and that of a call.
+    /// Reusable buffers for the payloads of a batch and of a received call.
     spare_payloads: Vec<P>,
     spare_given: Vec<P>,
 }
@@ -280,8 +280,8 @@ impl<P: Payload> Replica<P> {
         self.node.options().asynchronous_storage
     }
 
-    /// Lets the payloads follow a change of the log. A snapshot can replace millions of them, and heartbeats must not
-    /// wait for that. So each call frees only some.
+    /// Updates the payloads after a change of the log. Frees compacted payloads incrementally, because a snapshot can
+    /// replace millions of them, and freeing all at once would delay heartbeats.
     fn follow_log(&mut self, mut payload_of: impl FnMut(LogPosition) -> Option<P>) {
         let start = self.node.log_start().index;
         self.payloads

@@ -11,7 +11,7 @@ use crate::{ClusterConfig, LogIndex, Term};
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct TermsAndConfigs(Option<Box<Lists>>);
 
-/// Never both empty, so that equal values have equal forms.
+/// Invariant: at least one list is not empty, so that equal values have the same representation.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
 struct Lists {
     terms: Vec<(LogIndex, Term)>,
@@ -77,7 +77,7 @@ impl TermsAndConfigs {
         }
     }
 
-    /// A loop, because they are few.
+    /// Appends the items one by one, because there are few.
     #[cold]
     fn push_all(&mut self, others: &Lists) {
         for &(index, term) in &others.terms {
@@ -88,7 +88,7 @@ impl TermsAndConfigs {
         }
     }
 
-    /// The lists, to add to them.
+    /// Returns the lists for mutation, allocating them if needed.
     fn lists(&mut self) -> &mut Lists {
         self.0.get_or_insert_default()
     }

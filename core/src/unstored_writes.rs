@@ -19,9 +19,9 @@ pub(crate) struct UnstoredWrites {
     anchor: LogIndex,
     /// The end of the newest write.
     newest_write: LogPosition,
-    /// Whether the newest write was reported, and so all of them.
+    /// Whether the newest write, and therefore every write, was reported as stored.
     is_settled: bool,
-    /// Whether the newest write overwrites.
+    /// Whether the newest write overwrites entries.
     is_rewrite: bool,
     /// Stored entries above the anchor must be removed, even if no entries replace them.
     cuts: bool,
@@ -29,19 +29,19 @@ pub(crate) struct UnstoredWrites {
     pub(crate) is_offered: bool,
     /// The stored term and vote.
     hard_state: Option<(Term, Option<NodeId>)>,
-    /// Whether the log was reported since the last timeout.
+    /// Whether a log write was reported as stored since the last timeout.
     has_reported: bool,
     /// Number of successive timeouts with a write in progress and no report.
     stalled_timeouts: u8,
     /// Pending acknowledgements for this leader, oldest first.
     leader: Option<NodeId>,
     acknowledgements: heapless::Vec<(MessageSeqNo, LogPosition), 8>,
-    /// The pending vote: the candidate, and the number of the call.
+    /// The pending vote: the candidate, and the sequence number of the call.
     vote: Option<(NodeId, MessageSeqNo)>,
 }
 
 impl UnstoredWrites {
-    /// Everything up to `stored` is stored, and the hard state, if it is known.
+    /// Starts with the log durable up to `stored`. `hard_state` is the stored term and vote, if known.
     pub(crate) fn new(stored: LogPosition, hard_state: Option<(Term, Option<NodeId>)>) -> Self {
         Self {
             durable: stored.index,
@@ -200,7 +200,7 @@ impl UnstoredWrites {
         Some((self.leader?, seqno, position))
     }
 
-    /// §7: pending acknowledgements use the snapshot's position if theirs is gone.
+    /// §7: moves pending acknowledgements to the snapshot's position if their own position is no longer in the log.
     pub(crate) fn renew_acknowledgements(
         &mut self,
         snapshot: LogPosition,

@@ -77,12 +77,12 @@
 //!
 //! | Rule | Otherwise |
 //! |---|---|
-//! | It learns no uncommitted position while a majority of servers keeps up | it could be ahead of the server that must take over |
-//! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
+//! | A witness learns no uncommitted position while a majority of servers keeps up | it could be ahead of the server that must take over |
+//! | A witness learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
 //! | One position is in flight, and heartbeats only repeat it | a slow link or store would build a queue |
 //! | A leader goes on alone only while no other server keeps up | that server could not take over |
-//! | While a leader is being removed, it learns only positions that a remaining server has | it could elect none of them |
-//! | It gets every heartbeat | it would help a server that is cut off to replace the leader |
+//! | While a leader is being removed, a witness learns only positions that a remaining server has | it could elect none of them |
+//! | A witness gets every heartbeat | it would help a server that is cut off to replace the leader |
 
 mod leading;
 mod row;

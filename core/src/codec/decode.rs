@@ -162,7 +162,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The tag is not that of the value that is wanted.
+    /// The error for an unexpected tag.
     pub(crate) fn wrong_tag(&self) -> DecodeError {
         let tag = self.all.first().copied().unwrap_or_default();
         DecodeError {

@@ -78,11 +78,11 @@ impl Output for Count {
     }
 }
 
-/// Returns how many bytes this writes.
+/// Returns the number of bytes that `write` produces.
 pub(crate) fn len_of(write: impl FnOnce(&mut Writer<'_, Count>) -> Result) -> usize {
     let mut count = Count;
     let mut writer = Writer::new(&mut count);
-    // There is always room.
+    // Writing to `Count` cannot fail.
     let _ = write(&mut writer);
     writer.len()
 }
@@ -174,7 +174,7 @@ fn difference(a: u64, b: u64) -> u64 {
     a.wrapping_sub(b)
 }
 
-/// Writes the parts of values, and counts.
+/// Writes the fields of a value, and counts the bytes written.
 pub(crate) struct Writer<'a, O> {
     output: &'a mut O,
     len: usize,
@@ -201,7 +201,7 @@ impl<'a, O: Output> Writer<'a, O> {
         self.bytes(&[VERSION << 5 | kind << 3 | value])
     }
 
-    /// Seven bits a byte, the lowest first; the highest bit says that there are more.
+    /// Writes an unsigned LEB128 varint.
     #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn number(&mut self, mut value: u64) -> Result {
         while value >= 0x80 {
@@ -211,7 +211,7 @@ impl<'a, O: Output> Writer<'a, O> {
         self.bytes(&[value as u8])
     }
 
-    /// A signed difference: small ones of either sign are small numbers.
+    /// Writes a two's complement difference as a zigzag varint.
     fn signed(&mut self, difference: u64) -> Result {
         let sign = (difference as i64 >> 63) as u64;
         self.number(difference << 1 ^ sign)

@@ -76,7 +76,7 @@ pub fn decode_envelope<'a>(
 /// ```
 #[derive(Debug, Clone)]
 pub struct Payloads<'a> {
-    /// Each with its length before it; checked when it was read.
+    /// The remaining length-prefixed payloads, which `decode_envelope` has validated.
     rest: &'a [u8],
 }
 

@@ -1,6 +1,6 @@
-//! The numbers of the layout that the module's docs describe.
+//! Constants of the binary format that the `codec` module documents.
 
-/// The version that is written, and the only one there is to read.
+/// The format version. The decoder accepts no other version.
 pub(super) const VERSION: u8 = 1;
 
 /// Meanings of the lowest three bits of a tag.
@@ -33,7 +33,7 @@ pub(crate) mod transfer {
     pub(crate) const CHUNK_REPLY: u8 = 1;
 }
 
-/// Meanings of the first number of an item. Higher numbers are numbers of commands.
+/// Values of an item's first varint. Higher values encode a run of commands.
 pub(crate) mod item {
     pub(crate) const TERM: u64 = 0;
     pub(crate) const CONFIG: u64 = 1;

@@ -1,9 +1,9 @@
-//! [`Walk`]: from entry to entry, with the choice to skip commands.
+//! [`Walk`]: an iterator over log entries that can skip runs of commands.
 
 use super::entry::{EntryRef, LogEntry};
 use crate::{ClusterConfig, LogIndex, LogPosition, Term};
 
-/// Iterates over the entries and both lists together.
+/// Iterates over the entries, advancing through the lists of terms and configurations in step.
 pub(crate) struct Walk<'a> {
     pub(super) position: LogPosition,
     pub(super) last_index: LogIndex,

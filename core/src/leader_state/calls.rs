@@ -32,7 +32,7 @@ impl Calls {
             }
         }
         if self.0.is_full() {
-            // The oldest stays, so that every call has a step. So does the newest, whose position is odd.
+            // Keep the oldest step, so that every call has a step. The newest step has an odd position, and is kept too.
             let mut position = 0_usize;
             self.0.retain(|_| {
                 let keep = position == 0 || position % 2 == 1;

@@ -104,7 +104,7 @@ impl Follower {
         entries: &LogEntries,
         calls: &Calls,
     ) -> Option<Repair> {
-        // One repair at a time: its entries had not arrived when this call was answered.
+        // One repair at a time: this reply is to a call that predates the last repair.
         if self.last_repair.is_some_and(|sent| sent.seqno > seqno) {
             return None;
         }

@@ -1,4 +1,4 @@
-//! Signs of life other than heartbeats and their answers, which can wait for long on a narrow link.
+//! Liveness signals other than heartbeats and their replies, which can be queued for a long time on a slow link.
 //!
 //! Only `Replica` calls these functions. They delay timeouts, and confirm neither entries nor reads.
 
@@ -6,7 +6,7 @@ use super::{Node, RoleState};
 use crate::NodeId;
 
 impl Node {
-    /// §5.2: resets the timer if this node follows `id`, or has voted for it in this term. Returns whether it has.
+    /// §5.2: resets the timer if this node follows `id`, or has voted for it in this term. Returns whether the timer was reset.
     pub(crate) fn keep_following(&mut self, id: NodeId) -> bool {
         let follows = matches!(self.role, RoleState::Follower) && self.voted_for == Some(id);
         self.actions.set_election_timeout |= follows;

@@ -110,7 +110,7 @@ impl Node {
         }
     }
 
-    /// Queues the event that this node steps down. Called before it does.
+    /// Queues the step-down event. Must be called before the role changes.
     #[cold]
     pub(super) fn emit_step_down(&mut self, reason: StepDown) {
         self.emit(Event::SteppedDown(self.current_term, reason));

@@ -4,8 +4,8 @@ use super::{Node, RoleState};
 use crate::{LogEntries, LogIndex, LogPosition, MessageHeader};
 
 impl Node {
-    /// §5.2, §5.4.1: votes for a candidate of the current term, if the vote is free or already belongs to it, and if
-    /// its log is at least as up-to-date as this one. Otherwise it neither replies nor resets the timer, so that a
+    /// §5.2, §5.4.1: votes for a candidate of the current term, if this node has not voted for another node and the
+    /// candidate's log is at least as up-to-date. Otherwise this node neither replies nor resets its timer, so that a
     /// candidate which cannot win does not stop others from campaigning.
     #[cold]
     pub(super) fn handle_request_vote_call(
@@ -13,13 +13,13 @@ impl Node {
         header: MessageHeader,
         last_position: LogPosition,
     ) {
-        // The log is also checked if the vote is not free: after a crash between saving the term and saving the vote,
+        // The log is also checked for a repeated vote: after a crash between saving the term and saving the vote,
         // the stored vote belongs to an older term.
         let is_free = self.voted_for.is_none_or(|id| id == header.from);
         if !is_free || !last_position.is_up_to_date(self.log.last_position()) {
             return;
         }
-        self.become_follower(self.current_term); // It has only asked for votes so far, if at all.
+        self.become_follower(self.current_term); // Abandons any pre-vote in progress.
         self.set_voted_for(header.from);
         self.actions.set_election_timeout = true;
         self.grant_vote(header);
@@ -55,10 +55,10 @@ impl Node {
         let call_end = entries.last_position();
         let snapshot = self.log.snapshot_position();
         if call_end.index < snapshot.index {
-            return Some(self.answer(call_end)); // §7: all of it is compacted, and so matches.
+            return Some(self.answer(call_end)); // §7: all these entries are compacted, so they match.
         }
         if entries.prev_position().index < snapshot.index {
-            entries = entries.since(snapshot)?; // Not if they are others than the snapshot's.
+            entries = entries.since(snapshot)?; // Fails if the entries conflict with the snapshot.
         }
         let prev = entries.prev_position();
         let last = self.log.last_position();

@@ -1,4 +1,4 @@
-//! How a node starts, and what it is fed with: messages and timeouts.
+//! Starting a node, and its inputs: messages and timeouts.
 
 use super::{Node, RoleState};
 use crate::entries::EntryRef;
@@ -131,7 +131,7 @@ impl Node {
     /// node.handle_message(Message::RequestVoteCall { header, last_position: LogPosition::ZERO });
     /// assert_eq!(node.voted_for(), Some(NodeId::new(2)));
     /// ```
-    #[inline(never)] // In a loop of the user it would be short of registers.
+    #[inline(never)] // Inlining into the caller's loop would raise register pressure.
     pub fn handle_message(&mut self, msg: Message) {
         self.begin_input();
         if msg.from() == self.id || !msg.has_sane_terms() {

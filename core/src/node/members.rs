@@ -30,7 +30,7 @@ impl Node {
         !stays && configs.any(|config| config.contains(self.id))
     }
 
-    /// Returns the number of the newest call that this follower has answered. `None` if it has not answered any, or if
+    /// Returns the highest sequence number that this follower has answered. `None` if it has not answered any call, or if
     /// this node is not the leader.
     pub(crate) fn last_answer(&self, id: NodeId) -> Option<MessageSeqNo> {
         match &self.role {

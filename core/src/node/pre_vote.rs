@@ -58,7 +58,7 @@ impl Node {
         }
     }
 
-    /// Queues a reply, unless another message of this term to the same node is pending: that one contains more.
+    /// Queues a pre-vote reply, unless it would replace a more informative message of this term to the same node.
     fn send_pre_vote_reply(&mut self, to: NodeId, term: Term, seqno: MessageSeqNo, granted: bool) {
         let pending = self.actions.send_messages.get(&to);
         if pending.is_some_and(|message| {

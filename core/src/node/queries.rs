@@ -155,7 +155,7 @@ impl Node {
     #[cfg_attr(not(target_os = "none"), inline)]
     pub fn peers(&self) -> impl Iterator<Item = NodeId> {
         match &self.role {
-            // A leader has them in a list.
+            // A leader already has a list of its followers.
             RoleState::Leader(leader) => Peers::Followers(leader.peers()),
             _ => Peers::Members(self.config().unique_nodes().filter(|&id| id != self.id)),
         }

@@ -25,8 +25,8 @@ impl Node {
         // Before an entry of its own term is committed, a leader may not know the newest commits (§8).
         let index = self.commit_index.max(leader.term_start());
         if let Some(Message::AppendEntriesCall { .. }) = self.actions.broadcast_message {
-            // The user may have copied the pending call already, so only a new number is certain to be sent later than
-            // now.
+            // The user may have copied the pending call already. Only a new sequence number proves that a call was sent
+            // after this read began.
             self.renumber_calls();
         }
         self.send_heartbeat();
@@ -66,7 +66,7 @@ impl Node {
         }
     }
 
-    /// The number of the pending broadcast, or the newest number without one.
+    /// The sequence number of the pending broadcast, or the latest sequence number if no broadcast is pending.
     fn seqno_of_broadcast(&self) -> MessageSeqNo {
         self.actions
             .broadcast_message

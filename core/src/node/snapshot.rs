@@ -81,8 +81,8 @@ impl Node {
             let known = self.log.get_position_and_config(position.index);
             return known.is_some_and(|(_, known)| known == config);
         }
-        // It is not in the log, so it was committed after everything that this node knows to be committed, and after
-        // its snapshot. An entry with another term at its index was never committed (figure 8).
+        // The log lacks `position`, so it must follow this node's commit index and current snapshot. An entry with
+        // another term at that index was never committed (figure 8).
         !self.role().is_leader()
             && position.index > self.commit_index
             && position.term >= self.position_at(self.commit_index).term
@@ -106,7 +106,7 @@ impl Node {
         }
     }
 
-    /// Pending acknowledgements contain the snapshot's position if theirs is gone.
+    /// Moves pending acknowledgements to the snapshot's position if their own position is no longer in the log.
     fn renew_acknowledgements(&mut self, snapshot: LogPosition) {
         for message in self.actions.send_messages.values_mut() {
             let Message::AppendEntriesReply { last_position, .. } = message else {

@@ -102,8 +102,8 @@ impl Node {
         }
     }
 
-    /// Starts to wait for reports, if the option is on. Everything taken so far is stored. This cannot be undone,
-    /// because writes in progress would then count as stored.
+    /// Enables asynchronous storage if the option is set. All actions taken so far count as stored. It cannot be
+    /// disabled again, because writes in progress would then count as stored.
     pub(super) fn follow_options_with_storage(&mut self) {
         self.options.asynchronous_storage |= self.unstored.is_some();
         if !self.options.asynchronous_storage || self.unstored.is_some() {

@@ -23,14 +23,14 @@ impl Node {
     /// §5.1: replies to a call of an older term with the current term. Replies of an older term are dropped.
     ///
     /// No reply is needed if another message of this term is pending for the caller. The reply to an AppendEntriesCall
-    /// has the number 0: its caller may yet lead this term, and must not mistake it for a reply to a call of this term,
+    /// has sequence number 0: its caller may yet lead this term, and must not mistake it for a reply to a call of this term,
     /// which a read might count. It contains the committed position, as far as that is stored, because that position
     /// still exists when the user gets to send the reply.
     #[cold]
     fn refuse_older_term(&mut self, msg: &Message) {
         let unstored = self.unstored.as_ref();
         if unstored.is_some_and(|writes| !writes.has_stored_term(self.current_term)) {
-            return; // It asks again.
+            return; // The sender will retry.
         }
         let stored_index = unstored.map_or(self.commit_index, |writes| writes.durable_index());
         let has_current_term = |pending: &Message| pending.term() == self.current_term;
@@ -104,8 +104,8 @@ impl Node {
         self.options.never_leads && !self.is_only_voter()
     }
 
-    /// §5.2: whether this node has timeouts to sit out, so that other nodes campaign first. To the algorithm, that is
-    /// only a longer timeout.
+    /// §5.2: whether the campaign delay is still running, so that other nodes campaign first. For Raft, the delay is
+    /// only a longer election timeout.
     pub(super) fn delays_campaign(&self) -> bool {
         self.timeouts_sat_out < self.options.campaign_delay && !self.is_only_voter()
     }

@@ -26,18 +26,18 @@ impl Node {
         self.options.never_leads = never_leads;
     }
 
-    /// The number of the newest call.
+    /// The sequence number of the newest call.
     pub(crate) fn seqno(&self) -> MessageSeqNo {
         self.seqno
     }
 
-    /// The header of a call that is sent beside the actions.
+    /// The header for a call that bypasses the action queue.
     pub(crate) fn header_of_next_call(&mut self) -> MessageHeader {
         let seqno = self.next_seqno();
         self.header(seqno)
     }
 
-    /// §5.3: counts the reply of a follower that needs no entries, whatever it lacks. Calls are dropped.
+    /// §5.3: counts a follower's reply without repairing its log. Calls are dropped.
     pub(crate) fn handle_reply_without_repair(&mut self, reply: Message) {
         match reply {
             Message::AppendEntriesReply {

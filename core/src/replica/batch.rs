@@ -30,7 +30,7 @@ use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 /// Any of these parts can come together. Each append has step 4, which usually finds nothing to drop.
 ///
 /// The drops of step 3 may be lazy, because [`Stored`](super::Stored) ignores the records up to the snapshot's index. If there can be
-/// many, drop a few at a time, or a leader stands still and loses its leadership. Step 4 must never wait.
+/// many, drop a few at a time, or a leader stalls and loses its leadership. Step 4 must never wait.
 ///
 /// A batch belongs to its replica and cannot be created or copied. If you drop it, the replica produces no more output,
 /// because it cannot know whether the batch was stored.
@@ -40,7 +40,7 @@ pub struct Batch<P> {
     pub(crate) owner: NodeId,
     pub(crate) number: u64,
     pub(crate) append: Option<LogEntries>,
-    /// Those of the commands in `append`.
+    /// The payloads of the commands in `append`.
     pub(crate) payloads: Vec<P>,
     pub(crate) rare: Option<Rare>,
 }
@@ -48,14 +48,14 @@ pub struct Batch<P> {
 /// Each batch is moved several times, and a box keeps it small.
 #[cfg(not(target_os = "none"))]
 pub(crate) type Rare = alloc::boxed::Box<RareParts>;
-/// On bare metal, the heap is scarcer than the cycles.
+/// Not boxed on bare metal, where heap memory is scarcer than CPU time.
 #[cfg(target_os = "none")]
 pub(crate) type Rare = RareParts;
 
-/// The parts of a batch that no steady state has.
+/// The parts of a batch that are absent in the steady state.
 #[derive(Debug)]
 pub(crate) struct RareParts {
-    /// The state of the store while the batch is out.
+    /// The state of the store while the batch is being written.
     pub(crate) store: Store,
     /// The new state, if the term, the vote or the snapshot has changed.
     pub(crate) state: Option<State>,
@@ -284,7 +284,7 @@ impl<P> Batch<P> {
 
 /// Messages that were taken from the node.
 ///
-/// Invariant: with synchronous storage they depend on the batch that is out, so only `persisted` gives access to them.
+/// Invariant: with synchronous storage they depend on the batch that is being written, so only `persisted` gives access to them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Outbox {
     pub(crate) set_timer: bool,
@@ -315,26 +315,26 @@ pub(crate) enum Store {
     WritingSnapshot,
     /// Writing the last part of a snapshot from which the node continues once that is stored.
     Installing,
-    /// Nothing more, because a batch could not be written.
+    /// Stopped, because a batch could not be written.
     Failed,
 }
 
-/// Counts this node's timeouts while a batch is out.
+/// Counts this node's timeouts while a batch is being written.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Stall {
-    /// The number of the batch.
+    /// The sequence number of the batch.
     batch: u64,
     timeouts: u32,
 }
 
 impl Stall {
-    /// Records a timeout while this batch is out.
+    /// Records a timeout while this batch is being written.
     pub(crate) fn on_timeout(&mut self, batch: u64) {
         let timeouts = self.timeouts(batch).saturating_add(1);
         *self = Self { batch, timeouts };
     }
 
-    /// Returns the number of timeouts since this batch is out.
+    /// Returns the number of timeouts since the write of this batch began.
     pub(crate) fn timeouts(&self, batch: u64) -> u32 {
         match self.batch == batch {
             true => self.timeouts,

@@ -1,10 +1,10 @@
 //! [`CatchUp`]: a follower's race against log compaction (§7).
 //!
-//! It decides only which committed entries stay in memory, and informs problems. Safety does not depend on it.
+//! It decides only which committed entries stay in memory, and which problems are reported. Safety does not depend on it.
 
 use crate::LogIndex;
 
-/// What a leader knows of a follower that is behind its snapshot, where the match index stands still. Zero means none.
+/// The progress of a follower that is behind the leader's snapshot, where its match index cannot advance. Zero means none.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CatchUp {
     /// The last entry that the follower has acknowledged while it was behind.
@@ -13,7 +13,7 @@ pub(crate) struct CatchUp {
     pub(crate) sent_snapshot: LogIndex,
     /// The index of the newest snapshot of which the follower has answered a chunk.
     answered_snapshot: LogIndex,
-    /// Number of such snapshots since the follower was last up to date.
+    /// Number of snapshots that the follower has begun to receive since it was last up to date.
     attempts: u8,
 }
 

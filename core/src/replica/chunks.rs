@@ -42,7 +42,7 @@ impl ChunkToSend {
         self.len
     }
 
-    /// Leaves out the bytes that are too many for one chunk or one envelope, but for the first one.
+    /// Truncates the chunk to the chunk and envelope size limits, but not below one byte.
     pub(crate) fn cut(&mut self, options: &ReplicaOptions) {
         let overhead = codec::len_of(|writer| self.with(&[]).write(writer));
         let room = options.max_envelope_bytes().saturating_sub(overhead);
@@ -100,16 +100,16 @@ impl ChunkToStore {
     }
 }
 
-/// A snapshot of which some bytes are here.
+/// A partially received snapshot.
 #[derive(Debug, Clone)]
 pub(crate) struct Incoming {
-    /// The newest term in which it was sent.
+    /// The latest term in which a leader sent this snapshot.
     term: Term,
     snapshot: Snapshot,
     /// Number of bytes that have arrived without a gap.
     offset: u64,
     crc: Crc32,
-    /// The last of these bytes, as far as no batch contains them yet.
+    /// The received bytes that are not in a batch yet.
     unsaved: Option<Vec<u8>>,
     /// Whether no chunk has arrived since the last [sign](Self::mark_idle) that the transfer has ended.
     is_idle: bool,
@@ -122,7 +122,7 @@ pub(crate) struct Incoming {
 pub(crate) enum Reception {
     /// Answer with this number of bytes, once all of them are stored.
     Answer(u64),
-    /// Say nothing. The leader sends the chunk again later.
+    /// Do not reply. The leader sends the chunk again later.
     Nothing,
     /// Tell the leader that the checksum is wrong. All bytes were dropped.
     Damaged,
@@ -141,13 +141,13 @@ impl Incoming {
         }
     }
 
-    /// Records that this node hears no leader, or one that goes on with entries. The transfer then no longer keeps this
-    /// node from compacting its log. Until it does, a leader can continue with the same snapshot.
+    /// Records that the leader is silent, or has resumed sending entries. The transfer then no longer blocks log
+    /// compaction at this node. A leader can resume the transfer until that compaction happens.
     pub(crate) fn mark_idle(&mut self) {
         self.is_idle = true;
     }
 
-    /// Returns whether the transfer has come to a halt, with all that has arrived stored.
+    /// Returns whether the transfer is idle, and no received bytes wait for a batch.
     pub(crate) fn is_idle(&self) -> bool {
         self.is_idle && self.unsaved.is_none()
     }
@@ -166,8 +166,8 @@ impl Incoming {
 
     /// Takes a chunk if it is the next one. At most `max_unsaved` bytes wait for a batch, or one chunk.
     ///
-    /// A chunk of another snapshot is taken only if that snapshot is not older, or comes from a newer leader, which has no
-    /// other.
+    /// A chunk of a different snapshot is accepted only if that snapshot is not older, or comes from a newer leader,
+    /// which has no other snapshot to send.
     pub(crate) fn take(&mut self, chunk: &Chunk<'_>, max_unsaved: usize) -> Reception {
         if !self.snapshot.is_same_as(&chunk.snapshot) {
             let is_older = chunk.snapshot.position().index < self.snapshot.position().index;
@@ -211,7 +211,7 @@ impl Incoming {
         })
     }
 
-    /// Returns whether all bytes are here.
+    /// Returns whether all bytes have arrived.
     pub(crate) fn is_complete(&self) -> bool {
         self.offset == self.snapshot.len()
     }

@@ -132,7 +132,7 @@ impl<P: Payload> Replica<P> {
     /// §7: returns whether a follower needs entries that [`compact_log`](Self::compact_log) has dropped, and a snapshot can begin
     /// now. Check this after the outputs of each batch, and then call [`begin_snapshot`](Self::begin_snapshot).
     ///
-    /// Copy a large state from a checkpoint or a read transaction while the replica keeps running: a leader that stands still loses
+    /// Copy a large state from a checkpoint or a read transaction while the replica keeps running: a leader that stalls loses
     /// its leadership. The snapshot can have the same position as the marker that it replaces.
     #[must_use]
     pub fn wants_copy(&self) -> bool {
@@ -156,7 +156,7 @@ impl<P: Payload> Replica<P> {
             && !self.waits_for_transfer()
     }
 
-    /// Returns whether the store has room for an own snapshot.
+    /// Returns whether the store can accept a local snapshot now.
     fn is_store_free(&self) -> bool {
         matches!(self.store, Store::Idle | Store::Writing)
             && !self.own_snapshot.is_finished()
@@ -164,7 +164,7 @@ impl<P: Payload> Replica<P> {
             && self.incoming.as_ref().is_none_or(Incoming::is_idle)
     }
 
-    /// §7: replaces the log by an own snapshot, which the next batch names. Returns whether the node accepts it.
+    /// §7: compacts the log to a local snapshot, which the next batch records. Returns whether the node accepts the snapshot.
     fn install_own(&mut self, snapshot: Snapshot) -> bool {
         let is_installed = self.install_and_keep(snapshot.position(), snapshot.config().clone());
         if is_installed {
@@ -198,7 +198,7 @@ impl<P: Payload> Replica<P> {
     /// §7: takes the next part of a snapshot, if this node needs it.
     #[cfg_attr(target_os = "none", inline(never))]
     pub(crate) fn receive_chunk(&mut self, chunk: &Chunk<'_>) {
-        // The place for another snapshot in the store is taken: this chunk counts as lost.
+        // While the store is busy with another snapshot, drop the chunk as if it were lost.
         let is_busy = self.own_snapshot != OwnSnapshot::None
             || matches!(self.store, Store::Installing | Store::Failed);
         let is_stale = chunk.term < self.node.current_term() || self.node.role().is_leader();
@@ -255,7 +255,7 @@ impl<P: Payload> Replica<P> {
         };
         match is_wanted {
             true => (Some(chunk), Some(snapshot)),
-            false => (None, None), // It knows better by now.
+            false => (None, None), // The node no longer accepts this snapshot.
         }
     }
 

@@ -1,6 +1,6 @@
 //! [`Contacts`]: a leader's failure detector, which finds followers that are down or stuck.
 //!
-//! It informs problems, membership changes, snapshot retransmissions and the quorum check. Safety does not depend on it.
+//! It feeds problem reports, membership changes, snapshot retransmissions and the quorum check. Safety does not depend on it.
 
 use alloc::vec::Vec;
 
@@ -75,7 +75,7 @@ impl Contacts {
         }
     }
 
-    /// Returns whether this member has given such a sign since the last timeout.
+    /// Returns whether this member has given a sign of life other than a reply since the last timeout.
     pub(crate) fn is_alive(&self, id: NodeId) -> bool {
         self.contact(id).is_some_and(|contact| contact.is_alive)
     }
@@ -101,7 +101,7 @@ impl Contacts {
         self.contact(id).map_or(0, |contact| contact.idle_timeouts)
     }
 
-    /// Records that it is the leader that keeps its followers waiting.
+    /// Resets the idle counters, because the followers are waiting for the leader and are not stuck.
     pub(crate) fn reset_idle_timeouts(&mut self) {
         for contact in &mut self.contacts {
             contact.idle_timeouts = 0;

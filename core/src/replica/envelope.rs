@@ -79,7 +79,7 @@ impl<'a> Transfer<'a> {
     }
 }
 
-/// A part of a snapshot on its way.
+/// A snapshot chunk in transit.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Chunk<'a> {
     pub(crate) from: NodeId,
@@ -188,13 +188,13 @@ impl Size {
         let len = payload.len();
         let prefix = codec::len_of(|writer| writer.number(u64::try_from(len).unwrap_or(u64::MAX)));
         self.payload_bytes = self.payload_bytes.saturating_add(len);
-        // Commands in a row are one number, which never takes more bytes than there are commands.
+        // A run of commands is encoded as one varint, which takes at most one byte per command.
         self.add(len.saturating_add(prefix).saturating_add(1));
     }
 
     fn add_term_or_config(&mut self, bytes: usize) {
         self.terms_and_configs = self.terms_and_configs.saturating_add(1);
-        // One byte says what it is; another one is for the number of items, which may get longer.
+        // One byte for the item's type, and one in case the varint of the item count grows.
         self.add(bytes.saturating_add(2));
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{LogIndex, Node, NodeId, Term};
 
-/// Both ends of these notices. They only inform the follower: the leader's node enforces the exclusion.
+/// Sender and receiver state of the notices, which only inform the follower: the leader's node enforces the exclusion.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Exclusion {
     /// The follower that this leader notified at its last timeout.

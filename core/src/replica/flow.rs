@@ -170,8 +170,8 @@ impl Flows {
         is_sent
     }
 
-    /// The followers that have not been sent all entries up to `end`, each with the index of the last entry that was
-    /// sent, as far as one more call may be in flight to them. What was sent before `term` says nothing about them.
+    /// Returns the followers that have not been sent all entries up to `end` and whose window allows another call, each
+    /// with the last index sent. Ignores flows from before `term`.
     pub(crate) fn unfinished_repairs(
         &self,
         term: Term,
@@ -352,7 +352,7 @@ mod tests {
         flows
     }
 
-    /// The part of the broadcast with this number, with the one entry at this index, that the follower gets.
+    /// Offers the follower a broadcast with sequence number `number` and one entry at `index`.
     fn admit(flows: &mut Flows, number: u64, index: u64) -> Admission {
         let prev = LogPosition {
             term: Term::new(1),
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_of_another_term_opens_nothing() {
+    fn a_reply_from_another_term_does_not_open_the_window() {
         let mut flows = flows();
         for number in 1..=2 {
             admit(&mut flows, number, number);
@@ -393,14 +393,14 @@ mod tests {
     }
 
     #[test]
-    fn behind_a_gap_entries_are_of_no_use() {
+    fn entries_after_a_gap_are_withheld_until_a_repair() {
         let mut flows = flows();
         for number in 1..=3 {
             admit(&mut flows, number, number); // the third is withheld
         }
         reply(&mut flows, 1, 3);
         assert_eq!(admit(&mut flows, 4, 4), Admission::Skip);
-        // A call to it alone closes the gap.
+        // A repair closes the gap.
         let prev = LogPosition {
             term: Term::new(1),
             index: LogIndex::new(2),

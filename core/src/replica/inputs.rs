@@ -204,7 +204,7 @@ impl<P: Payload> Replica<P> {
                 self.on_timeout_of_change();
                 self.notify_excluded();
             }
-            // Its sender may be gone, and then it must not keep own snapshots from being taken.
+            // The sender may have failed, and an abandoned transfer must not block local snapshots.
             false => self.incoming.iter_mut().for_each(Incoming::mark_idle),
         }
         self.contacts
@@ -284,7 +284,7 @@ impl<P: Payload> Replica<P> {
     }
 }
 
-/// Cuts the entries before the command with this number, counted from 0.
+/// Truncates `entries` before the `number`th command, counted from 0.
 fn cut_before_command(entries: &mut LogEntries, number: usize) {
     if number >= entries.len() {
         return;

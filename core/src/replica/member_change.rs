@@ -114,7 +114,7 @@ impl MemberChange {
         matches!(self.step, Step::Finish(from) if from <= index) && !config.is_joint_consensus()
     }
 
-    /// Ends the wait for this ticket. Returns whether somebody waited.
+    /// Stops tracking this ticket. Returns whether a client was waiting for it.
     pub(crate) fn forget(&mut self, ticket: Ticket) -> bool {
         let was_awaited = self.is_awaited && self.ticket == ticket;
         if was_awaited {

@@ -48,7 +48,7 @@ impl<P: Payload> Replica<P> {
         self.contacts.keep_followers(&self.node);
         let mut config = self.node.config().clone();
         self.check_size(&config.to_joint_consensus(&[id], &[]))?;
-        // A voter is proposed as it is: when that entry is committed, the change is known to be made.
+        // For an existing voter, propose the unchanged configuration: its commit confirms that the change is complete.
         let is_voter = config.voters.contains(&id);
         if !is_voter {
             config.non_voters.insert(id);
@@ -115,7 +115,7 @@ impl<P: Payload> Replica<P> {
         Ok(self.begin_change(MemberChange::finishing(Kind::Remove, id, position)))
     }
 
-    /// Takes the next step of the change that this leader has begun, if the time for it has come.
+    /// Advances this leader's membership change, if its next step is due.
     pub(crate) fn continue_change(&mut self) {
         let Some(change) = &self.output.change else {
             return;
@@ -184,7 +184,7 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Takes a new member out again, if it is still catching up.
+    /// Removes a new member that is still catching up.
     fn give_up_adding(&mut self, id: NodeId) {
         let goal = self.output.change.as_ref().and_then(MemberChange::goal);
         if goal.is_some_and(|(member, _)| member == id) {
@@ -202,8 +202,8 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Returns an error if no majority has answered lately that this configuration needs: it could neither be committed
-    /// nor taken back.
+    /// Returns an error unless a quorum of `config` has responded recently. Without a quorum, the configuration could
+    /// be neither committed nor reverted.
     fn check_majority(&self, config: &ClusterConfig) -> Result<(), Refusal> {
         match is_majority(config, &|id| self.is_present(id)) {
             true => Ok(()),
@@ -224,7 +224,7 @@ impl<P: Payload> Replica<P> {
         joint.new_voters.len() == 1 && joint.new_voters.iter().all(has_declined)
     }
 
-    /// thesis §3.10: transfers leadership to a voter of this joint configuration, because this leader must go.
+    /// thesis §3.10: transfers leadership to a voter of this joint configuration, because this leader is being removed.
     ///
     /// A leader cannot tell which voters would decline, so they take turns, beginning with the one that has most of the log.
     fn leave(&mut self, joint: &ClusterConfig) -> Refusal {
@@ -246,8 +246,7 @@ impl<P: Payload> Replica<P> {
     }
 }
 
-/// The same configuration without this non-voter. Made anew, because the code that takes an element out of a set is
-/// large.
+/// Returns `config` without this learner. Rebuilds the set, because `BTreeSet::remove` adds much code.
 fn without_non_voter(config: &ClusterConfig, id: NodeId) -> ClusterConfig {
     let mut others = ClusterConfig {
         voters: config.voters.clone(),

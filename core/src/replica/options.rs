@@ -101,8 +101,7 @@ pub struct ReplicaOptions {
 }
 
 impl ReplicaOptions {
-    /// The most bytes of an envelope beside the payload of its only command: ten numbers of ten bytes at most, and a
-    /// tag.
+    /// Maximum overhead of an envelope with one command: a tag, and ten varints of up to ten bytes each.
     const CALL_OVERHEAD: usize = 128;
 
     /// Limits for a microcontroller whose links carry 256 bytes at once: a log of 96 entries, commands of up to 128
@@ -118,7 +117,7 @@ impl ReplicaOptions {
     #[must_use]
     pub const fn small() -> Self {
         Self {
-            // A header of at most 30 bytes, six entries of which five may be configurations of 18, and the payloads.
+            // A header of at most 30 bytes, six entries of which five may be configurations of 18 bytes, and the payloads.
             max_call_entries: 6,
             max_call_bytes: 128,
             max_calls_in_flight: 4,
@@ -129,7 +128,7 @@ impl ReplicaOptions {
             snapshot_after_bytes: usize::MAX,
             keep_bytes: 512,
             catch_up_bytes: 0,
-            // Beside the snapshot's position, configuration, length and checksum.
+            // Leaves space in the envelope for the snapshot's position, configuration, length and checksum.
             chunk_bytes: 160,
             max_snapshot_bytes_in_flight: 160,
             transfer_timeouts: 50,

@@ -263,7 +263,7 @@ impl Answer {
     }
 }
 
-/// Pending outputs, and how far earlier ones have got.
+/// Pending outputs, and the progress of sending and applying.
 #[derive(Debug, Clone)]
 pub(crate) struct OutputState {
     pub(crate) options: ReplicaOptions,
@@ -277,7 +277,7 @@ pub(crate) struct OutputState {
     pub(crate) sending: Sending,
     /// The state must be replaced by that of the snapshot.
     pub(crate) loads_snapshot: bool,
-    /// Up to where entries were handed out to be applied.
+    /// The index of the last entry that was returned to be applied.
     pub(crate) applied: LogIndex,
     /// Number of bytes in the commands after the node's snapshot, up to `applied`.
     pub(crate) applied_bytes: usize,
@@ -289,7 +289,7 @@ pub(crate) struct OutputState {
 }
 
 impl OutputState {
-    /// Whether there is something to take out.
+    /// Returns whether any output is pending.
     #[inline]
     pub(crate) fn has_outputs(&self, node: &Node) -> bool {
         let is_read_decided = |token| match node.read_status(token) {
@@ -332,7 +332,7 @@ impl OutputState {
         })
     }
 
-    /// Records that another snapshot is the stored one. Followers that were getting the one before need all of it.
+    /// Replaces the stored snapshot, and restarts all transfers from offset zero.
     pub(crate) fn replace_snapshot(&mut self, snapshot: Snapshot) {
         self.sending.restart(snapshot.len());
         self.snapshot = Some(snapshot);
@@ -370,7 +370,7 @@ impl OutputState {
 
     /// The next chunk to send, while this node leads.
     pub(super) fn next_chunk(&mut self, node: &Node) -> Option<(NodeId, ChunkToSend)> {
-        // Not if it has stepped down while the batch was out, or leads by now in a term that is not stored yet.
+        // While the batch was being written, the node may have stepped down, or won a term that is not stored yet.
         if !node.role().is_leader() || node.actions().save_current_term {
             return None;
         }
@@ -413,10 +413,10 @@ impl OutputState {
         own
     }
 
-    /// Ends the wait for a ticket. Returns whether something was still to come out for it.
+    /// Stops tracking a ticket. Returns whether its outcome was still pending.
     pub(crate) fn forget(&mut self, ticket: Ticket) -> bool {
         let mut is_answered = false;
-        // One turn of the queue: `retain` could panic, as far as the compiler can see.
+        // Rotate through the queue once, because the compiler cannot prove that `retain` never panics.
         for _ in 0..self.answers.len() {
             match self.answers.pop_front() {
                 Some(answer) if answer.ticket() != ticket => self.answers.push_back(answer),

@@ -56,7 +56,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         self.cost
     }
 
-    /// Returns the number of bytes that so many entries take beside their payloads.
+    /// Returns the memory overhead of this number of entries in bytes, excluding their payloads.
     pub(crate) fn overhead(entries: u64) -> usize {
         let entries = usize::try_from(entries).unwrap_or(usize::MAX);
         entries.saturating_mul(size_of::<Slot<P>>())
@@ -113,7 +113,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         if self.prev < self.start {
             self.free(entries, extra);
         }
-        // Logs that agree at an index agree before it (§5.3), so from the end on what differs is gone.
+        // Drop conflicting slots from the end. By Log Matching (§5.3), all slots before a matching slot match too.
         while let Some(&(term, _)) = self.slots.back() {
             if entries.get_term(self.last_index()) == Some(term) {
                 break;
@@ -130,7 +130,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             let payload = is_command.then(|| payload_of(position)).flatten();
             self.push(position.term, payload);
         }
-        // Nearly all new entries are among these, which need no search.
+        // The remaining entries are commands of the last term, so they need no lookup. This is the common case.
         let term = entries.last_position().term;
         while index < entries.last_index() {
             index = index.plus(1);

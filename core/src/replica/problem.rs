@@ -72,7 +72,7 @@ pub enum Problem {
         witness: NodeId,
     },
 
-    // From here on, only the runtimes report.
+    // Only the runtimes report the variants below.
     /// This node cannot connect to another node.
     Unreachable {
         /// The other node.
@@ -83,35 +83,35 @@ pub enum Problem {
         /// The other node.
         node: NodeId,
     },
-    /// This node waits until all first nodes are up for the first time.
+    /// Bootstrap is waiting until all nodes of the initial cluster are up.
     NotFounded,
     /// This node is not a member of a cluster yet.
     NotJoined,
-    /// The cluster cannot agree on the version of this program.
+    /// The cluster cannot finalize the version of this binary.
     NotUpgraded {
         /// A member that runs an older version, or does not answer.
         node: NodeId,
-        /// The version of this program.
+        /// The version of this binary.
         version: u32,
     },
-    /// This node votes and stores, but has no state, because its program is too old.
+    /// This node votes and stores entries, but has no state, because its binary is too old.
     Outdated {
         /// The version that it needs.
         version: u32,
     },
-    /// The state of this node waits before a command that its program cannot read.
+    /// This node has halted apply at a command that its binary cannot decode.
     CommandUnreadable {
-        /// The place of the command in the log.
+        /// The log index of the command.
         index: u64,
     },
-    /// The state of this node waits before a command at which the state machine has panicked.
+    /// This node has halted apply at a command that made the state machine panic.
     CommandPanicked {
-        /// The place of the command in the log.
+        /// The log index of the command.
         index: u64,
     },
     /// This node has applied a command that the cluster has skipped, and waits for the state of another member.
     CommandNotSkipped {
-        /// The place of the command in the log.
+        /// The log index of the command.
         index: u64,
     },
     /// Another member has one of the four problems above.
@@ -119,7 +119,7 @@ pub enum Problem {
         /// The member.
         node: NodeId,
     },
-    /// Another member has another state after the same commands.
+    /// Another member's state has diverged from this node's after the same commands.
     StatesDiffer {
         /// The member.
         node: NodeId,
@@ -148,7 +148,7 @@ pub enum Problem {
         /// The member.
         node: NodeId,
     },
-    /// A node works badly. Servers report this and the next problem at that node, and at the leader.
+    /// A node is degraded. Servers report this and the next problem at that node, and at the leader.
     Troubled {
         /// This node, or a member that it leads.
         node: NodeId,
@@ -200,7 +200,7 @@ impl Trouble {
     pub const SLOW_DISK: Self = Self(
         "needs over 500 ms for a write: give it a faster disk, or move other work off that disk",
     );
-    /// The process has recently stood still for more than 500 ms.
+    /// The process was recently paused for more than 500 ms.
     pub const PAUSED: Self = Self(
         "stood still for over 500 ms: look for a stop signal, a debugger, swapping, or a paused virtual machine",
     );
@@ -208,7 +208,7 @@ impl Trouble {
     pub const STARVED: Self = Self(
         "waited over 500 ms for a processor: move other work off its machine, or raise its priority",
     );
-    /// A recent call has kept the thread of the node for more than 500 ms.
+    /// A recent call has blocked the node's thread for more than 500 ms.
     pub const BUSY: Self =
         Self("was busy for over 500 ms in one call: shorten `apply` and reads, or use a query");
     /// The node answers, but lacks entries that the leader has had for more than 5 s.

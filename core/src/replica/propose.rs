@@ -115,7 +115,7 @@ impl<P: Payload> Replica<P> {
         }
         Err(match self.node.role().is_leader() {
             true => Refusal::Config,
-            // It has just stepped down.
+            // The node has just stepped down.
             false => Refusal::NotLeader(self.node.leader_id()),
         })
     }
@@ -162,7 +162,7 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Lets a proposal wait for its end.
+    /// Tracks a proposal until its outcome is known.
     pub(crate) fn wait_for(&mut self, position: LogPosition) -> Ticket {
         if let Some(oldest) = self.output.proposals.insert(position) {
             self.output.answers.push_back(Answer::Unknown(oldest));
@@ -184,7 +184,7 @@ impl<P: Payload> Replica<P> {
             .distance_from(log.snapshot_position().index)
     }
 
-    /// Why a command of this length is not taken now.
+    /// Returns the reason to refuse a command of this length now, if any.
     pub(crate) fn refusal(&self, len: usize) -> Option<Refusal> {
         let options = &self.output.options;
         // An upper bound for the uncommitted entries, which is cheaper than a leader's commit index.

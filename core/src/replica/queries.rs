@@ -54,7 +54,7 @@ impl<P: Payload> Replica<P> {
         Some((incoming.snapshot(), incoming.offset()))
     }
 
-    /// Returns the number of this node's timeouts since the batch is out that the store is writing.
+    /// Returns the number of this node's timeouts since the store began to write the current batch.
     pub(super) fn stalled_timeouts(&self) -> u32 {
         match self.store {
             Store::Idle => 0,
@@ -119,7 +119,8 @@ impl<P: Payload> Replica<P> {
     /// Returns what is wrong with another member, if this node leads.
     fn problem_of(&self, id: NodeId) -> Option<Problem> {
         let options = &self.output.options;
-        // A runtime abandons its copy at `MemberOutpaced`. So silence must not hide that, and earlier attempts must not count.
+        // A runtime abandons its copy on `MemberOutpaced`. So `MemberSilent` must not mask that problem, and earlier
+        // transfer attempts must not trigger it.
         let is_copy_limited = self.has_budget() && self.is_copying();
         if !self.node.role().is_leader() {
             None

@@ -7,8 +7,8 @@ use super::Replica;
 use super::payloads::{Payload, PayloadLog};
 use crate::{LogIndex, LogPosition, NodeId};
 
-/// With a budget, a new member may be silent this many times as long during its transfer. The budget alone would be no limit in an
-/// idle cluster, and the pending change blocks all others.
+/// Multiplies a new member's timeout during its snapshot transfer, if there is a budget (`catch_up_bytes`). An idle
+/// cluster never exhausts the budget, and the pending membership change blocks all other changes.
 const PATIENCE_DURING_TRANSFER: u32 = 10;
 
 /// # Memory
@@ -83,7 +83,7 @@ impl<P: Payload> Replica<P> {
         self.output.options.catch_up_bytes > 0
     }
 
-    /// Returns the cost of the entries that the receiver of the snapshot needs next. Visits only those that are not applied.
+    /// Returns the cost of the entries that the receiver of the snapshot needs next. Visits only entries that are not applied.
     fn cost_after_snapshot(&self) -> usize {
         let applied = self.output.applied;
         let count = applied.distance_from(self.node.log().snapshot_position().index);
@@ -104,8 +104,8 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Lowers the `start` of the kept entries, for each follower whose missing entries up to `end` fit into the budget. A part of
-    /// them would not save it the snapshot.
+    /// Lowers the `start` of the kept entries for each follower whose missing entries up to `end` all fit into the
+    /// budget. With only some of those entries, the follower would still need the snapshot.
     pub(super) fn extend_for_followers(&self, start: LogIndex, end: LogIndex) -> LogIndex {
         if !self.node.role().is_leader() {
             return start;

@@ -87,7 +87,7 @@ impl Sending {
         }
     }
 
-    /// Ends the transfers to all other followers than these.
+    /// Keeps only the transfers to followers for which `is_kept` returns `true`.
     pub(crate) fn retain(&mut self, is_kept: impl Fn(NodeId) -> bool) {
         self.0.retain(|transfer| is_kept(transfer.to));
     }
@@ -230,8 +230,8 @@ impl Transfer {
             && !self.has_fast_retransmitted
             && offset != self.resent_to
         {
-            // A later chunk has arrived, so the one at `offset` is lost. Not so where chunks were needlessly sent
-            // twice: the follower answers those with the end of what was sent before.
+            // A duplicate acknowledgement means that the chunk at `offset` is lost. The exception is a spurious
+            // retransmission, which the follower acknowledges with `resent_to`.
             self.rewind(offset);
             self.has_fast_retransmitted = true;
         }
@@ -251,9 +251,9 @@ fn bytes(len: usize) -> u64 {
 }
 
 impl ResendTimer {
-    /// Timeouts without progress after which bytes are sent again for the first time.
+    /// Timeouts without progress before the first retransmission.
     const FIRST_RESEND: u32 = 8;
-    /// The longest time until they are sent once more, unless the follower has paused for longer before.
+    /// Maximum number of timeouts between retransmissions, unless the base timeout is longer.
     const MAX_BACKOFF: u32 = 64;
 
     const NEW: Self = Self {
@@ -274,8 +274,8 @@ impl ResendTimer {
         self.since_progress < self.base_timeout()
     }
 
-    /// Records progress. The pause before it was the follower's own, and not that of a lost chunk, if nothing was
-    /// sent again, or if the reply acknowledges more than was sent again.
+    /// Records progress. The preceding pause is attributed to a slow follower, not to loss, if nothing was
+    /// retransmitted or the reply acknowledges more than the retransmitted bytes.
     fn record_progress(&mut self, is_beyond_resent: bool) {
         let has_resent = self.resend_after > self.base_timeout();
         if is_beyond_resent || !has_resent {

@@ -34,7 +34,7 @@ impl Snapshot {
 
     /// Describes these bytes as the snapshot with which a new cluster begins, to restore a backup.
     ///
-    /// Its only voter is this one, and its log continues after `position`. Put the result into
+    /// The cluster's only voter is `voter`, and its log continues after `position`. Put the result into
     /// [`Stored::snapshot`](super::Stored::snapshot). For several voters, see [`Replica::bootstrap`](super::Replica::bootstrap).
     ///
     /// ```
@@ -229,7 +229,7 @@ impl NewSnapshot {
     }
 }
 
-/// An own snapshot that is not the stored one yet.
+/// A local snapshot that has not replaced the stored snapshot yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum OwnSnapshot {
     None,
@@ -276,7 +276,7 @@ impl Crc32 {
         }
     }
 
-    /// Takes eight bytes at a time, by tables of 8 KiB. Returns the rest.
+    /// Processes eight bytes at a time (slicing-by-8), with 8 KiB of tables. Returns the unprocessed bytes.
     #[cfg(not(any(target_os = "none", target_family = "wasm")))]
     fn update_by_tables<'a>(&mut self, bytes: &'a [u8]) -> &'a [u8] {
         let (blocks, rest) = bytes.as_chunks::<8>();
@@ -291,7 +291,7 @@ impl Crc32 {
         rest
     }
 
-    /// Returns all bytes: a microcontroller has no room for tables, and its disk is slower than the bits.
+    /// Returns all bytes unprocessed: a microcontroller has no space for tables, and its storage is slower than a bitwise CRC.
     #[cfg(any(target_os = "none", target_family = "wasm"))]
     fn update_by_tables<'a>(&mut self, bytes: &'a [u8]) -> &'a [u8] {
         bytes
@@ -302,7 +302,7 @@ impl Crc32 {
     }
 }
 
-/// Divides by the polynomial, eight bits further.
+/// Advances the polynomial division by eight bits.
 #[expect(
     clippy::arithmetic_side_effects,
     reason = "it counts to eight, and a constant function has no `for`"
@@ -317,7 +317,7 @@ const fn divided(mut rest: u32) -> u32 {
     rest
 }
 
-/// For each byte, the remainder after as many zero bytes as the number of the table.
+/// `TABLES[n][byte]` is the remainder of `byte` followed by `n` zero bytes.
 #[cfg(not(any(target_os = "none", target_family = "wasm")))]
 #[expect(
     clippy::indexing_slicing,
@@ -344,7 +344,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_check_value_of_the_standard_in_one_piece_and_in_many() {
+    fn crc32_matches_the_standard_check_value_whole_and_incrementally() {
         let mut whole = Crc32::new();
         whole.update(b"123456789");
         assert_eq!(whole.value(), 0xcbf4_3926);

@@ -207,7 +207,7 @@ impl<P: Payload> Replica<P> {
         }))
     }
 
-    /// §7: drops an incoming snapshot whose entries have arrived in another way. It would prevent own snapshots.
+    /// §7: drops an incoming snapshot whose entries have arrived in another way. It would block local snapshots.
     pub(super) fn drop_overtaken_snapshot(&mut self) {
         if let Some(incoming) = &self.incoming
             && incoming.snapshot().position().index <= self.node.commit_index()
@@ -231,8 +231,8 @@ impl<P: Payload> Replica<P> {
             .take_if(|_| may_append && !self.append_waits)
     }
 
-    /// Moves the node's pending messages to the outbox, except those that must follow a pending append. Its earlier
-    /// messages that are still there are lost.
+    /// Moves the node's pending messages to the outbox, except those that must follow a pending append. Drops any
+    /// unsent messages that are still in the outbox.
     fn take_messages(&mut self) {
         self.continue_repairs();
         let actions = self.node.actions_mut();
@@ -265,7 +265,7 @@ impl<P: Payload> Replica<P> {
             self.node.handle_log_persisted(append.last_position());
         }
         if let Some(snapshot) = batch.rare.as_mut().and_then(|rare| rare.snapshot.take()) {
-            // Only another node could have brought one that does not fit: nothing that is stored can be trusted then.
+            // Only a received snapshot can be inconsistent with the log. In that case, the store can no longer be trusted.
             if store != Store::Installing {
                 self.output.replace_snapshot(snapshot);
             } else if !self.install(snapshot) {

@@ -58,8 +58,8 @@ impl<P> Default for Stored<P> {
     }
 }
 
-/// The limits on what a store hands over: none but the number of its bytes. Memory is taken for what they contain, and
-/// not for what they announce.
+/// Decoding limits for stored data, which only its own length bounds. The decoder allocates for the actual content, not
+/// for declared counts.
 const BY_BYTES: Limits = Limits {
     bytes: usize::MAX,
     entries: u64::MAX,
@@ -104,7 +104,8 @@ impl<P: Payload> Stored<P> {
             return Err(StoredError::Payload(position));
         }
         if position.index <= base.index {
-            // Left by a crash, perhaps of another log: what follows the snapshot need not follow it.
+            // A crash left this compacted record behind. It may belong to a replaced log, so later records need not
+            // continue it.
             return Ok(());
         }
         let expected = self.entries.as_ref().map(LogEntries::last_position);
@@ -160,7 +161,7 @@ impl<P: Payload> Stored<P> {
             .map_or(LogPosition::ZERO, Snapshot::position)
     }
 
-    /// Checks how the parts fit together.
+    /// Checks that the hard state, the snapshot, the log and the applied index are consistent.
     pub(crate) fn into_parts(mut self) -> Result<Parts<P>, StoredError> {
         let base = self.base();
         let entries = match self.entries.take() {
@@ -305,14 +306,15 @@ impl fmt::Display for StoredError {
 impl core::error::Error for StoredError {}
 
 /// The key of the row with the term, the vote and the snapshot, among
-/// [`Batch::changes`](super::Batch::changes). Those of the records are their indexes, from 1 on.
+/// [`Batch::changes`](super::Batch::changes). The keys of log records are their indexes, from 1 on.
 ///
 /// ```
 /// assert_eq!(raftbare::replica::STATE_KEY, 0);
 /// ```
 pub const STATE_KEY: u64 = 0;
 
-/// In one piece, so that a snapshot of a higher term is never stored without that term.
+/// The hard state and the snapshot's description. They are one value, so that a snapshot of a higher term is never
+/// stored without that term.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct State {
     pub(crate) current_term: Term,

@@ -64,11 +64,11 @@ impl fmt::Display for ReadTicket {
     }
 }
 
-/// Proposals that wait. A table, since they come and go out of order around a change of leaders.
+/// Pending proposals. A hash map, because they are added and resolved out of order around a leader change.
 #[derive(Debug, Clone)]
 pub(crate) struct Proposals {
-    /// The terms in which something was proposed at this index. One, but for a leader that lost its term and has
-    /// got a new one before the first was decided.
+    /// The terms of the proposals at each index. An index has several only if this node lost and regained leadership
+    /// before the earlier proposal was decided.
     waiting: HashMap<LogIndex, heapless::Vec<Term, 4>, BuildHasherDefault<IndexHasher>>,
 }
 
@@ -124,7 +124,7 @@ impl Proposals {
         self.waiting.remove(&index)
     }
 
-    /// The proposals at or below this index, in order: a snapshot stands for them.
+    /// Removes the proposals that a snapshot up to `index` covers, and returns them in order.
     pub(crate) fn take_through(&mut self, index: LogIndex) -> Vec<Ticket> {
         self.take_if(&|position| position.index <= index)
     }
@@ -152,7 +152,7 @@ impl Proposals {
     }
 }
 
-/// Log indexes are numbers in a row: a multiplication spreads them. The same in every run.
+/// A deterministic multiplicative hash, which spreads consecutive log indexes.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct IndexHasher(u64);
 
@@ -215,7 +215,7 @@ impl Reads {
     }
 }
 
-/// The reason why a proposal or a read was rejected. Nothing of it is kept.
+/// The reason why a proposal or a read was rejected. The replica keeps no state for the request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Refusal {

@@ -7,7 +7,7 @@
 /// is busy, and a heartbeat never waits much longer than four heartbeats behind other messages.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Window {
-    /// The newest heartbeat first.
+    /// The amount acknowledged in each heartbeat interval, newest first.
     acknowledged: [u32; 4],
 }
 

@@ -55,12 +55,14 @@ impl Default for Witnesses {
 }
 
 impl Witnesses {
-    /// A new leader waits this number of heartbeats at most. The election has shown who is there, and clients have waited.
+    /// Maximum number of heartbeats that a new leader waits. The election has shown which servers are up, and clients
+    /// have already waited.
     const FIRST_PATIENCE: u8 = 2;
     const NO_LIMIT: LogIndex = LogIndex::new(u64::MAX);
 
     /// Creates an empty list. The witnesses step in for a server that is behind or silent for one to two times `heartbeats`.
-    /// After as many positions in a term, they let a leader that is alone go on without further ones.
+    /// After sending `heartbeats` positions in a term, a leader that is alone can get a grant, and then needs no
+    /// further positions.
     #[must_use]
     pub fn with_patience(heartbeats: u8) -> Self {
         Self {
@@ -296,8 +298,8 @@ impl Witnesses {
         Some(best.unwrap_or(LogIndex::ZERO))
     }
 
-    /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk and has its term. It waits for
-    /// a commit that the servers cannot make alone, or is the probe.
+    /// §5.4.2: the position that the witnesses must store, or zero. The entry there is durable at the leader and has
+    /// the current term. It is either an entry that the servers cannot commit without a witness, or the probe.
     fn position(&self, node: &Node, end: LogIndex) -> LogPosition {
         let committed = node.commit_index().min(node.durable_index());
         let index = if end > committed && !self.do_servers_keep_up(node, LogIndex::ZERO) {

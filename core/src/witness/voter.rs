@@ -8,18 +8,18 @@ use crate::{
 /// Everything that a witness stores (figure 2, "persistent state").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Record {
-    /// The latest term that it has seen.
+    /// The latest term that the witness has seen.
     pub current_term: Term,
     /// Its vote in this term.
     pub voted_for: Option<NodeId>,
-    /// The newest position that it has acknowledged.
+    /// The newest position that the witness has acknowledged.
     pub last_position: LogPosition,
-    /// The leader of that position's term, if it goes on alone. It can have committed later entries of that term.
+    /// The leader of `last_position`'s term, if it holds a grant. That leader may have committed later entries of the term.
     pub alone: Option<NodeId>,
 }
 
 impl Record {
-    /// The record of a witness that was never started. Never use it for one that has lost its record: it may have voted.
+    /// The record of a witness that was never started. Never use it for a witness that has lost its record: it may have voted.
     pub const NEW: Self = Self {
         current_term: Term::ZERO,
         voted_for: None,
@@ -27,7 +27,7 @@ impl Record {
         alone: None,
     };
 
-    /// §5.4.1: the position that the log of this candidate must reach for a vote. If another server has gone on alone, only an
+    /// §5.4.1: the position that the log of this candidate must reach for a vote. If another server holds a grant, only an
     /// entry of a later term will do.
     #[must_use]
     pub fn position_for(&self, candidate: NodeId) -> LogPosition {
@@ -125,8 +125,8 @@ impl Witness {
         answer
     }
 
-    /// §5.3: follows a leader, and takes a position of its own term as the end of the log. If the leader `goes_on` alone, that
-    /// lasts until another call names the same position or a higher one.
+    /// §5.3: follows a leader, and adopts a position of the leader's term as the end of the log. `goes_on` requests a
+    /// grant, which lasts until a plain call names the same position or a higher one.
     fn follow(&mut self, header: MessageHeader, position: LogPosition, goes_on: bool) {
         let is_leader = header.term >= self.node.current_term() && header.from != self.node.id();
         let is_its_entry = position.term == header.term && position.index > LogIndex::ZERO;
