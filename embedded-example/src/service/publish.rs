@@ -55,7 +55,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
         match usage {
             Some(Ok(_)) => {
-                service.clear_error(|error| matches!(error, BackgroundError::StateUnreadable))
+                service.clear_error(|error| matches!(error, BackgroundError::StateUnreadable));
             }
             Some(Err(_)) => service.raise_error(BackgroundError::StateUnreadable),
             None => {}

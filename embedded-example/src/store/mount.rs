@@ -212,7 +212,7 @@ impl<F: NorFlash> Ring<F> {
             let (part, rest) = bytes.split_at_mut(bytes.len().min(PIECE - start));
             let stored = piece.get(start..start + part.len());
             part.copy_from_slice(stored.ok_or(StoreError::NoSnapshot)?);
-            offset = offset + part.len() as u64;
+            offset += part.len() as u64;
             bytes = rest;
         }
         Ok(())
