@@ -34,7 +34,7 @@ fn a_refusal_says_why_and_what_to_do() {
         ),
         (
             Refusal::ChangeInProgress,
-            "change of the members is in progress: try again later",
+            "change of the members is in progress: try again later, or remove a new member that is down",
         ),
     ] {
         let refused = Refused {

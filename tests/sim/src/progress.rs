@@ -20,8 +20,8 @@ pub enum Exception {
     DisruptiveNode,
     /// The other nodes commit, and compact the log faster than a follower receives a snapshot.
     WritesOutpaceSnapshot,
-    #[doc(hidden)]
-    #[deprecated(note = "an overloaded leader is not an exception, so no check returns this")]
+    /// No check returns this variant.
+    #[deprecated(note = "an overloaded leader is not an exception to progress")]
     LeaderOverloaded,
     /// Each voter with the newest log of the majority has `never_leads`.
     WinnerNeverLeads,
