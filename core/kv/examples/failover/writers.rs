@@ -104,7 +104,7 @@ async fn write(mut client: Client, number: usize, load: Load, seen: Arc<Mutex<Se
         let mut seen = seen.lock().unwrap();
         let now = Instant::now();
         seen.longest_gap = seen.longest_gap.max(now - seen.last);
-        seen.writes = seen.writes + 1;
+        seen.writes += 1;
         seen.last = now;
         seen.last_begun = seen.last_begun.max(begun);
         if seen.is_over {
