@@ -29,6 +29,8 @@ after(() => browser?.close(), { timeout: TIMEOUT });
 /** Returns a browser with data of its own, which ends with the test. */
 export async function newContext(test, options) {
   const context = await browser.newContext(options);
+  // Playwright allows 30 seconds, in which a busy machine may not load a page.
+  if (ENGINE === "chromium") context.setDefaultNavigationTimeout(TIMEOUT);
   test.after(() => context.close());
   return context;
 }
