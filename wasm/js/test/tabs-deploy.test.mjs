@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { TIMEOUT } from "./browser.mjs";
-import { Browser, hide, isHost, read, show, withoutWatchdog, write } from "./tabs.mjs";
+import { Browser, hide, isHost, read, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 /** Opens a tab with the machine that `create` returns. As with Immer, the source of `apply` is always the same. */
@@ -15,13 +15,9 @@ async function deploy(browser, create, prepare = () => {}) {
   return tab;
 }
 
-/** In a page, makes a host wait for its successor until `resumeTimers()`, however slow the machine is. */
-function pauseLongTimers() {
-  const { setTimeout } = globalThis;
-  const resumed = new Promise((resolve) => {
-    globalThis.resumeTimers = resolve;
-  });
-  globalThis.setTimeout = (action, ms) => setTimeout(ms > 1_000 ? () => resumed.then(action) : action, ms);
+/** In a page, prevents takeovers from a slow host. Even a hidden tab makes those while it starts or awaits a call. */
+function withoutWatchdog() {
+  globalThis.setInterval = () => 0;
 }
 
 const adding = () => ({ initial: [], apply: (items, { add }) => (add ? [...items, add] : items) });
@@ -60,13 +56,7 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
 
   test("each write resolves to the state right after it, while later tabs take the node over", async (t) => {
     const browser = await Browser.open(t);
-    // After a takeover that a timeout forces, a write can resolve to a later state.
-    const patientTab = async () => {
-      const tab = await deploy(browser, adding, withoutWatchdog);
-      await tab.evaluate(pauseLongTimers);
-      return tab;
-    };
-    const old = await patientTab();
+    const old = await deploy(browser, adding);
     const wrongAnswers = old.evaluate(async () => {
       const wrong = [];
       for (let round = 0; !globalThis.isOver; round += 1) {
@@ -76,7 +66,7 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
       }
       return wrong;
     });
-    for (const add of "abcdefgh") assert.equal((await write(await patientTab(), { add })).at(-1), add);
+    for (const add of "abcdefgh") assert.equal((await write(await deploy(browser, adding), { add })).at(-1), add);
     await old.evaluate("globalThis.isOver = true");
     assert.deepEqual(await wrongAnswers, []);
   });
@@ -84,7 +74,7 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("a host resumes if its successor closes before the takeover", async (t) => {
     const browser = await Browser.open(t);
     const old = await deploy(browser, adding);
-    const fresh = await deploy(browser, adding, withoutWatchdog);
+    const fresh = await deploy(browser, adding);
     await fresh.evaluate(
       () =>
         new Promise((resolve) => {
@@ -99,8 +89,7 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("a write is stored while its tab takes over, and the host applies it if that tab fails to", async (t) => {
     const browser = await Browser.open(t);
     const old = await deploy(browser, adding);
-    const fresh = await deploy(browser, adding, withoutWatchdog);
-    await old.evaluate(pauseLongTimers);
+    const fresh = await deploy(browser, adding);
     const shownAtTakeover = await fresh.evaluate(
       () =>
         new Promise((resolve) => {
@@ -112,7 +101,6 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
         }),
     );
     assert.deepEqual(shownAtTakeover, [[], [{ add: "milk" }]]);
-    await old.evaluate(() => resumeTimers());
     await show([old, fresh], "milk");
   });
 
@@ -137,9 +125,7 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     const browser = await Browser.open(t);
     const old = await browser.tab();
     await hide(old);
-    const fresh = await browser.blankTab();
-    await fresh.evaluate(withoutWatchdog);
-    await browser.start(fresh);
+    const fresh = await browser.tab();
     await fresh.evaluate(
       () =>
         new Promise((resolve) => {
@@ -157,11 +143,8 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
 
   test("a command that has waited for its tab's takeover is known to be refused", async (t) => {
     const browser = await Browser.open(t);
-    const old = await browser.tab();
-    await hide(old);
-    await old.evaluate(pauseLongTimers);
+    await hide(await browser.tab());
     const fresh = await browser.blankTab();
-    await fresh.evaluate(withoutWatchdog);
     await fresh.evaluate(() => start({ machine: { ...machine, needsVersion: () => 9 } }));
     assert.equal((await write(fresh, "milk")).code, "invalid");
   });
@@ -195,7 +178,10 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("tabs with the same source do not take turns", async (t) => {
     const browser = await Browser.open(t);
     const tabs = [];
-    while (tabs.length < 2) tabs.push(await deploy(browser, adding, withoutWatchdog));
+    while (tabs.length < 2) {
+      // No tab takes the node from a slow host.
+      tabs.push(await deploy(browser, adding, "setInterval = () => 0; undefined"));
+    }
     for (const at of [1, 0, 1, 0]) {
       await write(tabs[at], { add: "milk" });
       assert.ok(await isHost(tabs[1]));

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { TIMEOUT, needs } from "./browser.mjs";
-import { Browser, LONG, freeze, hide, read, show, state, withoutWatchdog, write } from "./tabs.mjs";
+import { Browser, LONG, freeze, hide, read, show, state, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 const QUOTA = 300_000;
@@ -107,9 +107,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const { browser, tab } = await cramped(t);
     await fill(browser, tab);
     await hide(tab);
-    const later = await browser.blankTab();
-    await later.evaluate(withoutWatchdog);
-    assert.deepEqual(codes(await write(await browser.start(later), "eggs")), ["busy", "storage-full"]);
+    assert.deepEqual(codes(await write(await browser.tab(), "eggs")), ["busy", "storage-full"]);
   });
 
   test("a command that is too large for the room is refused, and smaller ones follow", {

@@ -134,11 +134,6 @@ export function hide(page, value = true) {
   );
 }
 
-/** In a page, prevents takeovers from a slow host. Even a hidden tab makes those while it starts or awaits a call. */
-export function withoutWatchdog() {
-  globalThis.setInterval = () => 0;
-}
-
 /** Stops all tasks of a tab, as a phone does. It keeps its locks and connections. Returns a function that wakes it. */
 export async function freeze(page) {
   const session = await page.context().newCDPSession(page);
