@@ -22,7 +22,7 @@ fn a_restart_skips_records_covered_by_the_snapshot_and_refuses_a_gap() {
         assert_eq!(replica.applied(), index(3));
     }
     let gap = restarted(&valid_records()[4..], |stored| {
-        stored.snapshot = Some(snapshot(at(1, 3)))
+        stored.snapshot = Some(snapshot(at(1, 3)));
     })
     .expect_err("a gap");
     assert_eq!(
@@ -38,7 +38,7 @@ fn a_restart_skips_records_covered_by_the_snapshot_and_refuses_a_gap() {
 fn a_log_that_does_not_contain_the_snapshot_is_dropped() {
     for position in [at(2, 3), at(2, 5), at(2, 9)] {
         let replica = restarted(&valid_records()[1..], |stored| {
-            stored.snapshot = Some(snapshot(position))
+            stored.snapshot = Some(snapshot(position));
         })
         .expect("it fits");
         let log = replica.node().log();

@@ -138,7 +138,7 @@ fn a_copy_takes_several_turns_and_is_deleted_after_the_next_compaction() -> Resu
     let copy = snapshot(&mut cluster);
     cluster.run_until(has_joined)?;
     cluster.run_with(300, |cluster| {
-        _ = cluster.node(id).replica.propose(append(0, b"x"))
+        _ = cluster.node(id).replica.propose(append(0, b"x"));
     })?;
     for server in cluster.nodes.values() {
         assert!(server.log.read_snapshot(&copy, 0)?.fill_buf().is_err());

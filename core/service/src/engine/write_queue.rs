@@ -237,7 +237,7 @@ mod tests {
             for now_ms in 1..1_000 {
                 queue.push(write(now_ms, key(now_ms), true));
                 queue.for_each_due(now_ms, |write| {
-                    write.retry.at_ms = now_ms.saturating_add(wait_ms)
+                    write.retry.at_ms = now_ms.saturating_add(wait_ms);
                 });
                 queue.take(key(now_ms.saturating_sub(100)), OWN);
                 assert_eq!(queue.sorted, queue.len());
