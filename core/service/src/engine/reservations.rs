@@ -13,6 +13,9 @@ use raftbare::{LogIndex, NodeId};
 /// A reservation ends so many retry intervals after the last dropped write of its node.
 const LIFETIME_RETRIES: u64 = 8;
 
+/// The nodes share a quarter of the window, or get one slot each. A slot that stays empty after a burst costs throughput.
+const RESERVED_DIVISOR: usize = 4;
+
 /// Invariant: fewer slots are reserved than the window has, so an empty window takes the write of any node.
 #[derive(Debug, Default)]
 pub(super) struct Reservations {
@@ -22,7 +25,7 @@ pub(super) struct Reservations {
 #[derive(Debug)]
 struct Reservation {
     node: NodeId,
-    /// One for each dropped write, up to an equal share of the window.
+    /// One for each dropped write, up to the node's share.
     slots: usize,
     /// The log indexes of the node's writes that occupy these slots.
     occupied: VecDeque<LogIndex>,
@@ -95,7 +98,10 @@ impl Reservations {
     fn on_dropped<P: Payload>(&mut self, node: NodeId, replica: &Replica<P>, time_ms: u64) {
         let window = window(replica);
         let nodes = replica.servers().count().saturating_add(1);
-        let share = window.checked_div(nodes).unwrap_or(0).max(1);
+        let share = (window / RESERVED_DIVISOR)
+            .checked_div(nodes)
+            .unwrap_or(0)
+            .max(1);
         let total: usize = self
             .by_node
             .iter()

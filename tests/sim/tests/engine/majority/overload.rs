@@ -64,12 +64,12 @@ fn a_busy_server_does_not_lock_out_the_others() {
 #[test]
 fn busy_boards_do_not_lock_out_the_others() {
     for clients in [
-        &[16, 1, 3][..],
+        &[16, 1, 1][..],
         &[8, 8, 1],
         &[1, 16, 16],
         &[16, 16, 16, 16, 1],
     ] {
-        assert_fair(Kind::Board, clients, 3);
+        assert_fair(Kind::Board, clients, 1);
     }
 }
 
