@@ -32,6 +32,9 @@ impl<M> Service<M> {
     pub(super) fn raise_error(&self, error: BackgroundError) {
         let is_new = self.status.lock(|status| {
             let current = &mut status.borrow_mut().background_error;
+            // An outpaced member must not hide an error that will stop the writes.
+            current
+                .take_if(|old| matches!(old, BackgroundError::MemberOutpaced(_)) && *old != error);
             current.is_none_or(|current| discriminant(&current) == discriminant(&error))
                 && current.replace(error) != Some(error)
         });
