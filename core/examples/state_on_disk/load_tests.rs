@@ -74,7 +74,7 @@ impl Join {
 fn event_loop_latency_does_not_grow_with_the_state_or_the_log() -> Result<()> {
     let mut options = recipe::options();
     options.snapshot_after = 500;
-    options.max_call_bytes = 64 << 10;
+    options.max_calls_in_flight = 8;
     options.max_snapshot_bytes_in_flight = 512 << 10;
     let mut join = Join::begin(5_000, &options)?;
     while join.progress() == Some(0) {

@@ -19,8 +19,10 @@ pub(crate) fn options() -> ReplicaOptions {
     // More than the writes that arrive while the state is copied, sent and loaded. Otherwise, compaction drops the entries
     // that the follower needs next, and the follower starts over.
     options.catch_up_bytes = 1 << 30;
-    // A follower gets eight calls for each round trip, which includes a turn at both nodes.
-    options.max_call_bytes = 256 << 10;
+    // A follower gets this many calls for each round trip, which includes a turn at both nodes.
+    options.max_calls_in_flight = 16;
+    // Such a call still fits the envelopes of a node with the default options.
+    options.max_call_bytes = 63 << 10;
     options
 }
 
@@ -65,13 +67,13 @@ impl Server {
             false => Replica::restart(id, options, stored)?,
         };
         Ok(Self {
+            has_garbage: replica.snapshot().is_some(),
             replica,
             log,
             state,
             acknowledged: Vec::new(),
             copy: None,
             load: None,
-            has_garbage: true,
             unsynced_bytes: 0,
             deadline: u64::MAX,
         })

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
 use raftbare::NodeId;
+use raftbare::replica::ReplicaOptions;
 
 use super::demo::{self, NEW_NODE, ROW_BYTES, ROWS, has_joined, leader};
 use super::recipe::Server;
@@ -171,6 +172,15 @@ fn a_leader_that_is_replaced_during_its_copy_can_receive_a_snapshot() -> Result<
     })?;
     cluster.faults = Faults::default();
     cluster.run_until(|cluster| cluster.node(old).state.get(200).unwrap().len() == 30)?;
+    Ok(())
+}
+
+#[test]
+fn a_new_node_is_idle_and_fits_into_a_cluster_with_default_options() -> Result<()> {
+    let server = Disks::default().boot(NEW_NODE, 0)?;
+    assert!(!server.is_busy());
+    let default_bytes = ReplicaOptions::default().max_envelope_bytes();
+    assert_eq!(server.replica.options().max_envelope_bytes(), default_bytes);
     Ok(())
 }
 
