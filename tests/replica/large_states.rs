@@ -36,12 +36,17 @@ struct Race {
 
 impl Race {
     fn new(state_bytes: usize, budget: usize) -> Self {
+        Self::with_options(state_bytes, |options| options.catch_up_bytes = budget)
+    }
+
+    fn with_options(state_bytes: usize, adjust: impl FnOnce(&mut ReplicaOptions)) -> Self {
         let mut options = ReplicaOptions::default();
         options.snapshot_after = 100;
         options.keep_bytes = 160_000;
         options.max_call_bytes = 4_000;
         options.chunk_bytes = 4_000;
-        options.catch_up_bytes = budget;
+        options.catch_up_bytes = BUDGET;
+        adjust(&mut options);
         let mut timed = Timed::with_sites(&options, &[Site::NEAR; 3]);
         timed.set_state_len(state_bytes);
         Self {
@@ -364,4 +369,34 @@ fn shrinking_spares_the_entries_of_a_node_that_catches_up() {
         race.timed.replica(1).shrink_to_fit();
     }
     race.assert_caught_up();
+}
+
+#[test]
+fn a_copy_is_not_outpaced_before_a_compaction_is_due() {
+    let mut race = Race::with_options(100_000, |options| {
+        options.snapshot_after = 300;
+        options.max_log = options.max_uncommitted + 100;
+    });
+    race.timed.is_on_disk = true;
+    race.copy_ms = 1_500;
+    race.add(LINK);
+    race.write(2_300);
+    assert!(race.has_joined());
+}
+
+#[test]
+fn a_voter_that_dies_during_its_transfer_takes_half_of_max_log_at_most() {
+    let mut race = Race::with_options(3_000_000, |options| {
+        options.max_uncommitted = 50;
+        options.max_log = 1_600;
+    });
+    race.outage(3, 45_000);
+    race.write_until_progress(3, 1);
+    for is_waiting in [true, false] {
+        race.outage(3, 6_000);
+        assert_eq!(
+            race.timed.replica(1).snapshot_progress(id(3)).is_some(),
+            is_waiting
+        );
+    }
 }

@@ -18,12 +18,17 @@ impl<P: Payload> Replica<P> {
     /// A state on disk can call [`compact_log`](Self::compact_log) instead.
     #[must_use]
     pub fn wants_snapshot(&self) -> bool {
+        self.own_snapshot == OwnSnapshot::None && self.is_compaction_due()
+    }
+
+    /// Returns whether the log would be compacted now, if no snapshot were being taken.
+    pub(super) fn is_compaction_due(&self) -> bool {
         let since = self.node.log().snapshot_position().index;
         let options = &self.output.options;
         let is_due = self.output.applied.distance_from(since) >= options.snapshot_after
             || self.output.applied_bytes >= options.snapshot_after_bytes
             || self.log_len() >= options.max_log;
-        is_due && self.own_snapshot == OwnSnapshot::None && self.may_compact()
+        is_due && self.may_compact()
     }
 
     /// Starts a snapshot of the state with all entries that were returned to be applied so far (§7).
@@ -150,7 +155,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Returns whether the log can be compacted now: there is something new, and no transfer needs the present snapshot.
-    pub(super) fn may_compact(&self) -> bool {
+    fn may_compact(&self) -> bool {
         self.is_store_free()
             && self.output.applied > self.node.log().snapshot_position().index
             && !self.waits_for_transfer()
@@ -170,7 +175,7 @@ impl<P: Payload> Replica<P> {
         if is_installed {
             let is_awaited_copy = self.output.has_marker() && !snapshot.is_marker();
             if !is_awaited_copy {
-                self.end_silent_transfers();
+                self.end_silent_transfers(self.output.options.silent_timeouts());
             }
             self.own_snapshot = OwnSnapshot::Finished(snapshot);
             self.recount_applied_bytes();

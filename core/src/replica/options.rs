@@ -8,8 +8,9 @@ use crate::{NodeOptions, StableLeadership};
 ///
 /// To replicate longer commands, raise [`max_call_bytes`](Self::max_call_bytes); no other option must change. All nodes
 /// of a cluster should have the same limits, because a node rejects envelopes that are longer than its own
-/// [`max_envelope_bytes`](Self::max_envelope_bytes). To change a running cluster, first restart every node with the
-/// higher limit, and propose longer commands after that. Lower a limit only when no log contains a longer command.
+/// [`max_envelope_bytes`](Self::max_envelope_bytes). To change a running cluster, first restart every node with a
+/// [`Limits::bytes`] that fits the longer envelopes. Only then raise `max_call_bytes`, because a leader fills its calls with short
+/// commands too. Lower a limit only when no log contains a longer command.
 ///
 /// Each command stays in memory until a snapshot replaces it. Up to [`max_uncommitted`](Self::max_uncommitted) commands can
 /// wait for their commit, so lower that number if you cannot afford so many of your longest commands.
@@ -87,8 +88,8 @@ pub struct ReplicaOptions {
     /// follower answers a heartbeat. Also the time after which [`add_member`](super::Replica::add_member) gives up on a
     /// silent node. Transfers of leadership have their own limit, [`NodeOptions::transfer_timeouts`]. Default 100.
     ///
-    /// With [`catch_up_bytes`](Self::catch_up_bytes), a transfer to a silent follower waits as long as the budget lasts, and
-    /// `add_member` waits ten times this number during a transfer.
+    /// With [`catch_up_bytes`](Self::catch_up_bytes), a transfer to a silent follower waits as long as the budget lasts, or
+    /// until the log has half of [`max_log`](Self::max_log). And `add_member` waits ten times this number during a transfer.
     pub transfer_timeouts: u32,
     /// Options of the node. By default stable leadership is on, so a flapping node cannot force elections, and a leader
     /// that loses contact with the majority steps down. Also by default, a follower that has lost acknowledged entries

@@ -124,7 +124,10 @@ impl<P: Payload> Replica<P> {
         let is_copy_limited = self.has_budget() && self.is_copying();
         if !self.node.role().is_leader() {
             None
-        } else if is_copy_limited && self.snapshot_progress(id).is_some() && self.may_compact() {
+        } else if is_copy_limited
+            && self.snapshot_progress(id).is_some()
+            && self.is_compaction_due()
+        {
             Some(Problem::MemberOutpaced(id))
         } else if self.node.has_lost_tail(id) {
             Some(Problem::MemberLostData(id))

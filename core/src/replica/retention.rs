@@ -94,6 +94,10 @@ impl<P: Payload> Replica<P> {
 
     /// §7: gives up the kept entries of followers that exceed the budget, while a transfer delays the compaction that would do so.
     pub(super) fn enforce_budget(&mut self) {
+        // A dead follower must leave room in the log for the writes that arrive while the next snapshot is taken.
+        if self.log_len() >= self.output.options.max_log / 2 && !self.is_copying() {
+            self.end_silent_transfers(self.output.options.transfer_timeouts.max(1));
+        }
         let options = &self.output.options;
         let end = self.node.log().snapshot_position().index;
         let is_exceeded = self.has_budget() && self.payloads.cost() > options.catch_up_bytes;
@@ -150,11 +154,10 @@ impl<P: Payload> Replica<P> {
             && self.snapshot_being_loaded(id).is_none()
     }
 
-    /// §7: ends the transfers that the budget has kept for followers that are down. Otherwise, each would hold back the next
-    /// snapshot too, and ask for a copy of it.
-    pub(super) fn end_silent_transfers(&mut self) {
+    /// §7: ends the transfers that the budget has kept for followers that have been silent for `limit` timeouts. Otherwise, each
+    /// would hold back the next snapshot too, and ask for a copy of it.
+    pub(super) fn end_silent_transfers(&mut self, limit: u32) {
         if self.has_budget() {
-            let limit = self.output.options.silent_timeouts();
             let is_up = |id| self.contacts.silent_timeouts(id) < limit;
             self.output.sending.retain(is_up);
         }
