@@ -190,7 +190,6 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                     Ok("help") => say_help("ok"),
                     Ok("status") => self.answer_status(&console).await,
                     Ok("format yes") if is_typed_ahead => {
-                        is_typed_ahead = false;
                         console.answer(format_args!(
                             "error not erased: typed during `replace`. See `status` first"
                         ));

@@ -123,9 +123,10 @@ fn a_survivor_that_hears_a_used_spare_is_erased_only_without_its_links() {
 fn format_yes_that_is_typed_during_a_replacement_must_be_typed_again() {
     let mut cluster = Cluster::with_consoles(3, 66);
     cluster.swap(2, None);
-    let output = cluster.enter(1, "replace 2\nstatus\nformat yes", 6_000);
+    // The console is silent meanwhile, so the user repeats the line.
+    let output = cluster.enter(1, "replace 2\nstatus\nformat yes\nformat yes", 6_000);
     assert!(output.contains("\nok node 2 is replaced"), "{output}");
-    assert!(output.contains("\nerror not erased"), "{output}");
+    assert_eq!(output.matches("\nerror not erased").count(), 2, "{output}");
     assert_eq!(cluster.write(1, 21), Ok(2));
     cluster.assert_says(1, "format yes", "\nok erased");
 }
