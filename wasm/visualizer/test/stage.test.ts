@@ -6,6 +6,7 @@ import { stepEvent } from "../src/engine/steps.js";
 import { clientView } from "../src/model/client.js";
 import { type Coordinates, arc, polygon, termColour } from "../src/model/geometry.js";
 import { cellColumns, indexLabels, layOut, rowY } from "../src/model/layout.js";
+import { partitionLabel } from "../src/model/partition.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable, stageText } from "../src/model/stage.js";
 import { type Token, type Trip, placeTokens, route } from "../src/model/traffic.js";
@@ -312,4 +313,10 @@ test("a message has no sender's badge beside a number", () => {
   const request = { caller: 3, callerId: 4, callee: 0, isResponse: false, share: 0.5 };
   const badgeOf = (word: string) => placeTokens(layOut(1_140, 480, 5), [{ ...request, word }])[0]!.badge;
   expect(["x = 7", "2 entries", "vote?"].map(badgeOf)).toEqual([undefined, undefined, 4]);
+});
+
+test("a narrow stage distinguishes a node in a minority from an isolated node", () => {
+  expect(partitionLabel([1, 3, 5], 5, true)).toBe("cut from 1,3,5");
+  expect(partitionLabel([1, 2, 3, 5], 5, true)).toBe("cut off from all");
+  expect(partitionLabel([1, 2, 3, 4, 5], 9, true)).toBe("5 links cut");
 });

@@ -65,3 +65,10 @@ export function blockedRoute(
   const position = { x: Math.max(x, start.x - distance), y: start.y + direction * Math.max(0, distance - width) };
   return { start, end, position };
 }
+
+/** Names the peers that a node cannot reach. A narrow stage has room for about 16 characters. */
+export function partitionLabel(peers: readonly number[], clusterSize: number, isNarrow: boolean): string {
+  if (peers.length > 1 && peers.length === clusterSize - 1) return "cut off from all";
+  if (!isNarrow || peers.length === 1) return `cut off from ${peers.join(", ")}`;
+  return peers.length <= 4 ? `cut from ${peers.join(",")}` : `${peers.length} links cut`;
+}

@@ -1,5 +1,6 @@
 import { termColour } from "../../model/geometry.js";
 import { indexLabels, rowY } from "../../model/layout.js";
+import { partitionLabel } from "../../model/partition.js";
 import type { StageRow } from "../../model/stage.js";
 import { trunksWidth } from "../../model/traffic.js";
 import { switchPower } from "../user-actions.js";
@@ -60,9 +61,7 @@ function Title({ row, cut }: { row: StageRow; cut: readonly number[] }) {
   const { log, cellY, cellHeight, isNarrow } = layout.value;
   const progress = showsProgress.value && cut.length === 0 ? row.progress : undefined;
   const isShort = isNarrow && (cut.length > 0 || progress !== undefined);
-  const others = cut.length > 1 && cut.length === ids.value.length - 1 ? "all" : cut.join(isNarrow ? "," : ", ");
-  // A phone has no room for a long list.
-  const partition = isNarrow && cut.length > 2 ? "cut off" : `cut off from ${others}`;
+  const partition = partitionLabel(cut, ids.value.length, isNarrow);
   const gap = isNarrow ? 7 : 12;
   return (
     <text class="title" x={log.x + 2} y={cellY - cellHeight / 2 - (isNarrow ? 9 : 13)}>
