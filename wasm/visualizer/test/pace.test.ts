@@ -25,7 +25,7 @@ const { startClock } = await import("../src/view/clock.js");
 const { leaveLesson, next, openLesson } = await import("../src/view/lesson-state.js");
 const { chooseSpeed } = await import("../src/view/speed.js");
 const { startPlayground } = await import("../src/view/start-playground.js");
-const { branch, move, view } = await import("../src/view/store.js");
+const { act, branch, move, view } = await import("../src/view/store.js");
 const { crashLeader, restartAll, send } = await import("../src/view/user-actions.js");
 
 startClock();
@@ -88,6 +88,15 @@ test("a burst of commands does not take a reading time for each command", () => 
     send();
   }
   expect(headlineDurations().reduce((sum, ms) => sum + ms)).toBeLessThan(8_000);
+});
+
+test("the wait for an election is short with an election timeout of over a second", () => {
+  act(({ cluster }) => cluster.setSettings({ election: [1_000_000, 1_200_000] }));
+  headlineDurations();
+  crashLeader();
+  const [waitMs, electionMs] = headlineDurations();
+  expect(waitMs).toBeLessThan(6_500);
+  expect(electionMs).toBeGreaterThanOrEqual(2_400);
 });
 
 test("looking ahead leaves the run and its shared link unchanged", () => {

@@ -11,7 +11,7 @@ const READING_US = 2_500_000;
 /** The speed while the headline is not about to change. A heartbeat is then easy to follow. */
 export const STEADY_SPEED = 0.05;
 
-/** The highest speed, at which even a long election timeout passes within the reading time. */
+/** The highest speed, at which the default election timeout passes within the reading time. */
 const MAX_SPEED = 0.2;
 
 /** The real time that a vote takes at least to travel. A split vote shares its headline with the long wait after it. */
@@ -61,7 +61,10 @@ export class HeadlinePace {
     this.#wording = wordingOf(current);
     const end = endOfWording(run, this.#wording, this.#exactTime + maxSpeed * READING_US);
     this.#end = end ?? Infinity;
-    this.#speed = end === undefined ? STEADY_SPEED : (end - this.#exactTime) / READING_US;
+    // Followers send nothing until a timer runs out, so there are no messages to follow.
+    const isIdle = run.servers.every(({ node }) => node === undefined || node.role === "follower");
+    const waitingSpeed = isIdle ? maxSpeed : STEADY_SPEED;
+    this.#speed = end === undefined ? waitingSpeed : (end - this.#exactTime) / READING_US;
   }
 
   /** Whether this pace is still the one for the situation that the page shows. */
