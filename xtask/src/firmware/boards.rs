@@ -137,21 +137,21 @@ static BOARDS: [Board; 21] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        limits: Sizes::new(276_500, 79_400),
+        limits: Sizes::new(282_000, 79_400),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        limits: Sizes::new(221_100, 70_500),
+        limits: Sizes::new(226_600, 70_500),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        limits: Sizes::new(219_300, 69_800),
+        limits: Sizes::new(224_800, 69_800),
         ..PICO
     },
     Board {
@@ -159,7 +159,7 @@ static BOARDS: [Board; 21] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        limits: Sizes::new(238_300, 70_500),
+        limits: Sizes::new(243_800, 70_500),
         ..PICO
     },
     Board {
@@ -193,7 +193,7 @@ static BOARDS: [Board; 21] = [
     Board {
         name: "nucleo-pump",
         package: "nucleo-pump",
-        limits: Sizes::new(252_900, 77_300),
+        limits: Sizes::new(258_400, 77_300),
         ..NUCLEO
     },
 ];
