@@ -148,9 +148,10 @@ impl<P: Payload> Replica<P> {
         if let Some(common) = common.filter(|_| !self.node.log().entries().contains(last)) {
             self.payloads.truncate_after(common);
         }
-        let is_appended =
-            prev == last && self.node.log().last_position() == entries.last_position();
-        if is_appended && entries.has_only_commands() {
+        let log = self.node.log().entries();
+        let is_appended = prev == last && log.last_position() == entries.last_position();
+        // A leader can append a configuration of its own, at a position that a forged call names.
+        if is_appended && log.only_commands_after() <= prev.index {
             // The usual case needs no search for the position of each payload.
             for payload in given.drain(..) {
                 self.payloads.push_command(prev.term, payload);
