@@ -197,7 +197,7 @@ fn a_nondeterministic_order_in_the_state_is_detected() {
         "{text}"
     );
     assert!(
-        text.contains("RAFTBARE_SEED=0 cargo test service::a_state_with"),
+        text.contains("RAFTBARE_SEED=0 cargo test service::a_nondeterministic_order"),
         "{text}"
     );
 }
