@@ -1,4 +1,4 @@
-//! A node joins 1 GB under 10 MB/s of writes, with a thread for each node, real files and the real clock.
+//! A node joins 1 GB under 5 MB/s of writes, with a thread for each node, real files and the real clock.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -19,7 +19,8 @@ use crate::simulation::cluster::VOTERS;
 use crate::simulation::io::{Io, Packet, Process};
 
 const ROWS: u64 = 1_000_000_000 / ROW_BYTES as u64;
-const WRITES_PER_S: u64 = 10_000_000 / ROW_BYTES as u64;
+/// Four nodes store each write twice on one disk. If that disk syncs 125 MB/s, they can take about twice this rate.
+const WRITES_PER_S: u64 = 5_000_000 / ROW_BYTES as u64;
 const LIMIT: Duration = Duration::from_secs(300);
 
 /// What the threads share.
@@ -117,8 +118,9 @@ impl Site<'_> {
             }
             if start.elapsed().as_secs() / 10 > now.as_secs() / 10 {
                 println!(
-                    "{now:.0?}: node {id} has applied {}",
-                    server.state.applied()?
+                    "{now:.0?}: node {id} has applied {}, and sent {:?} bytes of a copy",
+                    server.state.applied()?,
+                    server.replica.snapshot_progress(NEW_NODE)
                 );
             }
         }

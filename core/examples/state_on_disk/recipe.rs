@@ -23,6 +23,8 @@ pub(crate) fn options() -> ReplicaOptions {
     options.max_calls_in_flight = 16;
     // Such a call still fits the envelopes of a node with the default options.
     options.max_call_bytes = 63 << 10;
+    // A snapshot must advance several times as fast as those calls, even if they make each turn long.
+    options.max_snapshot_bytes_in_flight = 4 << 20;
     options
 }
 
