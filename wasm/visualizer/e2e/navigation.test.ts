@@ -103,6 +103,8 @@ test("the browser's Back button returns through steps and lessons, each of which
       await goInHistory(-1, "3 of 9");
       await goInHistory(-1, "2 of 9");
       await goInHistory(-2, "This is Raft");
+      // The paused page soon writes its URL, which can cancel a traversal that a busy browser has not finished.
+      await expect.poll(() => hash(page)).toMatch(/^#s=/);
       await goInHistory(1, "1 of 9");
       expect(await historyLength()).toBe(before + 4);
     },
