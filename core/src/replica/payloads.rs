@@ -237,13 +237,12 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
 
     /// The payloads of the commands among `entries`. Precondition: [`get`](Self::get) finds each of them.
     pub(crate) fn of<'a>(&'a self, entries: &'a LogEntries) -> impl Iterator<Item = &'a P> {
-        let slots_up_to =
-            |index: LogIndex| usize::try_from(index.distance_from(self.prev)).unwrap_or(usize::MAX);
-        let end = slots_up_to(entries.last_index()).min(self.slots.len());
-        let start = slots_up_to(entries.prev_position().index).min(end);
-        self.slots
-            .range(start..end)
-            .filter_map(|(_, payload)| payload.as_ref())
+        let before = entries.prev_position().index.distance_from(self.prev);
+        let before = usize::try_from(before).unwrap_or(usize::MAX);
+        let slots = before..self.slots.len();
+        let payloads = slots.filter_map(|slot| self.slots.get(slot)?.1.as_ref());
+        // Another leader's commands can have replaced the entries after the last command.
+        payloads.take(entries.command_count())
     }
 
     fn last_index(&self) -> LogIndex {

@@ -179,3 +179,11 @@ fn every_mistake_of_a_user_is_found() {
     }
     assert!(missed.is_empty(), "not found: {missed:?}");
 }
+
+/// In this run, a new leader's command replaces the configuration in a call that still waits in the outbox.
+#[test]
+fn a_call_whose_last_entry_was_replaced_gets_no_extra_payload() {
+    let mut world = world_with_random_faults::<Vec<u8>>(26_629);
+    let verdict = world.run_and_heal(1_000);
+    assert_eq!(verdict.map_err(|violation| violation.to_string()), Ok(()));
+}
