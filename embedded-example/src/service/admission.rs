@@ -6,8 +6,8 @@
 //! also works while a board is off, and between versions whose states differ in size.
 //!
 //! A snapshot also has a session for each recent boot, with the session's last answer. A growing state leaves room for all
-//! sessions, but answers can have any length. So the leader [discards](AdmissionControl::discard_answer) an answer that does not
-//! fit. The session stays, and still deduplicates the write.
+//! sessions, but answers can have any length. So no write may make the snapshot too long for the store, and the log can always
+//! be compacted. To keep room for new answers, the leader [drops old ones](AdmissionControl::drop_idle_answers).
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -23,7 +23,6 @@ use super::status::Usage;
 use crate::board::{Board, now_ms};
 use crate::link::MAX_ADDRESS;
 use crate::note::{Command, Note};
-use crate::options::OPTIONS;
 
 /// An entry of the log.
 pub(super) type Payload = Vec<u8>;
@@ -43,10 +42,10 @@ const MAX_PRESENCE: usize = 3 + 1 + MAX_ADDRESS as usize * (1 + 10);
 /// The most bytes that a session without an answer takes in a snapshot.
 const BARE_SESSION: usize = 20;
 
-/// The bytes of a snapshot that answers leave free for the records of later membership changes.
+/// The bytes of a snapshot that a growing state leaves free for the records of later membership changes.
 const MEMBERSHIP_RESERVE: usize = 128;
 
-/// The bytes of a snapshot that a growing state leaves free for answers, because each discarded answer costs a log entry.
+/// The bytes of a snapshot that a growing state leaves free for the answers of later writes.
 const ANSWER_RESERVE: usize = 128;
 
 /// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
@@ -57,13 +56,6 @@ const BAN_MS: u64 = 60_000;
 pub(super) struct Capacity {
     pub(super) state: usize,
     pub(super) snapshot: usize,
-}
-
-/// An admitted write whose answer has no room in a snapshot.
-struct ExcessAnswer {
-    index: u64,
-    session: u64,
-    seq: u64,
 }
 
 pub(super) struct AdmissionControl<'a, B> {
@@ -86,7 +78,8 @@ pub(super) struct AdmissionControl<'a, B> {
     pub(super) tracks_presence: bool,
     /// This node's last update of the presence. Empty before the first.
     pub(super) presence_update: Vec<u8>,
-    excess_answer: Option<ExcessAnswer>,
+    /// Whether, at the last measurement, the sessions and the membership took more of a snapshot than was still free.
+    is_crowded: bool,
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
@@ -102,7 +95,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             is_watched: false,
             tracks_presence: false,
             presence_update: Vec::new(),
-            excess_answer: None,
+            is_crowded: false,
         }
     }
 
@@ -110,18 +103,15 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         self.poison_command.as_deref() == Some(command) && now_ms() < self.ban_end_ms
     }
 
-    /// Acknowledges the last admitted write in its sender's place, if the answer has no room. Call this right after the engine
-    /// has used the admission control, so that both entries are stored together.
-    ///
-    /// The sender computes the answer when it applies the write. If the sender gets a snapshot instead, the write times out. So
-    /// does an earlier write of that sender that is not in the log yet.
-    #[inline(never)]
-    pub(super) fn discard_answer<M: StateMachine>(&mut self, engine: &mut Engine<M, Payload>) {
-        // The replica can refuse an admitted write. The acknowledgement would then cancel its retries.
-        if let Some(write) = self.excess_answer.take()
-            && engine.replica().node().log().last_position().index.get() >= write.index
-        {
-            engine.acknowledge(write.session, write.seq.saturating_add(1), now_ms());
+    /// Drops the answers that nobody waits for, while the snapshot is short of room. That costs a log entry for each session, so a
+    /// store with enough room keeps them.
+    pub(super) fn drop_idle_answers<M: StateMachine>(
+        &self,
+        engine: &mut Engine<M, Payload>,
+        now_ms: u64,
+    ) {
+        if self.is_crowded {
+            engine.acknowledge_idle_session(now_ms);
         }
     }
 
@@ -149,10 +139,13 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 
     /// Measures a state. Only a copy can show how much of the heap it takes, so this fails if the copy fails.
     pub(super) fn measure<M: StateMachine>(
-        &self,
+        &mut self,
         state: &Replicated<M>,
         replica: &Replica<Payload>,
     ) -> Result<Usage, FormatError> {
+        // If the state alone is too long, only deletions help, and they need the rest of the log.
+        let room = self.capacity.snapshot.checked_sub(state.state_len());
+        self.is_crowded = room.is_some_and(|room| 2 * head_len(state) > room);
         let free = self.board.heap_free();
         let Some(_copy) = self.copy(state).transpose()? else {
             let mut usage = self.usage(state, replica, free, [0; 2]);
@@ -205,12 +198,11 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 
     /// Returns why a command must be rejected, or `None` if it is harmless or the dry run is not possible.
     fn reason_to_reject<M: StateMachine>(
-        &mut self,
+        &self,
         proposal: &Proposal<'_, M, Payload>,
     ) -> Option<Error> {
         let free = self.board.heap_free();
-        let board = self.board;
-        let taken = || free.saturating_sub(board.heap_free());
+        let taken = || free.saturating_sub(self.board.heap_free());
         let own = Note::dry_run(proposal.command);
         let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?.ok()?;
         let present = taken();
@@ -220,27 +212,11 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         with_note::<B, _>(&own, || {
             let before = copy.state_len();
             let snapshot_before = head_len(&copy) + before;
-            let index = proposal.index();
-            let written = copy.apply(index, &proposal.entry()).ok()?;
-            let mut answer_len = 0;
-            let answer = written.and_then(|written| {
-                answer_len = written.answer?.len();
-                Some(ExcessAnswer {
-                    index,
-                    session: written.session,
-                    seq: written.number,
-                })
-            });
+            copy.apply(proposal.index(), &proposal.entry()).ok()?;
             let growth = taken().saturating_sub(present);
             let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
             let snapshot = head_len(&copy) + usage.bytes;
-            let max = self.capacity.snapshot;
-            // One acknowledgement covers all writes of a turn. It must not take log entries from deletions in vain.
-            let helps = snapshot <= max + answer_len || self.excess_answer.is_some();
-            let discards = answer_len > 0 && helps && snapshot + self.reserve(&copy) > max;
-            let log_len = proposal.replica.node().log().entries().len() as u64;
-            let fills_log = log_len + 1 == OPTIONS.max_log;
-            let overflows = snapshot > max && (fills_log || !discards);
+            let overflows = snapshot > self.capacity.snapshot;
             let is_presence_update =
                 !self.presence_update.is_empty() && proposal.command == self.presence_update;
             let is_refused = match usage.bytes.cmp(&before) {
@@ -251,19 +227,13 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                 Ordering::Greater => usage.percent() > 100,
                 // A log that cannot be compacted must keep its room for deletions.
                 Ordering::Equal => overflows && snapshot >= snapshot_before && !is_presence_update,
-                // No entry could follow that makes the snapshot fit again.
-                Ordering::Less => overflows && fills_log && snapshot_before <= max,
+                // The answer of a deletion can be longer than what it deletes.
+                Ordering::Less => overflows && snapshot_before <= self.capacity.snapshot,
             };
             if is_refused {
                 return Some(Error::Full);
             }
-            if usage.bytes <= self.max_copy && !is_decodable(copy) {
-                return Some(Error::Unreadable);
-            }
-            if discards {
-                self.excess_answer = answer;
-            }
-            None
+            (usage.bytes <= self.max_copy && !is_decodable(copy)).then_some(Error::Unreadable)
         })
     }
 }

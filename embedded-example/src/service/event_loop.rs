@@ -301,6 +301,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         {
             self.freshness.begin(id, now_ms);
         }
+        self.admission.drop_idle_answers(&mut self.engine, now_ms);
         let mut answers = Vec::new();
         self.engine
             .outputs_with(&mut self.admission, now_ms, |output| match output {
@@ -312,7 +313,6 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 }
                 Output::Answer(id, answer) => answers.push((id, answer)),
             })?;
-        self.admission.discard_answer(&mut self.engine);
         for (id, answer) in answers {
             if !self.freshness.finish(id, answer.is_ok()) {
                 self.answer(id, answer);

@@ -36,7 +36,6 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                 self.detector.on_message(from, now_ms());
                 self.engine
                     .receive_with(&mut self.admission, id, message, now_ms());
-                self.admission.discard_answer(&mut self.engine);
             }
             Received::Announced(id, Subject::Absent(nodes)) if node.leader_id() == Some(id) => {
                 self.absent = Some(nodes);

@@ -245,6 +245,13 @@ impl Sessions {
         self.oldest_ms().is_some_and(|used_ms| used_ms < before_ms)
     }
 
+    /// Returns the ID and the last sequence number of a session that was last used before `before_ms`, and still caches bytes.
+    pub(crate) fn idle_response(&self, before_ms: u64) -> Option<(u64, u64)> {
+        let is_idle = |session: &&Session| session.used_ms < before_ms && session.cached_bytes > 0;
+        let session = self.table.iter().find(is_idle)?;
+        Some((session.id, session.responses.last()?.0))
+    }
+
     /// Lowers the cutoff of an expiry that would remove many more than `count` sessions of an indexed table.
     pub(crate) fn limit_expiry(&self, before_ms: u64, count: usize) -> u64 {
         let last = self.by_use.after_oldest(count);

@@ -1,10 +1,17 @@
 //! The smallest store, and layouts that do not fit their flash.
 
+use embassy_futures::join::join_array;
+use embassy_futures::select::select;
+use embassy_time::{Duration, Timer};
 use raftbare_embedded::service::Error;
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
 use super::Cluster;
+use crate::seeds::seeds_or;
+
+/// Long enough for an election, the timeout of a call, and one log entry for each session.
+const ANSWER_EXPIRY_MS: u64 = 16_000;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Bytes(Vec<u8>);
@@ -68,16 +75,87 @@ fn the_smallest_stores_hold_the_whole_state_of_their_layout() {
 }
 
 #[test]
-fn a_full_state_can_shrink_after_any_number_of_restarts_with_answers_of_any_length() {
-    for (count, log_sectors, answer_len) in [(1, 2, 30), (3, 2, 60), (1, 2, 2_000), (1, 4, 200)] {
+fn a_full_state_can_shrink_after_any_number_of_restarts_with_long_answers() {
+    for (count, log_sectors, answer_len) in [(1, 2, 40), (3, 2, 60), (1, 2, 800), (1, 4, 2_000)] {
         let mut cluster = Cluster::with_log_sectors(count, log_sectors);
         cluster.fill();
-        cluster.resize_once_per_boot(-1, answer_len);
-        cluster.fill();
-        cluster.resize_once_per_boot(0, answer_len);
-        for _ in 0..200 {
-            assert_eq!(cluster.resize(-1, answer_len), Ok(()));
+        let mut refusals = 0;
+        for boot in 0..120 {
+            cluster.power_on(1);
+            match cluster.resize(-1, answer_len) {
+                Err(Error::StateTooLong) => refusals += 1,
+                resized => assert_eq!(resized, Ok(()), "boot {boot}, {answer_len} bytes"),
+            }
         }
+        assert!(refusals > 0, "{answer_len} bytes have filled no snapshot");
+        cluster.boards.run(ANSWER_EXPIRY_MS);
+        for _ in 0..200 {
+            assert_eq!(cluster.resize(-1, answer_len), Ok(()), "{answer_len} bytes");
+        }
+    }
+}
+
+#[test]
+fn old_answers_are_dropped_before_a_write_needs_their_room() {
+    let mut cluster = Cluster::with_log_sectors(1, 2);
+    cluster.fill();
+    for boot in 0..40 {
+        cluster.power_on(1);
+        assert_eq!(cluster.resize(0, 400), Ok(()), "boot {boot}");
+        cluster.boards.run(ANSWER_EXPIRY_MS);
+    }
+}
+
+#[test]
+fn a_store_with_room_takes_no_entries_to_drop_answers() {
+    let mut cluster = Cluster::with_log_sectors(1, 2);
+    assert_eq!(cluster.resize(100, 400), Ok(()));
+    let applied = cluster.services[0].status().applied;
+    cluster.boards.run(ANSWER_EXPIRY_MS);
+    assert_eq!(cluster.services[0].status().applied, applied);
+}
+
+#[test]
+fn concurrent_writes_with_long_answers_are_answered_or_refused() {
+    let mut cluster = Cluster::with_log_sectors(3, 2);
+    cluster.fill();
+    let services = cluster.services.clone();
+    let mut answered = 0;
+    for _ in 0..20 {
+        let writes: [_; 24] =
+            std::array::from_fn(|call| services[call % 3].write((0, 200, Default::default())));
+        for result in cluster.wait(join_array(writes)) {
+            match result {
+                Ok(_) => answered += 1,
+                Err(error) => assert_eq!(error, Error::StateTooLong),
+            }
+        }
+    }
+    assert!(answered > 20, "{answered}");
+}
+
+#[test]
+fn power_cuts_during_deletions_with_long_answers_jam_no_store() {
+    for seed in seeds_or(0..4) {
+        let mut cluster = Cluster::<Bytes>::new(3, seed);
+        cluster.boards.layout.log_sectors = 2;
+        (1..=3).for_each(|id| cluster.power_on(id));
+        cluster.fill();
+        for _ in 0..150 {
+            let id = 1 + cluster.boards.random.below(3);
+            let answer_len = cluster.boards.random.below(2_000);
+            let write = cluster.services[id - 1].write((-1, answer_len, Default::default()));
+            let until_cut = Duration::from_millis(cluster.boards.random.below(1_500) as u64);
+            let _ = cluster.wait(select(write, Timer::after(until_cut)));
+            let victim = 1 + cluster.boards.random.below(3);
+            cluster.power_on(victim);
+        }
+        cluster.boards.run(ANSWER_EXPIRY_MS);
+        for _ in 0..120 {
+            assert_eq!(cluster.resize(-1, 200), Ok(()), "seed {seed}");
+        }
+        let stops = cluster.services.iter().filter_map(|board| board.stopped());
+        assert_eq!(Vec::from_iter(stops), [], "seed {seed}");
     }
 }
 
