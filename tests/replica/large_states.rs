@@ -311,6 +311,20 @@ fn an_idle_cluster_gives_up_a_new_node_that_dies_during_its_transfer() {
 }
 
 #[test]
+fn an_idle_leader_takes_snapshots_again_after_a_voter_has_died_during_its_transfer() {
+    let mut race = Race::new(3_000_000, 1_000_000);
+    race.outage(3, 15_000);
+    race.write_until_progress(3, 1);
+    race.timed.switch_off(3);
+    race.write(10);
+    for can_snapshot in [false, true] {
+        race.timed.advance(30_000);
+        let snapshot = race.timed.replica(1).begin_snapshot();
+        assert_eq!(snapshot.is_some(), can_snapshot);
+    }
+}
+
+#[test]
 fn a_voter_that_dies_during_its_copy_or_transfer_costs_the_budget_once() {
     for (copy_ms, progress) in [(0, 1), (60_000, 0)] {
         let mut race = Race::new(3_000_000, 1_000_000);

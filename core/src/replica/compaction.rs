@@ -39,8 +39,8 @@ impl<P: Payload> Replica<P> {
     ///
     /// Returns `None` if nothing was applied since the last snapshot, or while another snapshot is being received or
     /// stored. Also returns `None` while a snapshot is being sent, because followers would need to start again with the
-    /// new one. This ends when the log has become too long or, without
-    /// [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), when the follower stops answering. A
+    /// new one. This ends when the log has become too long, or when the follower has been silent for
+    /// [too long](super::ReplicaOptions::transfer_timeouts). A
     /// [marker](Snapshot::is_marker) can be replaced without a new entry.
     ///
     /// ```

@@ -203,6 +203,7 @@ impl<P: Payload> Replica<P> {
                 }
                 self.output.flows.on_timeout(self.node.commit_index());
                 self.on_timeout_of_change();
+                self.end_silent_transfers(self.longest_outage());
                 self.notify_excluded();
             }
             // The sender may have failed, and an abandoned transfer must not block local snapshots.

@@ -64,7 +64,7 @@ pub struct ReplicaOptions {
     pub keep_bytes: usize,
     /// Number of bytes of log that a leader may hold in memory so that followers can catch up under steady writes. Within this
     /// budget, the leader keeps the entries that a follower lacks, even if the follower is down. Compaction also waits for a
-    /// follower that receives the snapshot, even through an outage. The leader gives up a follower's entries once they exceed
+    /// follower that receives the snapshot, even through a short outage. The leader gives up a follower's entries once they exceed
     /// the budget.
     ///
     /// The log grows by at most this number, however many followers are behind, **except while you take a snapshot**: nothing is
@@ -88,8 +88,8 @@ pub struct ReplicaOptions {
     /// follower answers a heartbeat. Also the time after which [`add_member`](super::Replica::add_member) gives up on a
     /// silent node. Transfers of leadership have their own limit, [`NodeOptions::transfer_timeouts`]. Default 100.
     ///
-    /// With [`catch_up_bytes`](Self::catch_up_bytes), a transfer to a silent follower waits as long as the budget lasts, or
-    /// until the log has half of [`max_log`](Self::max_log). And `add_member` waits ten times this number during a transfer.
+    /// With [`catch_up_bytes`](Self::catch_up_bytes), a transfer to a silent follower, and `add_member` during that transfer, wait
+    /// ten times as long. The transfer ends earlier if the budget is used up, or if the log has half of [`max_log`](Self::max_log).
     pub transfer_timeouts: u32,
     /// Options of the node. By default stable leadership is on, so a flapping node cannot force elections, and a leader
     /// that loses contact with the majority steps down. Also by default, a follower that has lost acknowledged entries

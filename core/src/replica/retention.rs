@@ -7,8 +7,8 @@ use super::Replica;
 use super::payloads::{Payload, PayloadLog};
 use crate::{LogIndex, LogPosition, NodeId};
 
-/// Multiplies a new member's timeout during its snapshot transfer, if there is a budget (`catch_up_bytes`). An idle
-/// cluster never exhausts the budget, and the pending membership change blocks all other changes.
+/// Multiplies the timeout of a snapshot transfer, if there is a budget (`catch_up_bytes`). An idle cluster never exhausts the
+/// budget. Meanwhile, the transfer blocks compaction, and a new member blocks all other membership changes.
 const PATIENCE_DURING_TRANSFER: u32 = 10;
 
 /// # Memory
@@ -143,12 +143,18 @@ impl<P: Payload> Replica<P> {
         (is_loading && self.has_budget() && sent >= self.node.log_start().index).then_some(sent)
     }
 
+    /// Returns the number of timeouts for which a transfer waits for a silent follower, if there is a budget.
+    pub(super) fn longest_outage(&self) -> u32 {
+        let timeouts = self.output.options.transfer_timeouts.max(1);
+        timeouts.saturating_mul(PATIENCE_DURING_TRANSFER)
+    }
+
     /// Returns whether a new member has been silent for too long. Loading a snapshot can take any time.
     pub(super) fn is_joiner_lost(&self, id: NodeId) -> bool {
-        let mut limit = self.output.options.transfer_timeouts.max(1);
-        if self.has_budget() && self.snapshot_progress(id).is_some() {
-            limit = limit.saturating_mul(PATIENCE_DURING_TRANSFER);
-        }
+        let limit = match self.has_budget() && self.snapshot_progress(id).is_some() {
+            true => self.longest_outage(),
+            false => self.output.options.transfer_timeouts.max(1),
+        };
         self.contacts.silent_timeouts(id) >= limit
             && !self.contacts.has_answered(&self.node, id, 0)
             && self.snapshot_being_loaded(id).is_none()

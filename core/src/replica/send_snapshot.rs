@@ -102,7 +102,7 @@ impl Sending {
         for transfer in &mut self.0 {
             transfer.window.on_timeout();
             let has_answered = has_answered(transfer.to);
-            // With a budget, an outage only pauses the transfer. Compaction ends it when the budget is used up.
+            // With a budget, an outage only pauses the transfer. `Replica::end_silent_transfers` ends it.
             let is_paused = !has_answered && options.catch_up_bytes > 0;
             if !is_paused && transfer.timer.on_timeout(has_answered) {
                 transfer.rewind(transfer.acknowledged);
