@@ -71,7 +71,7 @@ impl StorageBackend for Disk {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        work::charge(DISK_BYTE_NS * out.len() as u64);
+        work::charge(DISK_BYTE_NS.get() * out.len() as u64);
         let content = self.content();
         let bytes = content
             .written
@@ -110,7 +110,7 @@ impl StorageBackend for Disk {
                 content.synced[range.clone()].copy_from_slice(&content.written[range]);
             }
         }
-        work::charge(SYNC_NS + DISK_BYTE_NS * content.unsynced_bytes);
+        work::charge(SYNC_NS + DISK_BYTE_NS.get() * content.unsynced_bytes);
         content.unsynced_bytes = 0;
         content.syncs += 1;
         Ok(())

@@ -6,6 +6,6 @@ pub(crate) mod cluster;
 pub(crate) mod counter;
 pub(crate) mod disk;
 pub(crate) mod io;
-mod work;
+pub(crate) mod work;
 
 pub(crate) type Result<T, E = Box<dyn std::error::Error>> = std::result::Result<T, E>;

@@ -4,11 +4,11 @@ use std::cell::Cell;
 
 pub(super) const PACKET_NS: u64 = 2_000;
 pub(super) const SYNC_NS: u64 = 500_000;
-/// A disk reads and syncs 200 MB/s.
-pub(super) const DISK_BYTE_NS: u64 = 5;
 
 thread_local! {
     static SPENT_NS: Cell<u64> = const { Cell::new(0) };
+    /// A disk reads and syncs 200 MB/s, unless a test slows down the disks of its thread.
+    pub(crate) static DISK_BYTE_NS: Cell<u64> = const { Cell::new(5) };
 }
 
 pub(super) fn charge(ns: u64) {

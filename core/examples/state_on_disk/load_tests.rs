@@ -10,6 +10,7 @@ use super::state::{State, append};
 use crate::simulation::Result;
 use crate::simulation::cluster::{Cluster, Faults, VOTERS};
 use crate::simulation::disk::Disk;
+use crate::simulation::work::DISK_BYTE_NS;
 
 struct Join {
     cluster: Cluster<Server>,
@@ -90,6 +91,18 @@ fn event_loop_latency_does_not_grow_with_the_state_or_the_log() -> Result<()> {
     assert!(longest_ms < 70, "a turn took {longest_ms} ms");
     assert!(copied_ms < 1_000, "the copy took {copied_ms} ms");
     assert!(has_joined(&mut join.cluster));
+    Ok(())
+}
+
+#[test]
+fn a_copy_on_a_disk_of_20_mb_per_second_causes_no_election() -> Result<()> {
+    let mut join = Join::begin(3_000, &recipe::options())?;
+    DISK_BYTE_NS.set(50);
+    let term = join.cluster.node(join.leader).replica.node().current_term();
+    join.cluster.run_until(has_joined)?;
+    for server in join.cluster.nodes.values() {
+        assert_eq!(server.replica.node().current_term(), term);
+    }
     Ok(())
 }
 

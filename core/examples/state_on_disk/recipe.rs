@@ -14,6 +14,12 @@ use super::state::{Checkpoint, Load, State};
 use crate::simulation::Result;
 use crate::simulation::io::{Io, Process};
 
+/// The bytes that a background task handles in a turn without writes. Even a slow disk takes far less than an election timeout.
+const BASE_STEP: usize = 512 << 10;
+
+/// A step grows by this multiple of a turn's writes. Otherwise, a copy would be no faster than the writes on a busy disk.
+const STEP_PER_WRITE: usize = 4;
+
 pub(crate) fn options() -> ReplicaOptions {
     let mut options = ReplicaOptions::default();
     // More than the writes that arrive while the state is copied, sent and loaded. Otherwise, compaction drops the entries
@@ -40,6 +46,8 @@ pub(crate) struct Server {
     has_garbage: bool,
     /// The cost of the commands that were applied since the last sync of the state.
     unsynced_bytes: usize,
+    /// The cost of the commands that were applied since the last step of the background tasks.
+    recent_bytes: usize,
     deadline: u64,
 }
 
@@ -77,6 +85,7 @@ impl Server {
             copy: None,
             load: None,
             unsynced_bytes: 0,
+            recent_bytes: 0,
             deadline: u64::MAX,
         })
     }
@@ -111,6 +120,7 @@ impl Server {
                     } => {
                         update.apply(payload)?;
                         self.unsynced_bytes += ROW_COST + payload.len();
+                        self.recent_bytes += ROW_COST + payload.len();
                         self.acknowledged.extend(ticket);
                     }
                     // These answer clients, and nobody waits here.
@@ -129,26 +139,29 @@ impl Server {
         self.copy.is_some() || self.load.is_some() || self.has_garbage
     }
 
-    /// A step is as large as the chunks that a follower stores in one turn. It must take far less than an election timeout.
-    fn step_bytes(&self) -> usize {
+    /// Returns the size of the longest step: the chunks that a follower stores in one turn.
+    fn max_step_bytes(&self) -> usize {
         self.replica.options().max_snapshot_bytes_in_flight
     }
 
     /// Takes one step of each background task that is due.
     fn maintain(&mut self) -> Result<()> {
+        let step_bytes = BASE_STEP + STEP_PER_WRITE * self.recent_bytes;
+        let step_bytes = step_bytes.min(self.max_step_bytes());
+        self.recent_bytes = 0;
         if self.has_garbage
             && let Some(stored) = self.replica.snapshot()
         {
             // The step includes the recent writes, so that it deletes more than they add.
-            let bytes = self.step_bytes() + self.unsynced_bytes;
+            let bytes = step_bytes + self.unsynced_bytes;
             self.has_garbage = self.log.prune_before(stored, bytes)?;
         }
         // Compaction can wait for a long time, and its sync would then have to write all changes of that time.
-        if self.unsynced_bytes >= self.step_bytes() {
+        if self.unsynced_bytes >= step_bytes {
             self.sync_state()?;
         }
         if let Some(copy) = self.copy.take() {
-            self.continue_copy(copy)?;
+            self.continue_copy(copy, step_bytes)?;
         } else if self.replica.wants_copy()
             && let Some(snapshot) = self.replica.begin_snapshot()
         {
@@ -192,13 +205,13 @@ impl Server {
             .any(|id| replica.snapshot_progress(id).is_some())
     }
 
-    fn continue_copy(&mut self, mut copy: StateCopy) -> Result<()> {
+    fn continue_copy(&mut self, mut copy: StateCopy, step_bytes: usize) -> Result<()> {
         // An unfinished copy prevents compaction, and keeps this node from receiving another leader's snapshot.
         if !self.is_copy_useful() {
             self.replica.abandon_snapshot(copy.snapshot);
             return self.compact();
         }
-        let bytes = copy.checkpoint.read(self.step_bytes())?;
+        let bytes = copy.checkpoint.read(step_bytes)?;
         if bytes.is_empty() {
             self.replica.finish_snapshot(copy.snapshot);
             return Ok(());
@@ -220,7 +233,7 @@ impl Process for Server {
         let packets = io.receive();
         // This follower is silent while it loads, and its packets count as lost. The leader waits within `catch_up_bytes`.
         if let Some(mut load) = self.load.take() {
-            if !load.step(&self.state, self.step_bytes())? {
+            if !load.step(&self.state, self.max_step_bytes())? {
                 self.load = Some(load);
                 return Ok(());
             }

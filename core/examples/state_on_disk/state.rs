@@ -114,14 +114,16 @@ pub(crate) struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// Returns about `len` more bytes, or none at the end. Each row is the command that creates it, after its length.
+    /// Returns up to about `len` more bytes, or none at the end. Each row is the command that creates it, after its length.
     pub(crate) fn read(&mut self, len: usize) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
-        while bytes.len() < len
+        let mut cost = 0;
+        while cost < len
             && let Some(row) = self.rows.next()
         {
             let (key, value) = row?;
             let command = append(key.value(), value.value());
+            cost += ROW_COST + command.len();
             bytes.extend(u32::try_from(command.len())?.to_le_bytes());
             bytes.extend(command);
         }
