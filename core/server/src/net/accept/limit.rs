@@ -57,7 +57,9 @@ impl ClientLimit {
     /// Returns a permit for one more client, or `None` at the limit.
     #[must_use]
     pub fn take(&self) -> Option<ConnectionPermit> {
-        let permit = self.take_free().or_else(|| self.loans.recall_oldest());
+        let permit = self
+            .take_free()
+            .or_else(|| self.loans.recall_oldest(Instant::now()));
         if permit.is_none() {
             *lock(&self.last_refusal) = Some(Instant::now());
         }

@@ -7,10 +7,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use tokio::sync::Notify;
 
 use super::ConnectionPermit;
+use super::pending::STALL_TIMEOUT;
 use crate::util::lock::lock;
 
 /// Clones share the loans.
@@ -20,7 +22,14 @@ pub(super) struct Loans(Arc<Mutex<Table>>);
 #[derive(Debug, Default)]
 struct Table {
     last_id: u64,
-    open: BTreeMap<u64, (ConnectionPermit, Arc<Notify>)>,
+    open: BTreeMap<u64, Lent>,
+}
+
+#[derive(Debug)]
+struct Lent {
+    permit: ConnectionPermit,
+    since: Instant,
+    recalled: Arc<Notify>,
 }
 
 /// Returns its permit to the limit when it is dropped.
@@ -35,29 +44,63 @@ impl Loans {
         let mut table = lock(&self.0);
         table.last_id += 1;
         let id = table.last_id;
-        table.open.insert(id, (permit, recalled));
+        let lent = Lent {
+            permit,
+            since: Instant::now(),
+            recalled,
+        };
+        table.open.insert(id, lent);
         Loan {
             loans: self.clone(),
             id,
         }
     }
 
-    pub(super) fn recall_oldest(&self) -> Option<ConnectionPermit> {
-        let (_, (permit, recalled)) = lock(&self.0).open.pop_first()?;
-        recalled.notify_one();
-        Some(permit)
+    /// Recalls no recent loan, because the first request of its connection is probably on its way. That request would get no
+    /// response, so its client could not know that it was not applied.
+    pub(super) fn recall_oldest(&self, now: Instant) -> Option<ConnectionPermit> {
+        let mut table = lock(&self.0);
+        let oldest = table.open.first_entry()?;
+        if now < oldest.get().since + STALL_TIMEOUT {
+            return None;
+        }
+        let lent = oldest.remove();
+        lent.recalled.notify_one();
+        Some(lent.permit)
     }
 }
 
 impl Loan {
     /// Takes the permit for good, unless it was recalled.
     pub(crate) fn keep(&self) -> Option<ConnectionPermit> {
-        Some(lock(&self.loans.0).open.remove(&self.id)?.0)
+        Some(lock(&self.loans.0).open.remove(&self.id)?.permit)
     }
 }
 
 impl Drop for Loan {
     fn drop(&mut self) {
         drop(self.keep());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::Semaphore;
+
+    use super::*;
+
+    #[test]
+    fn a_connection_has_time_to_send_its_first_request() {
+        let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
+        let loans = Loans::default();
+        let before = Instant::now();
+        let loan = loans.lend(ConnectionPermit(Arc::new(permit)), Arc::default());
+        assert!(loans.recall_oldest(before + STALL_TIMEOUT / 2).is_none());
+        assert!(
+            loans
+                .recall_oldest(Instant::now() + STALL_TIMEOUT)
+                .is_some()
+        );
+        assert!(loan.keep().is_none());
     }
 }

@@ -18,7 +18,7 @@ use crate::util::tasks::Task;
 
 const MAX_PENDING: usize = 64;
 /// The time after which a handshake counts as stalled.
-const STALL_TIMEOUT: Duration = Duration::from_millis(500);
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_millis(500);
 /// The length of an overload period. Evictions do not extend the period, so clients with high latency get their turn.
 const OVERLOAD_PERIOD: Duration = Duration::from_secs(1);
 /// The timeout for the first byte during overload.
