@@ -275,6 +275,14 @@ export class EventLoop<State, Command> {
     });
   }
 
+  /** Resolves when a standalone node has stored its state, or has failed to. */
+  async storeState(): Promise<void> {
+    if (this.#standalone === undefined) return;
+    this.#standalone.skipPause();
+    // A read resolves when the changes of its run are durable. The status has any error.
+    await this.request().catch(() => {});
+  }
+
   #onResponse(id: number, outcome: Outcome, index: number): void {
     const waiter = this.#requests.get(id);
     this.#requests.delete(id);

@@ -169,6 +169,14 @@ export class MachineState<State, Command> {
     return loss === undefined || defect?.isFatal ? defect : jsonChanges(loss);
   }
 
+  /** Like {@link findSnapshotDefect}, but finds only that `save` or `load` throws. */
+  findFatalDefect(): SnapshotDefect | undefined {
+    const live = this.#live;
+    if (this.#machine.load === undefined && live.canBeSaved) return undefined;
+    const result = this.#application.roundTrip(() => live.save());
+    return "copy" in result ? undefined : result;
+  }
+
   /** Returns whether `load` has changed the state that it has just loaded. */
   wasConvertedFrom(saved: SavedState): boolean {
     return this.#machine.load !== undefined && !this.#live.savesAs(saved);

@@ -77,6 +77,11 @@ export class Member<State, Command> {
     return isStandalone ? machine.rejections : undefined;
   }
 
+  /** Resolves when a standalone node has stored the state that was waiting for a pause. Other nodes store only commands. */
+  storeState(): Promise<void> {
+    return this.#supervisor.node.loop.storeState();
+  }
+
   /** Returns the state as bytes, for `MachineState.load` in another tab. */
   save(): Uint8Array<ArrayBuffer> {
     return this.#supervisor.node.machine.save();

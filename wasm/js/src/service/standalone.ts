@@ -77,6 +77,11 @@ export class Standalone<State, Command> {
     if (rejected.size > MAX_REJECTIONS) rejected.delete(rejected.keys().next().value!);
   }
 
+  /** Makes the snapshot of a large state due now. */
+  skipPause(): void {
+    if (this.#changedMs !== undefined) this.#changedMs = -Infinity;
+  }
+
   /** Returns whether the node must take a snapshot now. */
   pollSnapshot(nowMs: number, isStopping: boolean): boolean {
     const { versions, savedLength } = this.#machine;
@@ -95,7 +100,10 @@ export class Standalone<State, Command> {
    * because applications omit caches on purpose, and their logs must not grow forever.
    */
   declineSnapshot(): boolean {
-    this.#isOverdue = this.#checkState()?.isFatal === true;
+    // Under steady writes, a search for lost data would cost more than the snapshot.
+    const defect = this.#isStateChecked ? this.#defect : this.#machine.findFatalDefect();
+    this.#isOverdue = defect?.isFatal === true;
+    if (this.#isOverdue) this.#defect = defect;
     return this.#isOverdue;
   }
 

@@ -132,10 +132,12 @@ export class Host<State, Command> {
 
   /**
    * Applies no further writes. Calls `onDrained` when those are stored, and the writes in progress are answered or cannot
-   * be committed for now.
+   * be committed for now. A standalone node also stores its state, or the successor would replay commands with its own code.
    */
   handOver(successor: string, onDrained: () => void): void {
-    this.#handover.request(successor, () => void this.#journal.save().then(onDrained, this.#events.onFailure));
+    this.#handover.request(successor, () => {
+      Promise.all([this.#journal.save(), this.#member.storeState()]).then(onDrained, this.#events.onFailure);
+    });
     this.wake();
   }
 
