@@ -9,6 +9,7 @@ const onlyIn = (engine, reason) => Object.fromEntries(ENGINES.filter((it) => it 
 const LIMITS = {
   crash: { firefox: "the driver cannot kill the process of a tab" },
   devtools: onlyIn("chromium", "the test uses Chromium's DevTools protocol"),
+  dialog: onlyIn("chromium", "the driver cannot keep a dialog open"),
   freeze: onlyIn("chromium", "the driver cannot suspend a tab"),
   "native-keys": { webkit: "synthetic keys have no default action, such as moving the focus" },
   popup: { webkit: "the driver cannot attach to a window that a page opens" },

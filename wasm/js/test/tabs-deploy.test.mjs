@@ -1,8 +1,9 @@
 // Deployments of a page whose old tabs stay open.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { TIMEOUT } from "./browser.mjs";
-import { Browser, hide, isHost, read, show, write } from "./tabs.mjs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { TIMEOUT, needs } from "./browser.mjs";
+import { Browser, freeze, hide, isHost, read, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 /** Opens a tab with the machine that `create` returns. As with Immer, the source of `apply` is always the same. */
@@ -25,6 +26,17 @@ const removing = () => ({
   initial: [],
   apply: (items, { add, remove }) => (add ? [...items, add] : items.filter((item) => item !== remove)),
 });
+
+/** Opens a tab whose `apply` has a source of its own, and ignores the commands that are not `known`. */
+async function rival(browser, known, options = "") {
+  const tab = await browser.blankTab();
+  await tab.evaluate(withoutWatchdog);
+  await tab.evaluate(`start({ machine: { initial: { items: [] }, ${options}
+    apply: (state, { type, text }) =>
+      ${JSON.stringify(known)}.includes(type) ? { ...state, items: [...state.items, text], last: text } : state,
+  } })`);
+  return tab;
+}
 
 describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("a new tab applies its own writes, also after an old tab had the node again", async (t) => {
@@ -174,6 +186,76 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     assert.deepEqual((await read(tabs[0])).sort(), written.flat().sort());
     for (const tab of tabs) assert.match(await tab.evaluate(() => warnings.join()), /another `apply`/);
   });
+
+  test("an old tab does not replay the commands of a large state that a new tab has just changed", async (t) => {
+    const browser = await Browser.open(t);
+    const old = await rival(browser, ["old"]);
+    const fresh = await rival(browser, ["old", "new"]);
+    for (let count = 0; count < 3; count += 1) {
+      await fresh.evaluate(async () => void (await list.write({ type: "old", text: "x".repeat(1e6) })));
+    }
+    await old.evaluate(() => {
+      globalThis.channel = new BroadcastChannel("written");
+      globalThis.written = new Promise((resolve) => {
+        channel.onmessage = () => resolve(list.write({ type: "old", text: "tea" }));
+      });
+    });
+    await fresh.evaluate(async () => {
+      await list.write({ type: "new", text: "milk" });
+      new BroadcastChannel("written").postMessage(null);
+    });
+    assert.deepEqual(await old.evaluate(async () => (await written).items.slice(3)), ["milk", "tea"]);
+  });
+
+  test("an old tab does not replay the log of a state whose `save` omits a field", async (t) => {
+    const browser = await Browser.open(t);
+    const lossy = "save: ({ items }) => ({ items }), load: (saved) => saved,";
+    const old = await rival(browser, ["old"], lossy);
+    const fresh = await rival(browser, ["old", "new"], lossy);
+    await write(fresh, { type: "new", text: "milk" });
+    await until(() => old.evaluate(() => list.status.problems.length > 0));
+    assert.deepEqual((await write(old, { type: "old", text: "tea" })).items, ["milk", "tea"]);
+  });
+
+  test(
+    "tabs with different source make progress while a third tab hangs after its write",
+    needs("freeze"),
+    async (t) => {
+      const browser = await Browser.open(t);
+      const other = await browser.blankTab();
+      await other.evaluate("machine.apply = (all, text) => all.concat(text); start()");
+      const tabs = [other, await browser.tab()];
+      const hanging = await browser.tab();
+      await hanging.evaluate(() => {
+        navigator.locks.query = () => new Promise(() => {});
+        void list.write("milk");
+      });
+      await until(() => other.evaluate(() => list.pending.length > 0));
+      const wake = await freeze(hanging);
+      await Promise.all(tabs.map((tab, at) => write(tab, `tea ${at}`)));
+      assert.deepEqual((await read(other)).sort(), ["milk", "tea 0", "tea 1"]);
+      await wake();
+    },
+  );
+
+  test(
+    "a tab that was blocked does not bring back the last write of a page that was left long ago",
+    needs("dialog"),
+    async (t) => {
+      const browser = await Browser.open(t);
+      const blocked = await browser.tab();
+      const active = await browser.tab();
+      const opened = blocked.waitForEvent("dialog");
+      await blocked.evaluate(() => void setTimeout(alert));
+      const dialog = await opened;
+      await active.evaluate(() => addEventListener("pagehide", () => list.write("draft")));
+      await browser.reload(active);
+      const items = await write(active, "tea");
+      await sleep(10_000);
+      await dialog.accept();
+      assert.deepEqual(await write(blocked, "jam"), [...items, "jam"]);
+    },
+  );
 
   test("tabs with the same source do not take turns", async (t) => {
     const browser = await Browser.open(t);

@@ -16,9 +16,12 @@ const NO_SNAPSHOT =
   "so no snapshot works. Until you correct that, a standalone service keeps its whole log, and any other node stops at or after a snapshot";
 const NOT_RESTORED = "`load` does not restore the state that was saved, so a snapshot changes it";
 
-const defect =
-  (isFatal: boolean, problem: string) =>
-  (cause: unknown): SnapshotDefect => ({ isFatal, problem, cause });
+const problems: string[] = [];
+
+function defect(isFatal: boolean, problem: string): (cause: unknown) => SnapshotDefect {
+  problems.push(problem);
+  return (cause) => ({ isFatal, problem, cause });
+}
 
 export const saveFails = defect(true, `the state cannot be saved, ${NO_SNAPSHOT} (${MOVE_FIELD})`);
 export const loadFails = defect(true, `\`load\` fails, ${NO_SNAPSHOT} (${RAISE_VERSION})`);
@@ -27,3 +30,6 @@ export const loadChanges = defect(false, `${NOT_RESTORED} (load each part as it 
 export const jsonChanges = defect(false, "a snapshot will change the state");
 
 export const describeDefect = ({ problem, cause }: SnapshotDefect): string => `${problem}: ${reason(cause)}`;
+
+/** Returns whether a sentence of `status.problems` comes from {@link describeDefect}. */
+export const describesDefect = (text: string): boolean => problems.some((problem) => text.startsWith(problem));

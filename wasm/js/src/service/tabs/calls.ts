@@ -1,6 +1,9 @@
 import { type ServiceError, errorOf } from "../error.js";
 import type { CallResult, Call, Request, Write } from "./protocol.js";
 
+/** A tab that was suspended can adopt a write long after its page was left. An older write could overwrite newer ones. */
+const MAX_ADOPTED_AGE_MS = 10_000;
+
 type WithoutId<T> = T extends unknown ? Omit<T, "id"> : never;
 
 interface OpenCall<State, Command> {
@@ -78,7 +81,7 @@ export class Calls<State, Command> {
     return [open.call];
   }
 
-  /** Sends the writes of another tab to each host, until they are stored. */
+  /** Sends the writes of another tab to each host, until they are stored or too old. */
   adopt(writes: readonly Write<Command>[]): void {
     if (writes.length === 0) return;
     for (const { id } of writes) this.#shared.add(id);
@@ -88,7 +91,8 @@ export class Calls<State, Command> {
 
   #submit(open: OpenCall<State, Command>): void {
     const { call, sentTo = this.#tab } = open;
-    for (const write of open.adopted) this.#enqueue(write);
+    const recent = open.adopted.filter(({ writtenAt }) => Date.now() - writtenAt < MAX_ADOPTED_AGE_MS);
+    for (const write of recent) this.#enqueue(write);
     if (call.type === "write" && sentTo !== this.#tab) open.call = { ...call, wasElsewhere: true };
     open.sentTo = this.#tab;
     this.#enqueue(open.call);

@@ -1,4 +1,5 @@
 import type { NamedOptions } from "../options.js";
+import { describesDefect } from "../snapshot-defect.js";
 import {
   type OptionsSummary,
   areRivals,
@@ -47,7 +48,7 @@ export class Neighbors<State, Command> {
 
   add(tab: string, options: OptionsSummary): void {
     this.#open.set(tab, options);
-    if (this.#hasWarnedOfRival || !this.#isRival(options)) return;
+    if (this.#hasWarnedOfRival || !this.isRival(options)) return;
     this.#hasWarnedOfRival = true;
     console.warn(
       `raftbare: another tab runs "${this.#name}" with another \`apply\` and the same \`version\`, so the tabs take ` +
@@ -55,10 +56,14 @@ export class Neighbors<State, Command> {
     );
   }
 
-  #isRival(other: OptionsSummary): boolean {
+  /** Returns whether this tab and another tab take turns with the node. */
+  isRival(other: OptionsSummary): boolean {
+    const status = this.#status();
     // A member without its transport may be unable to commit, so its tabs would take turns forever.
-    const hasPeers = (this.#status()?.peers.length ?? 0) > 1;
-    return !hasPeers && areRivals(this.#own, other);
+    const hasPeers = (status?.peers.length ?? 0) > 1;
+    // Without a stored state, each turn would replay the other tab's commands with this tab's code.
+    const keepsLog = status?.problems.some(describesDefect) === true;
+    return !hasPeers && !keepsLog && areRivals(this.#own, other);
   }
 
   remove(tab: string): void {
@@ -72,12 +77,12 @@ export class Neighbors<State, Command> {
   /** Returns whether a tab takes the node from this tab to apply a write that it has sent. */
   hostsOwnWrites(tab: string): boolean {
     const guest = this.#open.get(tab);
-    return guest?.holdsWrites === true && (this.#isRival(guest) || mustHostWrites(guest, this.#own));
+    return guest?.holdsWrites === true && (this.isRival(guest) || mustHostWrites(guest, this.#own));
   }
 
   /** Returns whether this tab takes the node from a host when it writes. */
   takesOverAtWrite(host = assumedHost(this.#own)): boolean {
-    return this.#isRival(host) || mustHostWrites(this.#own, host);
+    return this.isRival(host) || mustHostWrites(this.#own, host);
   }
 
   /** Returns whether this tab must take the node at once, because its options replace those of the host. */

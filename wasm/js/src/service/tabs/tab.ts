@@ -18,6 +18,8 @@ import { Watchdog, whenAwake } from "./watchdog.js";
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
 /** A tab repeats `drain` with each ping, and takes the node anyway after this many: about two seconds. */
 const MAX_DRAIN_REQUESTS = 8;
+/** A rival is given longer than it waits for a tab that hangs. Otherwise, two rivals would restart that wait forever. */
+const RIVAL_DRAIN_REQUESTS = 16;
 /** A host that ignores `drain` gets the time of a ping to store the write. */
 const IGNORED_DRAIN_REQUESTS = 2;
 
@@ -197,7 +199,9 @@ export class Tab<State, Command> implements HostLink {
     }
     this.#epoch = epoch;
     this.#wantsNode = false;
-    this.#drainRequestsLeft = drains ? MAX_DRAIN_REQUESTS : IGNORED_DRAIN_REQUESTS;
+    const isRival = options?.holdsWrites === true && this.#neighbors.isRival(options);
+    const maxRequests = isRival ? RIVAL_DRAIN_REQUESTS : MAX_DRAIN_REQUESTS;
+    this.#drainRequestsLeft = drains ? maxRequests : IGNORED_DRAIN_REQUESTS;
     this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#sendToHost(message, options));
     this.#connection.open();
     // The store is fenced, even if the browser has not reported the loss of the lock.
