@@ -48,6 +48,9 @@ const MEMBERSHIP_RESERVE: usize = 128;
 /// The bytes of a snapshot that a growing state leaves free for the answers of later writes.
 const ANSWER_RESERVE: usize = 128;
 
+/// A lack of room is remembered until all answers of that time have become idle, and the leader has dropped them.
+const CROWDED_MS: u64 = 30_000;
+
 /// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
 const BAN_MS: u64 = 60_000;
 
@@ -78,8 +81,8 @@ pub(super) struct AdmissionControl<'a, B> {
     pub(super) tracks_presence: bool,
     /// This node's last update of the presence. Empty before the first.
     pub(super) presence_update: Vec<u8>,
-    /// Whether, at the last measurement, the sessions and the membership took more of a snapshot than was still free.
-    is_crowded: bool,
+    /// Until then, the snapshot counts as short of room, and the leader drops idle answers.
+    crowded_until_ms: u64,
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
@@ -95,7 +98,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             is_watched: false,
             tracks_presence: false,
             presence_update: Vec::new(),
-            is_crowded: false,
+            crowded_until_ms: 0,
         }
     }
 
@@ -110,7 +113,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         engine: &mut Engine<M, Payload>,
         now_ms: u64,
     ) {
-        if self.is_crowded {
+        if now_ms < self.crowded_until_ms {
             engine.acknowledge_idle_session(now_ms);
         }
     }
@@ -143,9 +146,13 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         state: &Replicated<M>,
         replica: &Replica<Payload>,
     ) -> Result<Usage, FormatError> {
-        // If the state alone is too long, only deletions help, and they need the rest of the log.
-        let room = self.capacity.snapshot.checked_sub(state.state_len());
-        self.is_crowded = room.is_some_and(|room| 2 * head_len(state) > room);
+        let head = head_len(state);
+        match self.capacity.snapshot.checked_sub(head + state.state_len()) {
+            // The log cannot be compacted, and deletions need the rest of it.
+            None => self.crowded_until_ms = 0,
+            Some(room) if room < head => self.crowded_until_ms = now_ms() + CROWDED_MS,
+            Some(_) => {}
+        }
         let free = self.board.heap_free();
         let Some(_copy) = self.copy(state).transpose()? else {
             let mut usage = self.usage(state, replica, free, [0; 2]);
@@ -198,11 +205,12 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 
     /// Returns why a command must be rejected, or `None` if it is harmless or the dry run is not possible.
     fn reason_to_reject<M: StateMachine>(
-        &self,
+        &mut self,
         proposal: &Proposal<'_, M, Payload>,
     ) -> Option<Error> {
-        let free = self.board.heap_free();
-        let taken = || free.saturating_sub(self.board.heap_free());
+        let board = self.board;
+        let free = board.heap_free();
+        let taken = || free.saturating_sub(board.heap_free());
         let own = Note::dry_run(proposal.command);
         let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?.ok()?;
         let present = taken();
@@ -217,6 +225,10 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
             let snapshot = head_len(&copy) + usage.bytes;
             let overflows = snapshot > self.capacity.snapshot;
+            let begins_overflow = overflows && snapshot_before <= self.capacity.snapshot;
+            if begins_overflow {
+                self.crowded_until_ms = now_ms() + CROWDED_MS;
+            }
             let is_presence_update =
                 !self.presence_update.is_empty() && proposal.command == self.presence_update;
             let is_refused = match usage.bytes.cmp(&before) {
@@ -228,7 +240,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                 // A log that cannot be compacted must keep its room for deletions.
                 Ordering::Equal => overflows && snapshot >= snapshot_before && !is_presence_update,
                 // The answer of a deletion can be longer than what it deletes.
-                Ordering::Less => overflows && snapshot_before <= self.capacity.snapshot,
+                Ordering::Less => begins_overflow,
             };
             if is_refused {
                 return Some(Error::Full);

@@ -27,6 +27,32 @@ impl StateMachine for Bytes {
     }
 }
 
+/// A state that grows in `wake`, where the leader cannot refuse that.
+#[derive(Default, Serialize, Deserialize)]
+struct LateBytes {
+    bytes: Vec<u8>,
+    wanted_len: usize,
+}
+
+impl StateMachine for LateBytes {
+    type Command = usize;
+    type Answer = Vec<u8>;
+
+    fn apply(&mut self, len: usize, _context: &Context) -> Vec<u8> {
+        self.bytes.truncate(len);
+        self.wanted_len = len;
+        vec![0; 50]
+    }
+
+    fn wakes_at(&self) -> Option<u64> {
+        (self.bytes.len() < self.wanted_len).then_some(0)
+    }
+
+    fn wake(&mut self, _context: &Context) {
+        self.bytes.resize(self.wanted_len, 7);
+    }
+}
+
 impl Cluster<Bytes> {
     fn with_log_sectors(count: usize, log_sectors: u32) -> Self {
         let mut cluster = Self::new(count, 1);
@@ -107,12 +133,43 @@ fn old_answers_are_dropped_before_a_write_needs_their_room() {
 }
 
 #[test]
+fn a_refused_deletion_makes_the_leader_drop_a_few_short_answers_too() {
+    let mut cluster = Cluster::with_log_sectors(1, 2);
+    cluster.fill();
+    for _ in 0..8 {
+        cluster.power_on(1);
+        assert_eq!(cluster.resize(0, 50), Ok(()));
+    }
+    cluster.power_on(1);
+    assert_eq!(cluster.resize(-1, 1_200), Err(Error::StateTooLong));
+    cluster.boards.run(ANSWER_EXPIRY_MS);
+    assert_eq!(cluster.resize(-1, 1_200), Ok(()));
+}
+
+#[test]
 fn a_store_with_room_takes_no_entries_to_drop_answers() {
     let mut cluster = Cluster::with_log_sectors(1, 2);
     assert_eq!(cluster.resize(100, 400), Ok(()));
     let applied = cluster.services[0].status().applied;
     cluster.boards.run(ANSWER_EXPIRY_MS);
     assert_eq!(cluster.services[0].status().applied, applied);
+}
+
+#[test]
+fn a_log_that_cannot_be_compacted_is_kept_for_deletions() {
+    let mut cluster = Cluster::<LateBytes>::new(1, 1);
+    cluster.boards.layout.log_sectors = 2;
+    for _ in 0..20 {
+        cluster.power_on(1);
+        cluster.wait(cluster.services[0].write(0)).unwrap();
+    }
+    cluster.wait(cluster.services[0].write(5_500)).unwrap();
+    cluster.boards.run(2_000);
+    let status = cluster.services[0].status();
+    assert!(status.usage.bytes > 5_500);
+    cluster.boards.run(ANSWER_EXPIRY_MS);
+    assert_eq!(cluster.services[0].status().applied, status.applied);
+    cluster.wait(cluster.services[0].write(0)).unwrap();
 }
 
 #[test]
