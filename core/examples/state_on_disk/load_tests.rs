@@ -95,10 +95,18 @@ fn event_loop_latency_does_not_grow_with_the_state_or_the_log() -> Result<()> {
 }
 
 #[test]
-fn a_copy_on_a_disk_of_20_mb_per_second_causes_no_election() -> Result<()> {
-    let mut join = Join::begin(3_000, &recipe::options())?;
-    DISK_BYTE_NS.set(50);
+fn a_copy_on_a_slow_disk_causes_no_election_despite_bursts_of_writes() -> Result<()> {
+    let mut join = Join::begin(6_000, &recipe::options())?;
+    DISK_BYTE_NS.set(40); // 25 MB/s
     let term = join.cluster.node(join.leader).replica.node().current_term();
+    for _ in 0..4 {
+        let replica = &mut join.cluster.node(join.leader).replica;
+        for key in join.rows..join.rows + 250 {
+            assert!(replica.propose(append(key, &[1; ROW_BYTES])).is_ok());
+        }
+        join.rows += 250;
+        join.cluster.run(1_000)?;
+    }
     join.cluster.run_until(has_joined)?;
     for server in join.cluster.nodes.values() {
         assert_eq!(server.replica.node().current_term(), term);

@@ -17,8 +17,11 @@ use crate::simulation::io::{Io, Process};
 /// The bytes that a background task handles in a turn without writes. Even a slow disk takes far less than an election timeout.
 const BASE_STEP: usize = 512 << 10;
 
-/// A step grows by this multiple of a turn's writes. Otherwise, a copy would be no faster than the writes on a busy disk.
+/// A step grows by this multiple of an average turn's writes. Otherwise, a copy would be no faster than the writes on a busy disk.
 const STEP_PER_WRITE: usize = 4;
+
+/// The number of turns in that average, so that one burst does not cause a long step.
+const AVERAGED_TURNS: usize = 8;
 
 pub(crate) fn options() -> ReplicaOptions {
     let mut options = ReplicaOptions::default();
@@ -46,7 +49,7 @@ pub(crate) struct Server {
     has_garbage: bool,
     /// The cost of the commands that were applied since the last sync of the state.
     unsynced_bytes: usize,
-    /// The cost of the commands that were applied since the last step of the background tasks.
+    /// The cost of the commands that were applied in about the last [`AVERAGED_TURNS`].
     recent_bytes: usize,
     deadline: u64,
 }
@@ -146,9 +149,9 @@ impl Server {
 
     /// Takes one step of each background task that is due.
     fn maintain(&mut self) -> Result<()> {
-        let step_bytes = BASE_STEP + STEP_PER_WRITE * self.recent_bytes;
-        let step_bytes = step_bytes.min(self.max_step_bytes());
-        self.recent_bytes = 0;
+        let bytes_per_turn = self.recent_bytes / AVERAGED_TURNS;
+        self.recent_bytes -= bytes_per_turn;
+        let step_bytes = (BASE_STEP + STEP_PER_WRITE * bytes_per_turn).min(self.max_step_bytes());
         if self.has_garbage
             && let Some(stored) = self.replica.snapshot()
         {
