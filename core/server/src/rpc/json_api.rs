@@ -99,7 +99,7 @@ impl Slot {
     fn admit(&mut self, clients: &ClientLimit) -> bool {
         let permit = match self {
             Self::Lent(loan) => loan.keep(),
-            Self::Pending { .. } => clients.take(),
+            Self::Pending { .. } => clients.take_for_http(),
             Self::Client { .. } => return true,
         };
         let Some(_permit) = permit else {

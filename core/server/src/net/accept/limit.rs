@@ -8,6 +8,7 @@ use tracing::warn;
 
 use super::ConnectionPermit;
 use super::loans::{Loan, Loans};
+use super::pending::STALL_TIMEOUT;
 use crate::util::lock::lock;
 
 /// File descriptors that clients may not use. They are kept for the store, peers and pending handshakes.
@@ -57,9 +58,23 @@ impl ClientLimit {
     /// Returns a permit for one more client, or `None` at the limit.
     #[must_use]
     pub fn take(&self) -> Option<ConnectionPermit> {
+        self.take_or_recall(Duration::ZERO)
+    }
+
+    /// Like [`take`](Self::take), but spares a connection that has just opened. In a burst of HTTP clients, its request is on its
+    /// way, and would get a reset in place of a refusal.
+    #[cfg_attr(
+        not(feature = "http"),
+        allow(dead_code, reason = "other clients begin with a handshake")
+    )]
+    pub(crate) fn take_for_http(&self) -> Option<ConnectionPermit> {
+        self.take_or_recall(STALL_TIMEOUT)
+    }
+
+    fn take_or_recall(&self, min_age: Duration) -> Option<ConnectionPermit> {
         let permit = self
             .take_free()
-            .or_else(|| self.loans.recall_oldest(Instant::now()));
+            .or_else(|| self.loans.recall_oldest(min_age));
         if permit.is_none() {
             *lock(&self.last_refusal) = Some(Instant::now());
         }

@@ -7,12 +7,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
 use super::ConnectionPermit;
-use super::pending::STALL_TIMEOUT;
 use crate::util::lock::lock;
 
 /// Clones share the loans.
@@ -56,12 +55,11 @@ impl Loans {
         }
     }
 
-    /// Recalls no recent loan, because the first request of its connection is probably on its way. That request would get no
-    /// response, so its client could not know that it was not applied.
-    pub(super) fn recall_oldest(&self, now: Instant) -> Option<ConnectionPermit> {
+    /// Recalls the oldest loan, unless it is younger than `min_age`.
+    pub(super) fn recall_oldest(&self, min_age: Duration) -> Option<ConnectionPermit> {
         let mut table = lock(&self.0);
         let oldest = table.open.first_entry()?;
-        if now < oldest.get().since + STALL_TIMEOUT {
+        if oldest.get().since.elapsed() < min_age {
             return None;
         }
         let lent = oldest.remove();
@@ -90,17 +88,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connection_has_time_to_send_its_first_request() {
+    fn a_loan_is_recalled_only_at_the_given_age() {
         let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
         let loans = Loans::default();
-        let before = Instant::now();
         let loan = loans.lend(ConnectionPermit(Arc::new(permit)), Arc::default());
-        assert!(loans.recall_oldest(before + STALL_TIMEOUT / 2).is_none());
-        assert!(
-            loans
-                .recall_oldest(Instant::now() + STALL_TIMEOUT)
-                .is_some()
-        );
+        assert!(loans.recall_oldest(Duration::MAX).is_none());
+        assert!(loans.recall_oldest(Duration::ZERO).is_some());
         assert!(loan.keep().is_none());
     }
 }
