@@ -27,6 +27,8 @@ const removing = () => ({
   apply: (items, { add, remove }) => (add ? [...items, add] : items.filter((item) => item !== remove)),
 });
 
+const LOSSY = "save: ({ items }) => ({ items }), load: (saved) => saved,";
+
 /** Opens a tab whose `apply` has a source of its own, and ignores the commands that are not `known`. */
 async function rival(browser, known, options = "") {
   const tab = await browser.blankTab();
@@ -187,34 +189,43 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     for (const tab of tabs) assert.match(await tab.evaluate(() => warnings.join()), /another `apply`/);
   });
 
-  test("an old tab does not replay the commands of a large state that a new tab has just changed", async (t) => {
-    const browser = await Browser.open(t);
-    const old = await rival(browser, ["old"]);
-    const fresh = await rival(browser, ["old", "new"]);
-    for (let count = 0; count < 3; count += 1) {
-      await fresh.evaluate(async () => void (await list.write({ type: "old", text: "x".repeat(1e6) })));
-    }
-    await old.evaluate(() => {
-      globalThis.channel = new BroadcastChannel("written");
-      globalThis.written = new Promise((resolve) => {
-        channel.onmessage = () => resolve(list.write({ type: "old", text: "tea" }));
+  for (const [what, options] of [
+    ["a large state", ""],
+    ["a large state whose `save` omits a field", LOSSY],
+  ]) {
+    test(`an old tab does not replay what a new tab has just written to ${what}`, async (t) => {
+      const browser = await Browser.open(t);
+      const old = await rival(browser, ["old"], options);
+      const fresh = await rival(browser, ["old", "new"], options);
+      for (let count = 0; count < 3; count += 1) {
+        await fresh.evaluate(async () => void (await list.write({ type: "old", text: "x".repeat(1e6) })));
+      }
+      await old.evaluate(() => {
+        globalThis.channel = new BroadcastChannel("written");
+        globalThis.written = new Promise((resolve) => {
+          channel.onmessage = () => resolve(list.write({ type: "old", text: "tea" }));
+        });
       });
+      await fresh.evaluate(async () => {
+        await list.write({ type: "new", text: "milk" });
+        new BroadcastChannel("written").postMessage(null);
+      });
+      assert.deepEqual(await old.evaluate(async () => (await written).items.slice(3)), ["milk", "tea"]);
     });
-    await fresh.evaluate(async () => {
-      await list.write({ type: "new", text: "milk" });
-      new BroadcastChannel("written").postMessage(null);
-    });
-    assert.deepEqual(await old.evaluate(async () => (await written).items.slice(3)), ["milk", "tea"]);
-  });
+  }
 
   test("an old tab does not replay the log of a state whose `save` omits a field", async (t) => {
     const browser = await Browser.open(t);
-    const lossy = "save: ({ items }) => ({ items }), load: (saved) => saved,";
-    const old = await rival(browser, ["old"], lossy);
-    const fresh = await rival(browser, ["old", "new"], lossy);
+    const old = await rival(browser, ["old"], LOSSY);
+    const fresh = await rival(browser, ["old", "new"], LOSSY);
     await write(fresh, { type: "new", text: "milk" });
     await until(() => old.evaluate(() => list.status.problems.length > 0));
-    assert.deepEqual((await write(old, { type: "old", text: "tea" })).items, ["milk", "tea"]);
+    await old.evaluate(() => {
+      document.dispatchEvent(new Event("resume")); // The tab now shows that it is catching up.
+      return list.write({ type: "old", text: "tea" });
+    });
+    await sleep(1_000); // A takeover would follow the answer.
+    assert.deepEqual((await read(old)).items, ["milk", "tea"]);
   });
 
   test(

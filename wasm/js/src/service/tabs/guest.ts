@@ -62,6 +62,11 @@ export class Guest<State, Command> implements Backend<State, Command> {
     return this.#staleStatus ?? this.#status!;
   }
 
+  /** The last status that a host has sent. Unlike {@link status}, it keeps its problems while this guest catches up. */
+  get hostStatus(): MemberStatus | undefined {
+    return this.#status;
+  }
+
   get pending(): readonly Pending<Command>[] {
     return this.#pending;
   }

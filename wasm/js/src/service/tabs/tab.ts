@@ -53,6 +53,8 @@ export class Tab<State, Command> implements HostLink {
   #hosted: Hosted<State, Command> | undefined;
   /** Defined while the newest host is in another tab. */
   #connection: HostConnection<State, Command> | undefined;
+  /** The options of the newest host in another tab, if its release sends them. */
+  #hostOptions: OptionsSummary | undefined;
   /** Whether this tab has asked the newest host for the node. */
   #wantsNode = false;
   /** Whether the page is unloading, or in the back-forward cache. */
@@ -64,7 +66,7 @@ export class Tab<State, Command> implements HostLink {
   constructor(options: NamedOptions<State, Command>, guest: Guest<State, Command>) {
     this.#options = options;
     this.#name = sharedName(options.name);
-    this.#neighbors = new Neighbors(options, () => guest.status);
+    this.#neighbors = new Neighbors(options, () => guest.hostStatus);
     this.#guest = guest;
     this.#channel = new TabChannel(this.#name, options.machine.version ?? 1, guest.id, {
       onMessage: (from, message) => this.#receive(from, message),
@@ -97,7 +99,8 @@ export class Tab<State, Command> implements HostLink {
   /** Takes the node for this tab's writes, if possible after the host has answered those of the other tabs. */
   #requestHandover(): void {
     if (this.#hasLeft) return;
-    this.#wantsNode = true;
+    this.#wantsNode = this.#neighbors.takesOverAtWrite(this.#hostOptions);
+    if (!this.#wantsNode) return;
     if (this.#drainRequestsLeft === 0) return this.#steal();
     this.#drainRequestsLeft -= 1;
     this.#channel.send(HOST, { type: "drain", epoch: this.#epoch });
@@ -163,7 +166,7 @@ export class Tab<State, Command> implements HostLink {
           hosted.host.receive(from, message.requests);
         return;
       case "drain":
-        return hosted?.host.handOver(from, () => this.#channel.send(from, { type: "drained", epoch: message.epoch }));
+        return hosted?.host.handOver(from, () => whenAwake(() => this.#sendDrained(from, message.epoch)));
       case "drained":
         // A host of release 0.1.7 has the write only in memory, and stores it unless this tab takes over. So this tab
         // uses up its requests first, in case its page is being left.
@@ -174,6 +177,12 @@ export class Tab<State, Command> implements HostLink {
       case "frame":
         if (message.epoch === this.#epoch && this.#connection?.accept(count)) this.#show(message.frame);
     }
+  }
+
+  /** While it drained, the host may have found that it cannot store its state. A rival must then not take the node. */
+  #sendDrained(to: string, epoch: number): void {
+    if (this.#neighbors.isRecent(to) && !this.#neighbors.hostsOwnWrites(to)) return;
+    this.#channel.send(to, { type: "drained", epoch });
   }
 
   #announce(to: string, count?: Count): void {
@@ -198,18 +207,20 @@ export class Tab<State, Command> implements HostLink {
       return this.#connection?.onAlive(count);
     }
     this.#epoch = epoch;
+    this.#hostOptions = options;
     this.#wantsNode = false;
     const isRival = options?.holdsWrites === true && this.#neighbors.isRival(options);
     const maxRequests = isRival ? RIVAL_DRAIN_REQUESTS : MAX_DRAIN_REQUESTS;
     this.#drainRequestsLeft = drains ? maxRequests : IGNORED_DRAIN_REQUESTS;
-    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#sendToHost(message, options));
+    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#sendToHost(message));
     this.#connection.open();
     // The store is fenced, even if the browser has not reported the loss of the lock.
     if (this.#hosted !== undefined) this.#holding?.abort();
   }
 
   /** A write goes to the host even if this tab will apply it, because the page can be gone before it has the node. */
-  #sendToHost(message: Message<Command>, host: OptionsSummary | undefined): void {
+  #sendToHost(message: Message<Command>): void {
+    const host = this.#hostOptions;
     if (message.type !== "requests") return this.#channel.send(HOST, message);
     // Unlike `hello`, the first message of a connection is repeated after a loss.
     const isFirst = message.count?.[1] === 1 && !this.#hasLeft;
