@@ -6,15 +6,16 @@
 //! also works while a board is off, and between versions whose states differ in size.
 //!
 //! A snapshot also has a session for each recent boot, with the session's last answer. A growing state leaves room for all
-//! sessions, but answers can have any length. So no write may make the snapshot too long for the store, and the log can always
-//! be compacted. To keep room for new answers, the leader [drops old ones](AdmissionControl::drop_idle_answers).
+//! sessions with short answers. If longer answers fill the snapshot, the leader accepts only writes that shorten the state or the
+//! snapshot, so the log keeps its room for deletions. It must not acknowledge old answers instead: that counts as a use of their
+//! sessions, so the table could evict a session whose write is still being retried.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use raftbare::replica::Replica;
 use raftbare_service::driver::ReplicatedState;
-use raftbare_service::engine::{Admission, Engine, Error, Proposal, Rejection, Replicated};
+use raftbare_service::engine::{Admission, Error, Proposal, Rejection, Replicated};
 use raftbare_service::{FormatError, StateMachine};
 
 use super::config::MAX_SESSIONS;
@@ -48,9 +49,6 @@ const MEMBERSHIP_RESERVE: usize = 128;
 /// The bytes of a snapshot that a growing state leaves free for the answers of later writes.
 const ANSWER_RESERVE: usize = 128;
 
-/// A lack of room is remembered until all answers of that time have become idle, and the leader has dropped them.
-const CROWDED_MS: u64 = 30_000;
-
 /// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
 const BAN_MS: u64 = 60_000;
 
@@ -81,8 +79,6 @@ pub(super) struct AdmissionControl<'a, B> {
     pub(super) tracks_presence: bool,
     /// This node's last update of the presence. Empty before the first.
     pub(super) presence_update: Vec<u8>,
-    /// Until then, the snapshot counts as short of room, and the leader drops idle answers.
-    crowded_until_ms: u64,
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
@@ -98,24 +94,11 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             is_watched: false,
             tracks_presence: false,
             presence_update: Vec::new(),
-            crowded_until_ms: 0,
         }
     }
 
     pub(super) fn is_banned(&self, command: &[u8]) -> bool {
         self.poison_command.as_deref() == Some(command) && now_ms() < self.ban_end_ms
-    }
-
-    /// Drops the answers that nobody waits for, while the snapshot is short of room. That costs a log entry for each session, so a
-    /// store with enough room keeps them.
-    pub(super) fn drop_idle_answers<M: StateMachine>(
-        &self,
-        engine: &mut Engine<M, Payload>,
-        now_ms: u64,
-    ) {
-        if now_ms < self.crowded_until_ms {
-            engine.acknowledge_idle_session(now_ms);
-        }
     }
 
     /// Returns the bytes by which later boots and membership changes may lengthen a snapshot of this state.
@@ -142,17 +125,10 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 
     /// Measures a state. Only a copy can show how much of the heap it takes, so this fails if the copy fails.
     pub(super) fn measure<M: StateMachine>(
-        &mut self,
+        &self,
         state: &Replicated<M>,
         replica: &Replica<Payload>,
     ) -> Result<Usage, FormatError> {
-        let head = head_len(state);
-        match self.capacity.snapshot.checked_sub(head + state.state_len()) {
-            // The log cannot be compacted, and deletions need the rest of it.
-            None => self.crowded_until_ms = 0,
-            Some(room) if room < head => self.crowded_until_ms = now_ms() + CROWDED_MS,
-            Some(_) => {}
-        }
         let free = self.board.heap_free();
         let Some(_copy) = self.copy(state).transpose()? else {
             let mut usage = self.usage(state, replica, free, [0; 2]);
@@ -205,12 +181,11 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 
     /// Returns why a command must be rejected, or `None` if it is harmless or the dry run is not possible.
     fn reason_to_reject<M: StateMachine>(
-        &mut self,
+        &self,
         proposal: &Proposal<'_, M, Payload>,
     ) -> Option<Error> {
-        let board = self.board;
-        let free = board.heap_free();
-        let taken = || free.saturating_sub(board.heap_free());
+        let free = self.board.heap_free();
+        let taken = || free.saturating_sub(self.board.heap_free());
         let own = Note::dry_run(proposal.command);
         let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?.ok()?;
         let present = taken();
@@ -225,10 +200,6 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
             let snapshot = head_len(&copy) + usage.bytes;
             let overflows = snapshot > self.capacity.snapshot;
-            let begins_overflow = overflows && snapshot_before <= self.capacity.snapshot;
-            if begins_overflow {
-                self.crowded_until_ms = now_ms() + CROWDED_MS;
-            }
             let is_presence_update =
                 !self.presence_update.is_empty() && proposal.command == self.presence_update;
             let is_refused = match usage.bytes.cmp(&before) {
@@ -239,8 +210,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                 Ordering::Greater => usage.percent() > 100,
                 // A log that cannot be compacted must keep its room for deletions.
                 Ordering::Equal => overflows && snapshot >= snapshot_before && !is_presence_update,
-                // The answer of a deletion can be longer than what it deletes.
-                Ordering::Less => begins_overflow,
+                Ordering::Less => false,
             };
             if is_refused {
                 return Some(Error::Full);

@@ -301,7 +301,6 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         {
             self.freshness.begin(id, now_ms);
         }
-        self.admission.drop_idle_answers(&mut self.engine, now_ms);
         let mut answers = Vec::new();
         self.engine
             .outputs_with(&mut self.admission, now_ms, |output| match output {

@@ -147,9 +147,9 @@ impl fmt::Display for Waiting {
 ///
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
 /// checks, so give all boards the same memory. It cannot refuse growth in `wake`. Keep answers short, because the state
-/// retains the last answers of up to 32 boots for deduplication. A write whose answer has no room in the snapshot is refused too,
-/// until the leader has dropped older answers, which it does once they are ten seconds old. If the state alone has outgrown the
-/// store, delete enough before the log is full, or you must enlarge the store.
+/// retains the last answers of up to 32 boots for deduplication. Even the smallest store of 4 KiB sectors has room for answers of
+/// 20 bytes. If longer answers leave no room in a snapshot, the leader accepts only commands that shorten the state or the snapshot.
+/// Then delete more bytes than the answer of the deletion has. If the log fills before a snapshot fits, you must enlarge the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {

@@ -30,21 +30,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.acknowledge_for(self.replica().node().id(), session, first_unacked, now_ms);
     }
 
-    /// Drops the cached responses of one session that has been idle for the request timeout, so that its sender has stopped
-    /// retrying. It scans all sessions, so it suits a table with [`max_sessions`](super::Options::max_sessions).
-    ///
-    /// Only a leader that has applied its whole log does this. So you can call it before each turn, and no session takes two entries.
-    pub fn acknowledge_idle_session(&mut self, now_ms: u64) {
-        let last = self.replica().node().log().last_position();
-        if !self.is_leader() || self.applied() < last.index.get() {
-            return;
-        }
-        let before_ms = self.time_ms(now_ms).saturating_sub(self.timeout_ms);
-        if let Some((session, seq)) = self.replicated().sessions().idle_response(before_ms) {
-            self.acknowledge(session, seq.saturating_add(1), now_ms);
-        }
-    }
-
     /// Handles an acknowledgement of the node `origin`. Its entry takes a slot of the leader's window, as a write does.
     pub(super) fn acknowledge_for(
         &mut self,

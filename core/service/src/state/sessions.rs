@@ -245,15 +245,6 @@ impl Sessions {
         self.oldest_ms().is_some_and(|used_ms| used_ms < before_ms)
     }
 
-    /// Returns the ID and the last sequence number of a session that was last used before `before_ms`, and caches more than one
-    /// empty response.
-    pub(crate) fn idle_response(&self, before_ms: u64) -> Option<(u64, u64)> {
-        let caches = |session: &&Session| session.cached_bytes > 0 || session.responses.len() > 1;
-        let mut caching = self.table.iter().filter(caches);
-        let session = caching.find(|session| session.used_ms < before_ms)?;
-        Some((session.id, session.responses.last()?.0))
-    }
-
     /// Lowers the cutoff of an expiry that would remove many more than `count` sessions of an indexed table.
     pub(crate) fn limit_expiry(&self, before_ms: u64, count: usize) -> u64 {
         let last = self.by_use.after_oldest(count);

@@ -10,9 +10,6 @@ use serde::{Deserialize, Serialize};
 use super::Cluster;
 use crate::seeds::seeds_or;
 
-/// Long enough for an election, the timeout of a call, and one log entry for each session.
-const ANSWER_EXPIRY_MS: u64 = 16_000;
-
 #[derive(Default, Serialize, Deserialize)]
 struct Bytes(Vec<u8>);
 
@@ -24,32 +21,6 @@ impl StateMachine for Bytes {
     fn apply(&mut self, (change, answer_len, _): Self::Command, _context: &Context) -> Vec<u8> {
         self.0.resize(self.0.len().saturating_add_signed(change), 7);
         vec![0; answer_len]
-    }
-}
-
-/// A state that grows in `wake`, where the leader cannot refuse that.
-#[derive(Default, Serialize, Deserialize)]
-struct LateBytes {
-    bytes: Vec<u8>,
-    wanted_len: usize,
-}
-
-impl StateMachine for LateBytes {
-    type Command = usize;
-    type Answer = Vec<u8>;
-
-    fn apply(&mut self, len: usize, _context: &Context) -> Vec<u8> {
-        self.bytes.truncate(len);
-        self.wanted_len = len;
-        vec![0; 50]
-    }
-
-    fn wakes_at(&self) -> Option<u64> {
-        (self.bytes.len() < self.wanted_len).then_some(0)
-    }
-
-    fn wake(&mut self, _context: &Context) {
-        self.bytes.resize(self.wanted_len, 7);
     }
 }
 
@@ -101,75 +72,33 @@ fn the_smallest_stores_hold_the_whole_state_of_their_layout() {
 }
 
 #[test]
-fn a_full_state_can_shrink_after_any_number_of_restarts_with_long_answers() {
-    for (count, log_sectors, answer_len) in [(1, 2, 40), (3, 2, 60), (1, 2, 800), (1, 4, 2_000)] {
+fn a_full_state_can_shrink_by_one_byte_after_any_number_of_restarts() {
+    for (count, log_sectors, answer_len) in [(1, 2, 20), (3, 2, 20), (1, 4, 80)] {
         let mut cluster = Cluster::with_log_sectors(count, log_sectors);
         cluster.fill();
-        let mut refusals = 0;
-        for boot in 0..120 {
+        cluster.resize_once_per_boot(0, answer_len);
+        cluster.resize_once_per_boot(-1, answer_len);
+    }
+}
+
+#[test]
+fn long_answers_leave_the_log_to_deletions_after_any_number_of_restarts() {
+    for (count, log_sectors, answer_len) in [(1, 2, 60), (3, 2, 200), (1, 4, 1_000)] {
+        let mut cluster = Cluster::with_log_sectors(count, log_sectors);
+        cluster.fill();
+        for _ in 0..120 {
             cluster.power_on(1);
-            match cluster.resize(-1, answer_len) {
-                Err(Error::StateTooLong) => refusals += 1,
-                resized => assert_eq!(resized, Ok(()), "boot {boot}, {answer_len} bytes"),
-            }
+            let _ = cluster.resize(0, answer_len);
         }
-        assert!(refusals > 0, "{answer_len} bytes have filled no snapshot");
-        cluster.boards.run(ANSWER_EXPIRY_MS);
-        for _ in 0..200 {
-            assert_eq!(cluster.resize(-1, answer_len), Ok(()), "{answer_len} bytes");
+        assert_eq!(cluster.resize(0, answer_len), Err(Error::StateTooLong));
+        for _ in 0..150 {
+            assert_eq!(
+                cluster.resize(-25, answer_len),
+                Ok(()),
+                "{answer_len} bytes"
+            );
         }
     }
-}
-
-#[test]
-fn old_answers_are_dropped_before_a_write_needs_their_room() {
-    let mut cluster = Cluster::with_log_sectors(1, 2);
-    cluster.fill();
-    for boot in 0..40 {
-        cluster.power_on(1);
-        assert_eq!(cluster.resize(0, 400), Ok(()), "boot {boot}");
-        cluster.boards.run(ANSWER_EXPIRY_MS);
-    }
-}
-
-#[test]
-fn a_refused_deletion_makes_the_leader_drop_a_few_short_answers_too() {
-    let mut cluster = Cluster::with_log_sectors(1, 2);
-    cluster.fill();
-    for _ in 0..8 {
-        cluster.power_on(1);
-        assert_eq!(cluster.resize(0, 50), Ok(()));
-    }
-    cluster.power_on(1);
-    assert_eq!(cluster.resize(-1, 1_200), Err(Error::StateTooLong));
-    cluster.boards.run(ANSWER_EXPIRY_MS);
-    assert_eq!(cluster.resize(-1, 1_200), Ok(()));
-}
-
-#[test]
-fn a_store_with_room_takes_no_entries_to_drop_answers() {
-    let mut cluster = Cluster::with_log_sectors(1, 2);
-    assert_eq!(cluster.resize(100, 400), Ok(()));
-    let applied = cluster.services[0].status().applied;
-    cluster.boards.run(ANSWER_EXPIRY_MS);
-    assert_eq!(cluster.services[0].status().applied, applied);
-}
-
-#[test]
-fn a_log_that_cannot_be_compacted_is_kept_for_deletions() {
-    let mut cluster = Cluster::<LateBytes>::new(1, 1);
-    cluster.boards.layout.log_sectors = 2;
-    for _ in 0..20 {
-        cluster.power_on(1);
-        cluster.wait(cluster.services[0].write(0)).unwrap();
-    }
-    cluster.wait(cluster.services[0].write(5_500)).unwrap();
-    cluster.boards.run(2_000);
-    let status = cluster.services[0].status();
-    assert!(status.usage.bytes > 5_500);
-    cluster.boards.run(ANSWER_EXPIRY_MS);
-    assert_eq!(cluster.services[0].status().applied, status.applied);
-    cluster.wait(cluster.services[0].write(0)).unwrap();
 }
 
 #[test]
@@ -192,7 +121,7 @@ fn concurrent_writes_with_long_answers_are_answered_or_refused() {
 }
 
 #[test]
-fn power_cuts_during_deletions_with_long_answers_jam_no_store() {
+fn power_cuts_during_writes_with_long_answers_jam_no_store() {
     for seed in seeds_or(0..4) {
         let mut cluster = Cluster::<Bytes>::new(3, seed);
         cluster.boards.layout.log_sectors = 2;
@@ -200,16 +129,15 @@ fn power_cuts_during_deletions_with_long_answers_jam_no_store() {
         cluster.fill();
         for _ in 0..150 {
             let id = 1 + cluster.boards.random.below(3);
-            let answer_len = cluster.boards.random.below(2_000);
-            let write = cluster.services[id - 1].write((-1, answer_len, Default::default()));
+            let answer_len = cluster.boards.random.below(400);
+            let write = cluster.services[id - 1].write((0, answer_len, Default::default()));
             let until_cut = Duration::from_millis(cluster.boards.random.below(1_500) as u64);
             let _ = cluster.wait(select(write, Timer::after(until_cut)));
             let victim = 1 + cluster.boards.random.below(3);
             cluster.power_on(victim);
         }
-        cluster.boards.run(ANSWER_EXPIRY_MS);
         for _ in 0..120 {
-            assert_eq!(cluster.resize(-1, 200), Ok(()), "seed {seed}");
+            assert_eq!(cluster.resize(-30, 200), Ok(()), "seed {seed}");
         }
         let stops = cluster.services.iter().filter_map(|board| board.stopped());
         assert_eq!(Vec::from_iter(stops), [], "seed {seed}");

@@ -81,17 +81,6 @@ fn a_backlog_expires_in_steps_even_if_many_sessions_have_one_time() {
 }
 
 #[test]
-fn a_second_empty_response_is_worth_dropping_once_its_session_is_idle() {
-    let mut sessions = Sessions::default();
-    for (seq, expected) in [(1, None), (2, Some((7, 2)))] {
-        let written = sessions.apply_once((7, seq), FIRST_SEQ, 100, |_| Ok(()));
-        assert!(written.is_ok());
-        assert_eq!(sessions.idle_response(100), None);
-        assert_eq!(sessions.idle_response(101), expected);
-    }
-}
-
-#[test]
 fn results_and_snapshots_match_a_reference_model() {
     for seed in 0..200 {
         let mut random = Random::new(seed);
