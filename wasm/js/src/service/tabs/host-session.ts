@@ -11,7 +11,10 @@ import { Host, type HostEvents, type Sharing } from "./host.js";
 export const STOP = "stop";
 
 /** The part of a host that its tab uses. */
-export type HostHandle<State, Command> = Pick<Host<State, Command>, "receive" | "removeGuest" | "handOver" | "onLeft">;
+export type HostHandle<State, Command> = Pick<
+  Host<State, Command>,
+  "receive" | "removeGuest" | "handOver" | "stopWaitingFor"
+>;
 
 /** One run of a node and its host, from opening the store to closing it. */
 export interface HostSession<State, Command> extends Pick<HostEvents<State, Command>, "send"> {

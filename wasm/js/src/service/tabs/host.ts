@@ -196,8 +196,8 @@ export class Host<State, Command> {
     this.#forgetWrites(guest);
   }
 
-  /** Stops waiting for a guest that has left, and applies its writes. */
-  onLeft(guest: string): void {
+  /** Stops waiting for a guest that has left or will not take the node, and applies its writes. */
+  stopWaitingFor(guest: string): void {
     this.#forgetWrites(guest);
     this.#handover.withdraw(guest);
     this.wake();

@@ -56,7 +56,7 @@ export async function runReadOnly<State, Command>({
     },
     removeGuest: (guest) => void informed.delete(guest),
     handOver: (_successor, onDrained) => onDrained(),
-    onLeft() {},
+    stopWaitingFor() {},
   });
   await ended;
 }

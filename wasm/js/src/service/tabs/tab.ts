@@ -155,7 +155,7 @@ export class Tab<State, Command> implements HostLink {
         });
       case "left":
         this.#neighbors.remove(from);
-        this.#hosted?.host.onLeft(from);
+        this.#hosted?.host.stopWaitingFor(from);
         // A write from before a deletion must not reach the new state.
         if (this.#epoch > 0 && message.epoch >= this.#deletedEpoch) this.#guest.adopt(message.writes);
         return;
@@ -181,7 +181,8 @@ export class Tab<State, Command> implements HostLink {
 
   /** While it drained, the host may have found that it cannot store its state. A rival must then not take the node. */
   #sendDrained(to: string, epoch: number): void {
-    if (this.#neighbors.isRecent(to) && !this.#neighbors.hostsOwnWrites(to)) return;
+    if (this.#neighbors.isRecent(to) && !this.#neighbors.hostsOwnWrites(to))
+      return this.#hosted?.host.stopWaitingFor(to);
     this.#channel.send(to, { type: "drained", epoch });
   }
 
