@@ -45,6 +45,15 @@ pub(crate) struct Options {
 /// Directories in `wasm/visualizer` that the page does not need.
 const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
 
+/// The browser tests of what the page shows, which are slow. Only a change of the visualizer is likely to break them.
+const VIEW_TESTS: [&str; 5] = [
+    "e2e/layout.test.ts",
+    "e2e/lessons.test.ts",
+    "e2e/navigation.test.ts",
+    "e2e/space-time.test.ts",
+    "e2e/translation.test.ts",
+];
+
 /// The screenshot that shared links show.
 const PREVIEW: &str = "preview.png";
 
@@ -94,6 +103,22 @@ pub(crate) fn test_units() -> Result<()> {
 /// Tests the page in a browser: alone, on running servers and on emulated boards. Rust then checks the recording and
 /// replays the scenarios that the tests have saved.
 pub(crate) fn test() -> Result<()> {
+    let (mut vitest, scenarios) = e2e()?;
+    let excluded = VIEW_TESTS.map(|file| format!("--exclude={file}"));
+    run_command(with_servers(&mut vitest)?.arg("e2e/").args(excluded))?;
+    recordings::check(&scenarios.join("recording.jsonl"))?;
+    play(&scenarios, 5)
+}
+
+/// Runs the browser tests that [`test`] leaves out, and replays the scenarios of the lessons.
+pub(crate) fn test_views() -> Result<()> {
+    let (mut vitest, scenarios) = e2e()?;
+    run_command(vitest.args(VIEW_TESTS))?;
+    play(&scenarios, 1)
+}
+
+/// Builds the page. Returns the command that tests it in Chromium, and the directory for the scenarios that the tests save.
+fn e2e() -> Result<(Command, PathBuf)> {
     let (build, page) = built()?;
     let scenarios = directory().join("scenarios");
     if scenarios.exists() {
@@ -101,13 +126,8 @@ pub(crate) fn test() -> Result<()> {
     }
     let mut vitest = in_browser(&build, &page)?;
     npm::with_size_limits(&mut vitest)?;
-    run_command(
-        with_servers(&mut vitest)?
-            .arg("e2e/")
-            .env("RAFTBARE_SCENARIOS", &scenarios),
-    )?;
-    recordings::check(&scenarios.join("recording.jsonl"))?;
-    play(&scenarios)
+    vitest.env("RAFTBARE_SCENARIOS", &scenarios);
+    Ok((vitest, scenarios))
 }
 
 /// Builds the servers and the firmware that tests start, and passes their paths.
@@ -140,11 +160,11 @@ pub(crate) fn built() -> Result<(PathBuf, PathBuf)> {
 }
 
 /// Replays the scenarios that the browser tests have saved. The results must be equal.
-fn play(scenarios: &Path) -> Result<()> {
+fn play(scenarios: &Path, min_count: usize) -> Result<()> {
     let files = fs::read_dir(scenarios).context("the browser tests have saved no scenarios")?;
     let mut files: Vec<PathBuf> = files.flatten().map(|file| file.path()).collect();
     files.retain(|file| file.extension().is_some_and(|it| it == "txt"));
-    if files.len() < 5 {
+    if files.len() < min_count {
         bail!(
             "the browser tests have saved only {} scenarios",
             files.len()

@@ -7,6 +7,7 @@ use crate::{
     firmware,
     util::{
         console,
+        long::LONG,
         process::{outside_target_dir, program, root},
     },
 };
@@ -14,7 +15,7 @@ use anyhow::{Context, Result, bail, ensure};
 use noise::Noise;
 use script::Script;
 use std::{
-    fs,
+    env, fs,
     path::Path,
     process::Child,
     thread::sleep,
@@ -23,6 +24,8 @@ use std::{
 
 /// The pages in `docs/tutorials`.
 const TUTORIALS: [&str; 4] = ["runtime", "service", "page", "boards"];
+/// The tutorials that build a server or a firmware from nothing, which takes minutes.
+const SLOW: [&str; 2] = ["service", "boards"];
 /// The page whose event loop must hold elections while datagrams keep arriving.
 const RUNTIME: &str = "docs/tutorials/runtime.md";
 /// Ends a tutorial that waits for a condition which never holds. It allows for a build from nothing on a slow machine.
@@ -30,7 +33,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// The tutorials to follow [default: all]
+    /// The tutorials to follow [default: runtime and page; all with RAFTBARE_LONG=1]
     #[arg(value_parser = TUTORIALS)]
     names: Vec<String>,
 }
@@ -45,7 +48,10 @@ pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
         .prefix("raftbare-tutorials-")
         .tempdir()?;
     share_builds(scratch.path())?;
-    let is_chosen = |name: &&str| names.is_empty() || names.iter().any(|it| it == name);
+    let is_chosen = |name: &&str| match names.is_empty() {
+        true => env::var_os(LONG).is_some() || !SLOW.contains(name),
+        false => names.iter().any(|chosen| chosen == name),
+    };
     for name in TUTORIALS.into_iter().filter(is_chosen) {
         let page = format!("docs/tutorials/{name}.md");
         console::command(&format!("# {page}"));

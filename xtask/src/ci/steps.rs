@@ -37,7 +37,7 @@ pub(super) const CROSS: &[Step] = &[
     step("links", "links between the pages of the manual", lint::links, &[Node]),
     step("page", "packs the npm package; types and unit tests of the visualizer", visualizer::test_units, &[Cross, Node]),
     step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]).long_only(),
-    step("images", "firmware for QEMU and the Pico, within its size limits", firmware::build_emulated, &[Cross, MeasuredRust]).low_priority(),
+    step("images", "firmware for QEMU and the Pico, within its size limits", firmware::build_emulated, &[Cross, MeasuredRust]),
     step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]).low_priority(),
 ];
 
@@ -72,6 +72,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Curl, Node, Unix]),
     step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu, Unix]),
     step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu, Unix]),
+    step("e2e-views", "the visualizer's lessons, layouts and diagrams in Chromium", visualizer::test_views, &[Cross, Node, Browser]).long_only(),
     step("firefox-npm", "the npm package in Firefox", engines::package_in_firefox, ENGINES).long_only(),
     step("firefox-e2e", "the visualizer in Firefox", engines::visualizer_in_firefox, ENGINES).long_only(),
     step("webkit-npm", "the npm package in WebKit", engines::package_in_webkit, ENGINES).long_only(),
@@ -99,7 +100,7 @@ pub(super) const ALIASES: [(&str, &[&str]); 15] = [
     ("embedded", &["rust"]),
     ("gates", &["limits"]),
     ("host", &["rust"]),
-    ("journeys", &["e2e"]),
+    ("journeys", &["e2e", "e2e-views"]),
     ("kv", &["rust"]),
     ("npm-clients", &["npm"]),
     ("pack", &["page"]),

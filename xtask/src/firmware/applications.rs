@@ -23,7 +23,7 @@ const BOARD: &str = "pico";
 const LIGHTS: &str = "lights";
 /// The same application without a board crate.
 const UART: &str = "uart";
-/// The packages in `embedded-example` that users copy. `cargo xtask tutorials` builds and runs such copies.
+/// The packages in `embedded-example` that users copy. `cargo xtask tutorials boards` builds and runs such copies.
 const STANDALONE: [&str; 2] = [LIGHTS, UART];
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
