@@ -110,7 +110,7 @@ pub(crate) fn test() -> Result<()> {
     play(&scenarios, 5)
 }
 
-/// Runs the browser tests that [`test`] leaves out, and replays the scenarios of the lessons.
+/// Runs the browser tests that [`test()`] leaves out, and replays the scenarios of the lessons.
 pub(crate) fn test_views() -> Result<()> {
     let (mut vitest, scenarios) = e2e()?;
     run_command(vitest.args(VIEW_TESTS))?;
