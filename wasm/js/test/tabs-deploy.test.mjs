@@ -40,6 +40,21 @@ async function rival(browser, known, options = "") {
   return tab;
 }
 
+/** The new tab writes milk, and the old tab tea as soon as that is confirmed. Returns the items, cut short. */
+async function writeRightAfter(fresh, old) {
+  await old.evaluate(() => {
+    globalThis.channel = new BroadcastChannel("written");
+    globalThis.written = new Promise((resolve) => {
+      channel.onmessage = () => resolve(list.write({ type: "old", text: "tea" }));
+    });
+  });
+  await fresh.evaluate(async () => {
+    await list.write({ type: "new", text: "milk" });
+    new BroadcastChannel("written").postMessage(null);
+  });
+  return old.evaluate(async () => (await written).items.map((item) => item.slice(0, 4)));
+}
+
 describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("a new tab applies its own writes, also after an old tab had the node again", async (t) => {
     const browser = await Browser.open(t);
@@ -200,19 +215,22 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
       for (let count = 0; count < 3; count += 1) {
         await fresh.evaluate(async () => void (await list.write({ type: "old", text: "x".repeat(1e6) })));
       }
-      await old.evaluate(() => {
-        globalThis.channel = new BroadcastChannel("written");
-        globalThis.written = new Promise((resolve) => {
-          channel.onmessage = () => resolve(list.write({ type: "old", text: "tea" }));
-        });
-      });
-      await fresh.evaluate(async () => {
-        await list.write({ type: "new", text: "milk" });
-        new BroadcastChannel("written").postMessage(null);
-      });
-      assert.deepEqual(await old.evaluate(async () => (await written).items.slice(3)), ["milk", "tea"]);
+      assert.deepEqual((await writeRightAfter(fresh, old)).slice(3), ["milk", "tea"]);
     });
   }
+
+  test("a host that finds a lossy `save` during a handover applies the waiting write at once", async (t) => {
+    const browser = await Browser.open(t);
+    const large = `initial: { items: ["x".repeat(3e6)] }, ${LOSSY}`;
+    const old = await rival(browser, ["old"], large);
+    const fresh = await rival(browser, ["old", "new"], large);
+    await fresh.evaluate(() => {
+      // Without its long timers, a host that waits for a takeover waits forever.
+      const schedule = setTimeout;
+      globalThis.setTimeout = (task, ms) => (ms >= 3_000 ? 0 : schedule(task, ms));
+    });
+    assert.deepEqual(await writeRightAfter(fresh, old), ["xxxx", "milk", "tea"]);
+  });
 
   test("an old tab does not replay the log of a state whose `save` omits a field", async (t) => {
     const browser = await Browser.open(t);
