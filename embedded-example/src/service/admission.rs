@@ -6,7 +6,7 @@
 //! also works while a board is off, and between versions whose states differ in size.
 //!
 //! A snapshot also has a session for each recent boot, with the session's last answer. A growing state leaves room for all
-//! sessions with short answers. If longer answers fill the snapshot, the leader accepts only writes that shorten the state or the
+//! sessions with short answers. The leader refuses a write whose answer has no room, unless it shortens the state or the
 //! snapshot, so the log keeps its room for deletions. It must not acknowledge old answers instead: that counts as a use of their
 //! sessions, so the table could evict a session whose write is still being retried.
 
@@ -103,8 +103,20 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
 
     /// Returns the bytes by which later boots and membership changes may lengthen a snapshot of this state.
     fn reserve<M: StateMachine>(&self, state: &Replicated<M>) -> usize {
-        let sessions = MAX_SESSIONS.saturating_sub(state.session_count()) * BARE_SESSION;
-        (sessions + MEMBERSHIP_RESERVE).min(self.capacity.snapshot / 2)
+        (later_sessions_len(state) + MEMBERSHIP_RESERVE).min(self.capacity.snapshot / 2)
+    }
+
+    /// Returns whether there is room for the answer of a write that takes a snapshot from `before` to `after` bytes.
+    ///
+    /// Only a full table evicts a session. So a long answer leaves room for the sessions that will evict it.
+    fn answer_fits<M: StateMachine>(
+        &self,
+        state: &Replicated<M>,
+        [before, after]: [usize; 2],
+    ) -> bool {
+        let is_long = after > before + BARE_SESSION;
+        let reserve = usize::from(is_long) * later_sessions_len(state);
+        after < before || after + reserve.min(self.capacity.snapshot / 2) <= self.capacity.snapshot
     }
 
     /// Copies a state through a snapshot. Returns `None` if no copy may be tried.
@@ -209,7 +221,9 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
                 }
                 Ordering::Greater => usage.percent() > 100,
                 // A log that cannot be compacted must keep its room for deletions.
-                Ordering::Equal => overflows && snapshot >= snapshot_before && !is_presence_update,
+                Ordering::Equal => {
+                    !is_presence_update && !self.answer_fits(&copy, [snapshot_before, snapshot])
+                }
                 Ordering::Less => false,
             };
             if is_refused {
@@ -225,6 +239,11 @@ fn is_decodable<M: StateMachine>(copy: Replicated<M>) -> bool {
     let snapshot = copy.to_bytes();
     drop(copy);
     snapshot.is_ok_and(|bytes| Replicated::<M>::default().load(&bytes).is_ok())
+}
+
+/// Returns the bytes that sessions without answers add to a snapshot, until their table is full.
+fn later_sessions_len<M: StateMachine>(state: &Replicated<M>) -> usize {
+    MAX_SESSIONS.saturating_sub(state.session_count()) * BARE_SESSION
 }
 
 /// Returns the bytes that a snapshot has besides the state, such as the sessions.

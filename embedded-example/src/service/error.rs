@@ -30,7 +30,7 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 /// | `Busy` | no | try again later |
 /// | `NeedsVersion` | no | install the new firmware on all boards |
 /// | `Outdated` | no | install the new firmware on this board |
-/// | `StateTooLong` | no | remove data from the state. If that fails too, enlarge the [store](crate::store::Layout) |
+/// | `StateTooLong` | no | remove data from the state, or shorten the answers. If that fails too, enlarge the [store](crate::store::Layout) |
 /// | `Panicked` | no | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and call `replace_node` |
@@ -47,7 +47,8 @@ pub enum Error {
     Refused(Refused),
     /// Too many calls are waiting at this node, or its memory is nearly full.
     Busy,
-    /// The command would make the state grow beyond its [limits](super::Usage). Other commands still work.
+    /// The command would make the state grow beyond its [limits](super::Usage), or its answer has no room. Other commands
+    /// still work.
     StateTooLong,
     /// No response has arrived in time, perhaps because no majority of the nodes is up. Or the leader has refused a retry.
     TimedOut,
@@ -89,7 +90,7 @@ impl fmt::Display for Error {
             Self::Busy => engine::Error::Busy.fmt(f),
             Self::StateTooLong => {
                 engine::Error::Full.fmt(f)?;
-                f.write_str(". If that fails too, enlarge the store in the firmware")
+                f.write_str(". If that fails too, enlarge the store in the firmware, or shorten its answers")
             }
             Self::Panicked => engine::Error::Panics.fmt(f),
             Self::TimedOut => engine::Error::TimedOut.fmt(f),

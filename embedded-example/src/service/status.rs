@@ -146,10 +146,12 @@ impl fmt::Display for Waiting {
 /// its size on top. The smallest useful heap has 24 kB.
 ///
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
-/// checks, so give all boards the same memory. It cannot refuse growth in `wake`. Keep answers short, because the state
-/// retains the last answers of up to 32 boots for deduplication. Even the smallest store of 4 KiB sectors has room for answers of
-/// 20 bytes. If longer answers leave no room in a snapshot, the leader accepts only commands that shorten the state or the snapshot.
-/// Then delete more bytes than the answer of the deletion has. If the log fills before a snapshot fits, you must enlarge the store.
+/// checks, so give all boards the same memory. It cannot refuse growth in `wake`.
+///
+/// Keep answers short. For deduplication, a snapshot holds the last answers of up to 32 sessions, and a board opens one after each
+/// boot or idle hour. Beside a full state of 4 KiB, the guide's layout has room for about 80 bytes of answers per session, and seven
+/// sectors for 20. The leader refuses a command whose answer has no room, unless it shortens the state or the snapshot. Then
+/// delete more bytes than the answer of the deletion has. If the log fills before a snapshot fits, you must enlarge the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {

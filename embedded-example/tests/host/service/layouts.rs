@@ -102,6 +102,21 @@ fn long_answers_leave_the_log_to_deletions_after_any_number_of_restarts() {
 }
 
 #[test]
+fn writes_with_short_answers_follow_a_burst_of_long_ones() {
+    for (log_sectors, answer_len) in [(2, 100), (4, 100), (4, 400)] {
+        let mut cluster = Cluster::with_log_sectors(1, log_sectors);
+        cluster.fill();
+        let mut refused = 0;
+        for _ in 0..30 {
+            cluster.power_on(1);
+            refused += usize::from(cluster.resize(0, answer_len).is_err());
+        }
+        assert!(refused > 0, "answers of {answer_len} bytes");
+        cluster.resize_once_per_boot(0, 0);
+    }
+}
+
+#[test]
 fn concurrent_writes_with_long_answers_are_answered_or_refused() {
     let mut cluster = Cluster::with_log_sectors(3, 2);
     cluster.fill();
