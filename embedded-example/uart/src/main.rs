@@ -13,6 +13,7 @@
 #![no_main]
 
 use core::cell::RefCell;
+use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use defmt::{info, unwrap, warn};
 use defmt_rtt as _;
@@ -234,9 +235,16 @@ fn random_seed() -> u64 {
 }
 
 /// Logs the panic, and resets the whole chip. A reset of the core alone would leave the outputs on.
+///
+/// If you have unplugged the probe since the boot, logging waits for it until the watchdog resets the chip.
 #[panic_handler]
 fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
-    raftbare_embedded::log_panic(info);
+    static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
+    // Logging panics too if the first panic has interrupted the logger.
+    if !HAS_PANICKED.load(Relaxed) {
+        HAS_PANICKED.store(true, Relaxed);
+        raftbare_embedded::log_panic(info);
+    }
     // SAFETY: this function does not return, so the owner of the watchdog does not run again.
     Watchdog::new(unsafe { WATCHDOG::steal() }).trigger_reset();
     loop {}
