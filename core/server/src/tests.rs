@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Barrier, mpsc};
 use std::thread;
+use std::time::{Duration, Instant};
 
 use raftbare::replica::Stored;
 use raftbare_kit::ports;
@@ -299,5 +300,29 @@ async fn a_node_writes_and_restarts_while_a_snapshot_is_made() {
     let service = start_node().await;
     assert_eq!(service.write(1).await, Ok(201));
     GATE.wait();
+    assert_eq!(service.shutdown().await, Ok(()));
+}
+
+/// The watchdog writes the status of a slow node at any point of a turn. A waiting writer blocks new readers, so a node that
+/// borrowed the status twice would wait for itself.
+#[tokio::test]
+async fn a_node_keeps_running_while_another_thread_writes_its_status() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().to_owned();
+    let builder = Service::<Numbers>::builder(1, &path).timeout(TIMEOUT);
+    let config = builder.into_config(deferred(move || open(1, &path)));
+    let config = config.unwrap();
+    let status = config.status.clone();
+    let service = start::<Numbers>(config).await.unwrap();
+    let (ended, has_ended) = mpsc::channel();
+    thread::spawn(move || {
+        let end = Instant::now() + Duration::from_secs(3);
+        while Instant::now() < end {
+            status.send_if_modified(|_| false);
+        }
+        ended.send(())
+    });
+    has_ended.recv_timeout(TIMEOUT).expect("no deadlock");
+    assert_eq!(service.write(1).await, Ok(()));
     assert_eq!(service.shutdown().await, Ok(()));
 }

@@ -57,13 +57,17 @@ impl<M: StateMachine + Send> Node<M> {
             subscribers: self.quorum.subscribers(),
         };
         let own_id = self.engine.replica().node().id();
-        let local_health = || LocalHealth {
-            can_serve: problems::exclusion(&self.status.borrow()).is_none(),
-            admission: problems::admission(&self.status.borrow()),
-            lacks_store: self.store_watch.problem(own_id).is_some(),
-            witnesses: self.witness_links.answering().collect(),
-            // A predecessor has no membership.
-            may_send_reports: !self.address_book.membership().members().is_empty(),
+        let local_health = || {
+            // One borrow: a second would wait behind the watchdog's write, which waits for the first.
+            let status = self.status.borrow();
+            LocalHealth {
+                can_serve: problems::exclusion(&status).is_none(),
+                admission: problems::admission(&status),
+                lacks_store: self.store_watch.problem(own_id).is_some(),
+                witnesses: self.witness_links.answering().collect(),
+                // A predecessor has no membership.
+                may_send_reports: !self.address_book.membership().members().is_empty(),
+            }
         };
         let send = |to: NodeId, frame: Frame| {
             if !self.witness_links.send(to.get(), frame.content()) {
