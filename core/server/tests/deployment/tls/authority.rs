@@ -22,7 +22,7 @@ impl Authority {
         name: &str,
         change: impl FnOnce(&mut CertificateParams),
     ) -> Self {
-        let key = KeyPair::generate().unwrap();
+        let key = new_key();
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -51,7 +51,7 @@ impl Authority {
     ) -> Tls {
         let mut params = CertificateParams::new([host.to_owned()]).unwrap();
         change(&mut params);
-        let key = KeyPair::generate().unwrap();
+        let key = new_key();
         let certificate = params.signed_by(&key, &self.issuer).unwrap();
         let tls = self.files(program);
         fs::write(&tls.certificate, certificate.pem()).unwrap();
@@ -66,4 +66,9 @@ impl Authority {
             key: self.directory.join(format!("{program}.key")),
         }
     }
+}
+
+/// With rcgen's default, P-384, the handshakes of parallel clusters can overload a slow machine until they all time out.
+fn new_key() -> KeyPair {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap()
 }
