@@ -1,5 +1,6 @@
 """Power cuts at random moments: no acknowledged write and no board is lost. RAFTBARE_SEED selects other moments."""
 
+import faulthandler
 import os
 from collections.abc import Iterator
 from random import Random
@@ -14,10 +15,15 @@ from chips.witness import Witness
 CUTS = 1000 if "RAFTBARE_LONG" in os.environ else 25
 SEED = int(os.environ.get("RAFTBARE_SEED", "1"))
 KEYS = 16
+STDERR = 2
 
 
-def rounds(capsys: pytest.CaptureFixture[str]) -> Iterator[int]:
+def rounds(capsys: pytest.CaptureFixture[str], config: pytest.Config) -> Iterator[int]:
+    """Restarts pytest's timeout for each round: on a busy machine, all rounds together can take hours."""
+    timeout = float(config.getini("faulthandler_timeout"))
     for number in range(1, CUTS + 1):
+        if timeout > 0:
+            faulthandler.dump_traceback_later(timeout, file=STDERR, exit=True)
         yield number
         if number % 100 == 0:
             with capsys.disabled():
@@ -69,10 +75,10 @@ class Client:
         self._unchecked.clear()
 
 
-def test_a_cluster(chip: type[Board], capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_cluster(chip: type[Board], capsys: pytest.CaptureFixture[str], pytestconfig: pytest.Config) -> None:
     cluster, random = Cluster(chip, seed=SEED), Random(SEED)
     client = Client(cluster)
-    for number in rounds(capsys):
+    for number in rounds(capsys, pytestconfig):
         victim, partner, third = random.sample(cluster.boards, 3)
         # In such a round, the third board misses the writes and the partner is then off: only the victim has them.
         is_last_copy = random.random() < 0.25
@@ -99,12 +105,12 @@ def test_a_cluster(chip: type[Board], capsys: pytest.CaptureFixture[str]) -> Non
     assert "* restarted after" not in "".join(it.text for it in cluster.terminals.values())
 
 
-def test_a_witness(chip: type[Board], capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_witness(chip: type[Board], capsys: pytest.CaptureFixture[str], pytestconfig: pytest.Config) -> None:
     witness, random = Witness(chip, seed=SEED), Random(SEED)
     witness.join()
     assert witness.grants_vote(server=1, term=1)
     board, index = witness.board, 0
-    for number in rounds(capsys):
+    for number in rounds(capsys, pytestconfig):
         index += 2
         assert witness.acknowledges(index)
         arm(board, random)
