@@ -66,9 +66,9 @@ export function blockedRoute(
   return { start, end, position };
 }
 
-/** Names the peers that a node cannot reach. A narrow stage has room for about 16 characters. */
+/** Names the peers that a node cannot reach. A narrow stage has little room beside a long role. */
 export function partitionLabel(peers: readonly number[], clusterSize: number, isNarrow: boolean): string {
-  if (peers.length > 1 && peers.length === clusterSize - 1) return "cut off from all";
+  if (peers.length > 1 && peers.length === clusterSize - 1) return isNarrow ? "cut off" : "cut off from all";
   if (!isNarrow || peers.length === 1) return `cut off from ${peers.join(", ")}`;
   return peers.length <= 4 ? `cut from ${peers.join(",")}` : `${peers.length} links cut`;
 }
