@@ -46,6 +46,27 @@ test.each([20, 120, 1_020])("on a phone, the indexes of %i entries touch neither
   );
 });
 
+test.each(["1", "1,2", "1,2,3,4", "1,2,3,4,5", "1,2,3,4,5,6"])(
+  "on a phone, the title of a pre-candidate that cannot hear %s fits on the stage",
+  (peers) => {
+    const cluster = `start 1,2,3,4,5,6,7\ncreate 1 {1,2,3,4,5,6,7}\nsettle\n${"timeout 2\n".repeat(10)}settle`;
+    const text = `${cluster}\noptions * stable 8\ncut 7<->${peers}\ntimeout 7,7`;
+    return withPage(
+      PHONE,
+      async (page) => {
+        const title = page.locator(".stage .node .title").last();
+        expect(await title.textContent()).toMatch(/pre-candidate.*term 11.*cut/);
+        const margin = await title.evaluate(
+          (label: SVGElement) =>
+            label.ownerSVGElement!.getBoundingClientRect().right - label.getBoundingClientRect().right,
+        );
+        expect(margin).toBeGreaterThan(0);
+      },
+      { hash: `#text=${encodeURIComponent(text)}`, drawers: [] },
+    );
+  },
+);
+
 test("the layout check detects a stage that is covered, or pushed out of the window", () =>
   withPage(
     { viewport: { width: 1_280, height: 720 } },

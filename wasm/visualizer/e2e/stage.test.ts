@@ -5,6 +5,7 @@ import { LESSONS } from "../src/lessons/index.js";
 import {
   DESKTOP,
   DEVICES,
+  PHONE,
   goToHash,
   leaderId,
   accessibilityViolations,
@@ -250,7 +251,8 @@ test.each(DEVICES)("on %s, a waiting read shows its count, and heartbeats that e
     device,
     async (page) => {
       expect(await page.locator(".majorities").textContent()).toMatch(/leader 1.*1 of 3, 2 needed/);
-      expect(await page.locator(".unreachable").last().textContent()).toBe("cut off from 1");
+      const label = device === PHONE ? "cut from 1" : "cut off from 1";
+      expect(await page.locator(".unreachable").last().textContent()).toBe(label);
       const [partitionY, ...routeEnds] = await page
         .locator(".partition-line, .blocked-route")
         .evaluateAll((paths: SVGPathElement[]) =>

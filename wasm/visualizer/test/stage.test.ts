@@ -316,7 +316,7 @@ test("a message has no sender's badge beside a number", () => {
 });
 
 test("a narrow stage distinguishes a node in a minority from an isolated node", () => {
-  expect(partitionLabel([1, 3, 5], 5, true)).toBe("cut from 1,3,5");
+  expect(partitionLabel([1, 3, 5], 5, true)).toBe("cut: 1,3,5");
   expect(partitionLabel([1, 2, 3, 5], 5, true)).toBe("cut off");
   expect(partitionLabel([1, 2, 3, 4, 5], 9, true)).toBe("5 links cut");
 });

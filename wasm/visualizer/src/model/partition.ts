@@ -66,9 +66,10 @@ export function blockedRoute(
   return { start, end, position };
 }
 
-/** Names the peers that a node cannot reach. A narrow stage has little room beside a long role. */
+/** Names the peers that a node cannot hear. Beside the longest role, a narrow stage has room for 12 characters. */
 export function partitionLabel(peers: readonly number[], clusterSize: number, isNarrow: boolean): string {
   if (peers.length > 1 && peers.length === clusterSize - 1) return isNarrow ? "cut off" : "cut off from all";
-  if (!isNarrow || peers.length === 1) return `cut off from ${peers.join(", ")}`;
-  return peers.length <= 4 ? `cut from ${peers.join(",")}` : `${peers.length} links cut`;
+  if (!isNarrow) return `cut off from ${peers.join(", ")}`;
+  if (peers.length <= 2) return `cut from ${peers.join(",")}`;
+  return peers.length <= 4 ? `cut: ${peers.join(",")}` : `${peers.length} links cut`;
 }
