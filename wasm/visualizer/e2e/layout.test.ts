@@ -56,11 +56,7 @@ test.each(["1", "1,2", "1,2,3,4", "1,2,3,4,5", "1,2,3,4,5,6"])(
       async (page) => {
         const title = page.locator(".stage .node .title").last();
         expect(await title.textContent()).toMatch(/pre-candidate.*term 11.*cut/);
-        const margin = await title.evaluate(
-          (label: SVGElement) =>
-            label.ownerSVGElement!.getBoundingClientRect().right - label.getBoundingClientRect().right,
-        );
-        expect(margin).toBeGreaterThan(0);
+        expect(await layoutProblems(page)).toEqual([]);
       },
       { hash: `#text=${encodeURIComponent(text)}`, drawers: [] },
     );
