@@ -11,7 +11,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 8] = [
+pub(super) const RELEASES: [Release; 9] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -43,6 +43,10 @@ pub(super) const RELEASES: [Release; 8] = [
     Release {
         version: "0.1.7",
         commit: "3f5810652b985ef87789f60d4cc1748583b2dab1",
+    },
+    Release {
+        version: "0.1.8",
+        commit: "9becb99e0e52c01b3c330dbc25e5aca0cb9f829d",
     },
 ];
 
