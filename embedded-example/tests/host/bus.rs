@@ -10,23 +10,18 @@ use embassy_futures::join::join;
 use embassy_futures::poll_once;
 use embassy_time::{Duration, MockDriver, Timer};
 use raftbare_embedded::link::Bus;
-use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Error, Service};
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 use uart::{Chip, ESP32_C3, NRF52840, NUCLEO, PICO, Uart};
 
 use crate::seeds::seeds_or;
-use crate::service::new_service;
+use crate::service::{Bare, new_service};
 use crate::support::boards::Boards;
 
 /// Microseconds of a byte at 115,200 and at 1,000,000 baud.
 const NORMAL: u64 = 87;
 const FAST: u64 = 10;
-
-struct Bare;
-
-impl Board for Bare {}
 
 #[derive(Default, Clone, Serialize, Deserialize)]
 struct Counter(u32);

@@ -1,19 +1,16 @@
 //! A state machine on whole boards: calls, the first start, power cuts, and when a state counts as current.
 
-mod bootstrap_cases;
+mod cluster;
 mod commands;
 mod crossing;
 mod damage;
 mod erase;
-mod json_types;
 #[path = "../../examples/junction/junction.rs"]
 mod junction;
 mod layouts;
-mod limits;
 #[path = "../../examples/locks/locks.rs"]
 mod locks;
 mod operator;
-mod outpaced;
 #[path = "../../examples/pump/pump.rs"]
 mod pump;
 mod pumps;
@@ -23,129 +20,20 @@ pub(crate) mod site;
 mod staleness;
 mod survivor;
 mod terminal;
-mod versions;
-mod watchdog;
 mod wear;
-mod wiring;
 
 use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context as TaskContext, Poll, Wake, Waker};
+use std::task::{Context as TaskContext, Wake, Waker};
 
-use raftbare_embedded::node::Board;
-use raftbare_embedded::service::{Config, Error, Refused, STALE_MS, Service, Stop, View};
-use raftbare_embedded::{Context, StateMachine};
-use serde::{Deserialize, Serialize};
+use cluster::Cluster;
+pub(crate) use cluster::{Bare, new_service};
+use raftbare_embedded::service::{Error, Refused, STALE_MS, Stop, View};
 
 use crate::seeds::seeds_or;
-use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
 use crate::support::task::Task;
-use crate::support::wire::Wire;
-
-struct Bare;
-
-impl Board for Bare {}
-
-/// Boards with a service each.
-struct Cluster<M: 'static = Numbers> {
-    boards: Boards,
-    services: Vec<&'static Service<M>>,
-    /// The input and the output of the console of each board that has one.
-    terminals: Vec<[Wire; 2]>,
-    first_nodes: Vec<u8>,
-    /// Always the same seed, as on a chip without a source of noise.
-    seed: Option<u64>,
-    /// Adds settings to the configuration of each board that starts.
-    configure: fn(Config) -> Config,
-}
-
-impl<M: StateMachine> Cluster<M> {
-    /// A number of boards without power.
-    fn new(count: usize, seed: u64) -> Self {
-        Self {
-            boards: Boards::new(count, seed),
-            services: (0..count).map(|_| new_service()).collect(),
-            terminals: (0..count).map(|_| Default::default()).collect(),
-            first_nodes: (1..).take(count).collect(),
-            seed: None,
-            configure: |config| config,
-        }
-    }
-
-    fn power_on(&mut self, id: usize) {
-        self.services[id - 1] = self.install(id);
-    }
-
-    /// Restarts a board with the firmware of any state machine.
-    fn install<F: StateMachine>(&mut self, id: usize) -> &'static Service<F> {
-        self.boards.power_off(id);
-        let service = new_service();
-        let (first_nodes, seed) = (&self.first_nodes, self.seed);
-        self.boards.power_on(id, |parts| {
-            let seed = seed.unwrap_or(parts.seed);
-            let config = (self.configure)(Config::new(parts.id, seed).first_nodes(first_nodes));
-            Box::pin(async move { service.run(config, parts.ports, parts.store, Bare).await })
-        });
-        service
-    }
-
-    /// Lets the time pass until a future of a task ends.
-    fn wait<T>(&mut self, future: impl Future<Output = T>) -> T {
-        let mut future = pin!(future);
-        let mut context = TaskContext::from_waker(Waker::noop());
-        loop {
-            if let Poll::Ready(value) = future.as_mut().poll(&mut context) {
-                return value;
-            }
-            self.boards.run(1);
-        }
-    }
-
-    /// Cuts both wires of a board, or mends them.
-    fn isolate(&mut self, id: usize, is_cut: bool) {
-        for other in 1..=self.boards.len() {
-            self.boards.set_cut(id, other, is_cut);
-        }
-    }
-}
-
-impl Cluster {
-    /// A number of boards that are a cluster.
-    fn started(count: usize, seed: u64) -> Self {
-        let mut cluster = Self::new(count, seed);
-        (1..=count).for_each(|id| cluster.power_on(id));
-        assert_eq!(cluster.write(1, 0), Ok(1));
-        cluster
-    }
-
-    fn write(&mut self, id: usize, number: u32) -> Result<usize, Error> {
-        self.wait(self.services[id - 1].write(number))
-    }
-
-    fn read(&mut self, id: usize) -> Result<Vec<u32>, Error> {
-        self.wait(self.services[id - 1].read(|numbers| numbers.0.clone()))
-    }
-
-    /// Returns the next view of a node for which this holds.
-    fn view(&mut self, id: usize, holds: impl Fn(&View<Numbers>) -> bool) -> View<Numbers> {
-        let mut watcher = self.services[id - 1].watch();
-        self.wait(async {
-            loop {
-                let view = watcher.changed().await;
-                if holds(&view) {
-                    return view;
-                }
-            }
-        })
-    }
-}
-
-/// A board that starts has nothing in its memory.
-pub(crate) fn new_service<M>() -> &'static Service<M> {
-    Box::leak(Box::new(Service::new()))
-}
 
 #[test]
 fn every_board_writes_and_reads() {
@@ -351,32 +239,6 @@ fn a_state_that_is_too_long_for_the_flash_is_an_error_and_no_loss() {
     };
     assert_eq!(error, Error::StateTooLong);
     assert_eq!(cluster.read(1), Ok(written));
-}
-
-/// The last text that was written. The answer is longer than a frame.
-#[derive(Default, Serialize, Deserialize)]
-struct Text(String);
-
-impl StateMachine for Text {
-    type Command = String;
-    type Answer = String;
-
-    fn apply(&mut self, text: String, _context: &Context) -> String {
-        self.0 = text;
-        self.0.repeat(20)
-    }
-}
-
-#[test]
-fn a_command_that_is_too_long_is_refused_and_an_answer_can_be_longer() {
-    let mut cluster = Cluster::<Text>::new(3, 11);
-    (1..=3).for_each(|id| cluster.power_on(id));
-    for id in 0..3 {
-        let service = cluster.services[id];
-        let mut write = |len| cluster.wait(service.write("x".repeat(len)));
-        assert_eq!(write(63), Ok("x".repeat(20 * 63)));
-        assert_eq!(write(64), Err(Error::TooLong(64)));
-    }
 }
 
 #[test]

@@ -11,10 +11,10 @@ use embassy_net::{Ipv4Address, Ipv4Cidr, Stack, StackResources, StaticConfigV4};
 use embassy_time::{Duration, Instant, Timer};
 use ethernet::{Ethernet, Port};
 use raftbare_embedded::link::{Kind, Network, Udp, UdpBuffers};
-use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Error, Service};
 
 use crate::seeds::seeds_or;
+use crate::service::{Bare, new_service};
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
 use crate::support::random::Random;
@@ -27,10 +27,6 @@ const NODES: [(u8, Ipv4Address); 3] = [(1, address(11)), (2, address(12)), (3, a
 const fn address(host: u8) -> Ipv4Address {
     Ipv4Address::new(192, 168, 1, host)
 }
-
-struct Bare;
-
-impl Board for Bare {}
 
 /// Runs an IP stack at this address, and a program that uses it, in a task each: the stack wakes up whenever a socket
 /// is used.
@@ -116,10 +112,6 @@ impl Cluster {
     fn read(&mut self, id: usize) -> Result<Vec<u32>, Error> {
         self.wait(self.services[id - 1].read(|numbers| numbers.0.clone()))
     }
-}
-
-fn new_service() -> &'static Service<Numbers> {
-    Box::leak(Box::new(Service::new()))
 }
 
 #[test]

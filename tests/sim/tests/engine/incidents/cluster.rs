@@ -1,23 +1,11 @@
 //! A cluster with the control plane and the timeouts of `raftbare-server`, under a light load.
 
 use raftbare_service::control_plane::{ControlPlane, Timing};
-use raftbare_service::{Context, StateMachine};
 use raftbare_sim::service::cluster::{self, Config, Thread};
-use serde::{Deserialize, Serialize};
 
-#[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Count(u64);
+use crate::ballast::Ballast;
 
-impl StateMachine for Count {
-    type Command = ();
-    type Answer = ();
-
-    fn apply(&mut self, (): (), _context: &Context) {
-        self.0 += 1;
-    }
-}
-
-pub(crate) type Cluster = cluster::Cluster<Count>;
+pub(crate) type Cluster = cluster::Cluster<Ballast>;
 
 /// Returns the settings of a server with this election timeout.
 pub(crate) fn config(election_ms: u64) -> Config {

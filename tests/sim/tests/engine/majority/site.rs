@@ -6,27 +6,12 @@ use raftbare::replica::ReplicaOptions;
 use raftbare::{LogIndex, Node};
 use raftbare_service::control_plane::Timing;
 use raftbare_service::engine::{NodeInfo, Options, RequestId};
-use raftbare_service::{Context, StateMachine};
 use raftbare_sim::random::Random;
 use raftbare_sim::service::cluster::{Cluster, Config, WITNESS};
-use serde::{Deserialize, Serialize};
+
+use crate::ballast::Ballast;
 
 pub(crate) const MAX_HEALTHY_DISK_MS: u64 = 10;
-
-/// A state whose snapshot has several chunks.
-#[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Ballast(String);
-
-impl StateMachine for Ballast {
-    type Command = ();
-    type Answer = ();
-
-    fn apply(&mut self, (): (), _: &Context) {
-        if self.0.is_empty() {
-            self.0 = "x".repeat(2_000);
-        }
-    }
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {

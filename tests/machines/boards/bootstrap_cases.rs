@@ -6,11 +6,11 @@ use raftbare_embedded::link::{Kind, MAX_PAYLOAD, Network};
 use raftbare_embedded::node::Light;
 use raftbare_embedded::service::{Config, Stop};
 
-use super::{Bare, Cluster};
+use crate::cluster::{Bare, Cluster, new_service};
 use cases::{Case, Outcome, Response};
 
 #[allow(unreachable_pub, reason = "the test kit exports these items")]
-#[path = "../../../../tests/kit/src/bootstrap/cases.rs"]
+#[path = "../../kit/src/bootstrap/cases.rs"]
 mod cases;
 
 type Payload = heapless::Vec<u8, MAX_PAYLOAD>;
@@ -55,7 +55,7 @@ fn a_board_follows_the_table_of_bootstrap_cases() {
             assert_eq!(cluster.write(id, 7), Ok(1));
             cluster.boards.power_off(id);
         }
-        let service = super::new_service();
+        let service = new_service();
         cluster.services[id - 1] = service;
         let ids = Vec::from_iter(case.initial_cluster().iter().map(|id| *id as u8));
         let peers = Peers {

@@ -10,7 +10,7 @@ use raftbare_embedded::watchdog::{MAX_BLOCKING_MS, MIN_MS};
 use raftbare_embedded::{Board, Context, Light, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use super::new_service;
+use crate::cluster::new_service;
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;
 

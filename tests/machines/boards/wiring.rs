@@ -7,7 +7,7 @@ use raftbare_embedded::link::frame::MAX_WIRE;
 use raftbare_embedded::link::{MAX_ADDRESS, Receiver};
 use raftbare_embedded::service::{Config, Service, Status, Waiting};
 
-use super::new_service;
+use crate::cluster::new_service;
 use crate::support::boards::{Boards, RATE};
 use crate::support::numbers::Numbers;
 use crate::support::wire::Wire;

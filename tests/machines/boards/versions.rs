@@ -2,10 +2,10 @@
 
 use raftbare_embedded::service::{Error, Service, Stop, VersionProblem, View};
 use raftbare_embedded::{Context, StateMachine, decode};
+use raftbare_tests::seeds::seeds_or;
 use serde::{Deserialize, Serialize};
 
-use super::Cluster;
-use crate::seeds::seeds_or;
+use crate::cluster::Cluster;
 
 /// Version 0: a sum that grows by at most 10 at once.
 #[derive(Default, Clone, Serialize, Deserialize)]

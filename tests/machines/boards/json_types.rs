@@ -5,7 +5,7 @@ use raftbare_embedded::{Context, StateMachine};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::Cluster;
+use crate::cluster::Cluster;
 
 trait Item: Default + Serialize + DeserializeOwned + 'static {}
 

@@ -5,7 +5,7 @@ use raftbare_embedded::service::BackgroundError;
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use super::Cluster;
+use crate::cluster::Cluster;
 
 #[derive(Default, Clone, Serialize, Deserialize)]
 struct Ballast(String);

@@ -12,7 +12,7 @@ use raftbare_embedded::service::{BackgroundError, Config, Error, Presence, Roll,
 use raftbare_embedded::{Board, Context, Note, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use super::{Bare, Cluster, new_service};
+use crate::cluster::{Bare, Cluster, new_service};
 use crate::support::wire::Wire;
 
 thread_local! {

@@ -5,9 +5,9 @@ use raftbare::replica::Problem;
 use raftbare_service::engine::{Error, Stop};
 use raftbare_sim::random::Random;
 use raftbare_sim::service::cluster::Binary;
+use raftbare_tests::seeds::seeds_or;
 
 use crate::fleet::{Fleet, POISON, version};
-use crate::seeds::seeds_or;
 
 #[test]
 fn a_new_cluster_begins_in_the_version_of_its_programs() {

@@ -1,0 +1,17 @@
+//! Short tests of `Engine` and `simulate`. The long simulations are in `tests/sim/tests/engine`.
+
+mod database;
+mod diary;
+mod divergence;
+mod fleet;
+mod maintenance;
+mod members;
+mod migrations;
+mod mistakes;
+mod narrow;
+mod panics;
+mod quorum_time;
+mod refusals;
+mod rollbacks;
+mod rules;
+mod versions;
