@@ -1,4 +1,4 @@
-# The tests that need only Rust. `.ci/run` adds the firmware, the browsers and the linters.
+# Tests and lints the Rust crates, and builds the npm package and a firmware. `.ci/run` also tests those two, in browsers and emulators.
 name: CI
 
 on:
@@ -20,6 +20,27 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: cargo test --locked --no-fail-fast
+
+  lint:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      # Each version of Rust has new lints, so the runner's own version would fail unchanged code.
+      - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt
+      - run: cargo +1.95 xtask test --only fmt,clippy
+
+  npm-and-firmware:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: rustup target add wasm32-unknown-unknown thumbv6m-none-eabi
+      - run: cargo xtask npm --pack
+      - run: cargo xtask firmware build pico
 
   deny:
     strategy:
