@@ -53,12 +53,13 @@ impl SerialLink {
         let master = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY);
         let master = master.context("cannot create a pseudo-terminal")?;
         fcntl_setfd(&master, FdFlags::CLOEXEC)?;
-        ioctl_fionbio(&master, true)?;
         grantpt(&master)?;
         unlockpt(&master)?;
         let path = PathBuf::from(ptsname(&master, [])?.into_string()?);
         let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC;
         let device = open(&path, flags, Mode::empty())?;
+        // macOS rejects this call until the device is open.
+        ioctl_fionbio(&master, true)?;
         let mut settings = tcgetattr(&device)?;
         settings.make_raw();
         tcsetattr(&device, OptionalActions::Now, &settings)?;
