@@ -51,13 +51,11 @@ async fn the_entries_after_a_copy_are_durable_before_the_snapshot_that_needs_the
     let installed = labels.iter().rposition(|it| it == "rename to state.sqlite");
     let labels = &labels[installed.unwrap()..];
     let marker = labels.iter().position(|it| it == "rename to snapshot-");
-    let on_wal = |it: &&String| it.ends_with(" state.sqlite-wal");
-    let before_marker: Vec<_> = labels[..marker.unwrap()].iter().filter(on_wal).collect();
-    assert!(before_marker.iter().any(|it| it.starts_with("write")));
-    assert_eq!(
-        before_marker.last().unwrap().as_str(),
-        "sync state.sqlite-wal"
-    );
+    // A newer marker can arrive before this one is stored, so further writes may follow the sync.
+    let mut before_marker = labels[..marker.unwrap()].iter();
+    for expected in ["write state.sqlite-wal", "sync state.sqlite-wal"] {
+        assert!(before_marker.any(|label| label == expected), "{labels:?}");
+    }
     expect_no_loss(&Trial::new(&cluster, events)).await;
 }
 
