@@ -111,7 +111,9 @@ async fn a_client_names_each_address_that_it_cannot_reach() {
     assert!(matches!(error, Error::Unreachable(_)), "{error}");
     for address in closed {
         let cause = std::net::TcpStream::connect(&address).unwrap_err();
-        let text = format!("{address}: {cause}");
-        assert!(error.to_string().contains(&text), "{error}");
+        // Windows takes two seconds to refuse a connection, and the client does not wait that long.
+        let causes = [cause.to_string(), "no answer in time".to_owned()];
+        let is_named = |cause| error.to_string().contains(&format!("{address}: {cause}"));
+        assert!(causes.iter().any(is_named), "{error}");
     }
 }

@@ -1,13 +1,13 @@
 //! The JSON API: its routes, tokens, failures and limits.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use raftbare_kit::http::{Connection, get, path_with_token, post};
 use raftbare_kit::{Cluster, ports, wait};
 use raftbare_server::{Context, Error, Queries, StateMachine};
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpStream;
 use tokio::time::sleep;
 
 /// The number of applied commands.
@@ -268,10 +268,9 @@ async fn a_stopping_node_finishes_accepted_requests_and_turns_later_ones_away() 
     let mut late_with_token = Connection::open(api).await;
     let mut silent = Connection::open(api).await;
     let clients = async {
-        wait::until_some("the port closes", async || {
-            TcpStream::connect(api).await.err()
-        })
-        .await;
+        // On Windows, a refused connection takes longer than the node waits for its idle connections.
+        let port = api.parse::<SocketAddr>().unwrap().port();
+        wait::until("the port closes", || ports::is_free(port)).await;
         let (refusal, answer) = tokio::join!(
             late.post("/write", COUNT),
             late_with_token.post(&with_token, COUNT)

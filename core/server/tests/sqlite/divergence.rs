@@ -1,7 +1,10 @@
 //! A node whose database has diverged.
 
+use std::time::Duration;
+
 use raftbare_kit::wait::{until, until_some};
 use raftbare_server::sqlite::rusqlite::Connection;
+use tokio::time::timeout;
 
 use crate::cluster::{Node, assert_invalid, blames, compact, has_problem, names, running, start};
 use crate::scripts::{add, script};
@@ -28,8 +31,10 @@ async fn a_replacement_does_not_copy_a_diverged_leader() {
     two.shutdown().await.unwrap();
     let two: Node = start(&cluster, 2).await;
     assert!(is_named(&two));
+    // The leader gives up a transfer if its link to the restarted node is not back yet. The call then waits for its timeout.
     until_some("node 2 leads", async || {
-        one.transfer_leadership(2).await.ok()
+        let attempt = timeout(Duration::from_secs(5), one.transfer_leadership(2));
+        attempt.await.ok()?.ok()
     })
     .await;
     let four: Node = start(&cluster, 4).await;
