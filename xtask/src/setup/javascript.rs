@@ -10,9 +10,12 @@ use std::{
 /// The oldest Node.js version that the package's tools support.
 const NODE: (u32, u32) = (20, 19);
 
-/// The names of browser executables, in search order. The headless shell takes a third less time.
+/// The executable and the Debian package of a Chromium in which the tests take a third less time.
+pub(super) const HEADLESS_SHELL: &str = "chromium-headless-shell";
+
+/// The names of browser executables, in search order.
 const BROWSERS: [&str; 5] = [
-    "chromium-headless-shell",
+    HEADLESS_SHELL,
     "chromium",
     "chromium-browser",
     "google-chrome",
@@ -54,6 +57,11 @@ pub(crate) fn browser() -> Option<PathBuf> {
         .map(PathBuf::from)
         .or_else(|| find_program(&BROWSERS))
         .or_else(|| find_file(APPLICATIONS, &application_directories()))
+}
+
+/// Whether [`browser`] would choose the headless shell, but it is not installed.
+pub(super) fn lacks_headless_shell() -> bool {
+    env::var_os("CHROMIUM").is_none() && find_program(&[HEADLESS_SHELL]).is_none()
 }
 
 /// Where macOS and Windows install applications, for all users and for the current user.

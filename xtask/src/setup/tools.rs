@@ -2,7 +2,7 @@
 
 use crate::{
     setup::{
-        debian::{Found, has_package, missing},
+        debian::{Found, has_package, may_install, missing},
         deploy, engines, javascript, lean, python, size_limits, std_library,
     },
     util::process::{ask, cargo, is_installed, program},
@@ -71,9 +71,12 @@ impl Tool {
                 missing(&["iproute2"], javascript::NO_NAMESPACES)
             }
             Self::Namespaces => Found::Missing(javascript::NO_NAMESPACES.to_owned()),
+            Self::Browser if may_install() && javascript::lacks_headless_shell() => {
+                Found::Debian(vec![javascript::HEADLESS_SHELL])
+            }
             Self::Browser => by_package(
                 javascript::browser().is_some(),
-                "chromium-headless-shell",
+                javascript::HEADLESS_SHELL,
                 "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
             ),
             Self::Conda if is_installed("micromamba") => Found::Ready,
