@@ -100,8 +100,10 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     impossible.iter().for_each(|it| console::note(it));
     let untested = prepare::prepare(&chosen, options.strict)?;
     if !options.only.is_empty() {
-        let run = |step| process::run(&mut runner::command(step, options.long)?);
-        return chosen.into_iter().try_for_each(run);
+        for (done, step) in chosen.iter().enumerate() {
+            process::run(&mut runner::command(step, &chosen[..done], options.long)?)?;
+        }
+        return Ok(());
     }
     let runner = Runner {
         chosen: &chosen,

@@ -16,7 +16,7 @@ use crate::{
         tools::Tool,
     },
     util::{
-        console,
+        built_page, console,
         long::share_of,
         process::{npm, program, root, run, run_and_read, target_dir},
         workspace,
@@ -216,6 +216,10 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
 ///
 /// Other processes can read that file meanwhile, because it is replaced by a rename.
 pub(crate) fn pack_all() -> Result<PathBuf> {
+    let packed = directory().join("raftbare.tgz");
+    if built_page::exists() {
+        return Ok(packed);
+    }
     require_node()?;
     let bindgen = workspace::binary("raftbare-bindgen")?;
     // All processes that pack write the same intermediate files.
@@ -234,7 +238,7 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
         .arg(directory()))?;
-    Ok(directory().join("raftbare.tgz"))
+    Ok(packed)
 }
 
 /// Installs the packed file beside a copy of the tests. Returns their directory, and the command that runs them.

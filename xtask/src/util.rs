@@ -2,6 +2,7 @@
 //!
 //! Imports no other module of this crate.
 
+pub(crate) mod built_page;
 pub(crate) mod checksums;
 pub(crate) mod console;
 pub(crate) mod long;

@@ -7,7 +7,7 @@
 use crate::{
     firmware, npm,
     util::{
-        console,
+        built_page, console,
         process::{program, root, run as run_command, target_dir},
         recordings, workspace,
     },
@@ -154,8 +154,10 @@ pub(crate) fn in_browser(build: &Path, page: &Path) -> Result<Command> {
 /// Builds the page. Returns the directory with its sources and tools, and its file.
 pub(crate) fn built() -> Result<(PathBuf, PathBuf)> {
     let (build, page) = (directory().join("build"), directory().join("raft.html"));
-    prepare(&build, &npm::pack_all()?)?;
-    make_page(&build, &page)?;
+    if !built_page::exists() {
+        prepare(&build, &npm::pack_all()?)?;
+        make_page(&build, &page)?;
+    }
     Ok((build, page))
 }
 

@@ -2,6 +2,7 @@
 
 use super::steps::{BACKGROUND, CROSS, HOST, REAL_TIME, Step};
 use crate::util::{
+    built_page,
     console::{self, Look, paint},
     long::LONG,
     process::target_dir,
@@ -75,7 +76,11 @@ impl Runner<'_> {
             if !self.keeps_going && lock(outcomes).iter().any(|it| !it.is_success) {
                 break;
             }
-            let outcome = self.run_step(step)?;
+            let passed: Vec<_> = lock(outcomes)
+                .iter()
+                .filter_map(|outcome| outcome.is_success.then_some(outcome.step))
+                .collect();
+            let outcome = self.run_step(step, &passed)?;
             let mut outcomes = lock(outcomes);
             let (done, count) = (outcomes.len() + 1, self.chosen.len());
             eprintln!("{done:>2} of {count}  {}", outcome.line());
@@ -84,10 +89,10 @@ impl Runner<'_> {
         Ok(())
     }
 
-    fn run_step(&self, step: &'static Step) -> Result<Outcome> {
+    fn run_step(&self, step: &'static Step, passed: &[&Step]) -> Result<Outcome> {
         let log = logs().join(step.name).with_extension("log");
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        let mut command = command(step, self.is_long)?;
+        let mut command = command(step, passed, self.is_long)?;
         command.stdout(file.try_clone()?).stderr(file);
         let mut child = command.spawn().context("cannot start xtask again")?;
         let (start, mut shown) = (Instant::now(), Instant::now());
@@ -113,8 +118,8 @@ impl Runner<'_> {
     }
 }
 
-/// The command `cargo xtask STEP`.
-pub(super) fn command(step: &Step, is_long: bool) -> Result<Command> {
+/// The command `cargo xtask STEP`, in a run in which the steps `passed` have succeeded.
+pub(super) fn command(step: &Step, passed: &[&Step], is_long: bool) -> Result<Command> {
     let xtask = env::current_exe()?;
     let mut command = Command::new(&xtask);
     if step.has_low_priority && cfg!(unix) {
@@ -123,6 +128,9 @@ pub(super) fn command(step: &Step, is_long: bool) -> Result<Command> {
     }
     command.arg(step.name).stdin(Stdio::null());
     command.envs(is_long.then_some((LONG, "1")));
+    if passed.iter().any(|step| step.name == built_page::STEP) {
+        built_page::announce(&mut command);
+    }
     Ok(command)
 }
 

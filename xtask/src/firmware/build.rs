@@ -167,7 +167,7 @@ pub(crate) fn board_build(name: &str) -> Result<(Command, &'static str)> {
     Ok((cargo, board.target))
 }
 
-pub(super) fn cargo_for_packages(
+fn cargo_for_packages(
     subcommand: &str,
     names: &[&str],
     target: &str,

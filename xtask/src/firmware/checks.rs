@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::build;
-use crate::util::process::{program, run, run_and_read};
+use crate::util::process::{program, run_and_read};
 use crate::{
     setup::{size_limits, tools::Tool},
     util::{console, long::share_of, workspace},
@@ -21,18 +21,9 @@ const SEEDS: [&str; 2] = ["1", "2"];
 
 /// Builds the check binaries, and returns their directory.
 pub(crate) fn compile() -> Result<PathBuf> {
-    let programs = build::packages(&build::QEMU_CHECKS, TARGET, &[])?;
-    if size_limits::hold_for(TARGET)? {
-        link_for_smallest_chip()?;
-    }
-    Ok(programs)
-}
-
-/// Replaces the binary `durable` by one for 128 kB of flash.
-fn link_for_smallest_chip() -> Result<()> {
-    let (mut cargo, _) =
-        build::cargo_for_packages("build", &["qemu-small"], TARGET, &["smallest-chip"])?;
-    run(cargo.args(["--bin", "durable"]))
+    // The feature changes only the memory map of the binary `durable`.
+    let smallest_chip = size_limits::hold_for(TARGET)?.then_some("qemu-small/smallest-chip");
+    build::packages(&build::QEMU_CHECKS, TARGET, smallest_chip.as_slice())
 }
 
 /// Runs all checks.
