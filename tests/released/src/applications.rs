@@ -19,7 +19,7 @@ use crate::service::Numbers;
 pub(crate) type Flash = Nor<4, 4096>;
 
 /// The network of a board that has no peers.
-struct Nobody;
+pub(crate) struct Nobody;
 
 impl Network for Nobody {
     fn send(&self, _to: u8, _kind: Kind, _payload: heapless::Vec<u8, MAX_PAYLOAD>) {}

@@ -7,12 +7,15 @@
 //! | [`service`] | a store of `raftbare-server` |
 //! | [`sqlite`] | the same with a database |
 //! | [`tokens`] | the same with tokens of the JSON API |
+//! | [`types`] | the same with a record of its types |
 //! | [`servers`] | three such stores |
 //! | [`witness`] | two such stores and their witness |
 //! | [`transfer`] | a database on its way to a new member |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
 //! | [`replaced`] | three such images, after a board was replaced |
+//! | [`degraded`] | the same amid a replacement |
+//! | [`small_store`] | a flash image of a full store with seven sectors |
 //! | [`witness_board`] | a flash image of a witness |
 //! | [`cluster`] | restarts a replica together with the other voters of its cluster |
 //! | [`text`] | describes a replica as text |
@@ -24,15 +27,18 @@
 pub mod applications;
 pub mod boards;
 pub mod cluster;
+pub mod degraded;
 pub mod files;
 pub mod marker;
 pub mod replaced;
 pub mod server;
 pub mod servers;
 pub mod service;
+pub mod small_store;
 pub mod sqlite;
 pub mod text;
 pub mod tokens;
 pub mod transfer;
+pub mod types;
 pub mod witness;
 pub mod witness_board;

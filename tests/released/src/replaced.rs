@@ -17,12 +17,31 @@ use crate::service::Numbers;
 
 type Payload = heapless::Vec<u8, MAX_PAYLOAD>;
 
-/// A network that loses nothing.
+/// The first byte of an announcement.
+pub const ANNOUNCEMENT: u8 = 0x48;
+
+/// A network that loses nothing between the boards that are plugged in.
 #[derive(Debug, Default)]
 pub struct Bus {
     inboxes: RefCell<[VecDeque<(u8, Payload)>; 16]>,
+    unplugged: Option<u8>,
     /// All messages sent so far.
     pub sent: RefCell<Vec<Payload>>,
+}
+
+impl Bus {
+    pub(crate) fn without(id: u8) -> Self {
+        Self {
+            unplugged: Some(id),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn deliver(&self, from: u8, to: u8, payload: Payload) {
+        if self.unplugged.is_none_or(|id| id != from && id != to) {
+            self.inboxes.borrow_mut()[usize::from(to)].push_back((from, payload));
+        }
+    }
 }
 
 struct Port<'a> {
@@ -33,7 +52,7 @@ struct Port<'a> {
 impl Network for Port<'_> {
     fn send(&self, to: u8, _kind: Kind, payload: Payload) {
         self.bus.sent.borrow_mut().push(payload.clone());
-        self.bus.inboxes.borrow_mut()[usize::from(to)].push_back((self.id, payload));
+        self.bus.deliver(self.id, to, payload);
     }
 
     async fn receive(&self) -> (u8, Payload) {
@@ -49,6 +68,17 @@ pub fn run<T>(
     work: impl AsyncFnOnce(&[Service<Numbers>; 3]) -> Result<T>,
 ) -> Result<T> {
     let flashes = images.clone().map(Flash::holding);
+    let result = run_on(&flashes, bus, work);
+    *images = flashes.map(|flash| flash.bytes());
+    result
+}
+
+/// Like [`run`], on flashes that `work` can damage.
+pub(crate) fn run_on<T>(
+    flashes: &[Flash; 3],
+    bus: &Bus,
+    work: impl AsyncFnOnce(&[Service<Numbers>; 3]) -> Result<T>,
+) -> Result<T> {
     let services = [const { Service::new() }; 3];
     let run_board = async |id: u8| {
         let index = usize::from(id) - 1;
@@ -61,7 +91,6 @@ pub fn run<T>(
     let boards = join_array([run_board(1), run_board(2), run_board(3)]);
     let result = simulate(boards, work(&services));
     bus.inboxes.take();
-    *images = flashes.map(|flash| flash.bytes());
     result
 }
 

@@ -4,22 +4,26 @@
 mod tables;
 
 use std::collections::BTreeSet;
+use std::sync::Mutex;
 
 use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
 use raftbare_released::{
-    applications, boards, marker, replaced, server, servers, service, sqlite, tokens, transfer,
-    witness, witness_board,
+    applications, boards, degraded, marker, replaced, server, servers, service, small_store,
+    sqlite, tokens, transfer, types, witness, witness_board,
 };
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
 use tables::{
-    APPLICATIONS, BOARDS, COPIED, DATABASES, DATED, DISMISSED, DIVERGED, GRANTED, MARKER, MIGRATED,
-    NEW_SERVERS, PEERS, RECORDINGS, REMOVED, REPLACED, SCENARIOS, SEGMENTS, SERVERS, SERVICES,
-    TOKENS, TRANSFER, VERSIONED, WITNESS_BOARDS,
+    APPLICATIONS, BOARDS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED, GRANTED, MARKER,
+    MIGRATED, NEW_SERVERS, PEERS, RECORDINGS, REMOVED, REPLACED, SCENARIOS, SEGMENTS, SERVERS,
+    SERVICES, SMALL_STORE, TOKENS, TRANSFER, TYPES, VERSIONED, WITNESS_BOARDS,
 };
+
+/// Held by each test that advances the simulated clock, which all threads share. A poisoned lock excludes others too.
+static CLOCK: Mutex<()> = Mutex::new(());
 
 /// Compares with an expected text, and names the first line that differs.
 #[track_caller]
@@ -129,6 +133,16 @@ async fn a_store_keeps_its_command_order_and_its_tokens() -> anyhow::Result<()> 
     let requests = read(&from.with_extension("requests"))?;
     let found = tokens::describe(copy.path(), &requests).await?;
     compare(&format!("{TOKENS}.txt"), &found);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_type_record_admits_its_own_types_and_refuses_changed_numbers() -> anyhow::Result<()> {
+    let from = directory().join(format!("{TYPES}.store"));
+    let copy = tempfile::tempdir()?;
+    unpack_directory(&from, &copy.path().join("store"))?;
+    let found = types::describe(copy.path()).await?;
+    compare(&format!("{TYPES}.txt"), &found);
     Ok(())
 }
 
@@ -251,17 +265,43 @@ async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
 
 #[test]
 fn flash_images_of_applications_open_and_remain_usable() {
+    let _clock = CLOCK.lock();
     for name in APPLICATIONS {
         let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = applications::describe(image);
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
     }
-    // Not a separate test, because both tests would advance the same simulated clock.
-    let image = |id| unpack(&directory().join(format!("{REPLACED}.{id}.bin.gz")));
-    let images = [1, 2, 3].map(|id| image(id).expect("it is there"));
-    let found = replaced::describe(images).expect(REPLACED);
+}
+
+fn three_images(name: &str) -> [Vec<u8>; 3] {
+    let image = |id| unpack(&directory().join(format!("{name}.{id}.bin.gz")));
+    [1, 2, 3].map(|id| image(id).expect("it is there"))
+}
+
+#[test]
+fn a_replacement_keeps_its_state_and_its_vote() {
+    let _clock = CLOCK.lock();
+    let found = replaced::describe(three_images(REPLACED)).expect(REPLACED);
     compare(&format!("{REPLACED}.txt"), &found);
+}
+
+#[test]
+fn boards_report_an_unfinished_replacement_and_announced_damage() -> anyhow::Result<()> {
+    let _clock = CLOCK.lock();
+    let announcement = std::fs::read(directory().join(format!("{DEGRADED}.damage.bin")))?;
+    let found = degraded::describe(three_images(DEGRADED), &announcement)?;
+    compare(&format!("{DEGRADED}.txt"), &found);
+    Ok(())
+}
+
+#[test]
+fn a_small_store_opens_with_a_longer_snapshot_than_planned() -> anyhow::Result<()> {
+    let _clock = CLOCK.lock();
+    let image = unpack(&directory().join(format!("{SMALL_STORE}.bin.gz")))?;
+    let found = small_store::describe(image)?;
+    compare(&format!("{SMALL_STORE}.txt"), &found);
+    Ok(())
 }
 
 #[test]
@@ -353,7 +393,7 @@ fn every_released_file_is_in_a_table() {
         files.chain(forms(name, &["txt"]))
     });
     let services = SERVICES.iter().chain(DISMISSED);
-    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED]);
+    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED, TYPES]);
     let services = services.flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
     let npm = [
@@ -367,6 +407,7 @@ fn every_released_file_is_in_a_table() {
         "0.1.4/npm/tabs",
         "0.1.5/npm/deleted",
         "0.1.5/npm/rejections",
+        "0.1.8/npm/held",
     ];
     let npm = npm.chain(
         tabs.iter()
@@ -384,6 +425,9 @@ fn every_released_file_is_in_a_table() {
         .chain(forms(TOKENS, &["requests", "txt"]))
         .chain(forms(REPLACED, &["1.bin.gz", "2.bin.gz", "3.bin.gz"]))
         .chain(forms(REPLACED, &["txt"]))
+        .chain(forms(DEGRADED, &["1.bin.gz", "2.bin.gz", "3.bin.gz"]))
+        .chain(forms(DEGRADED, &["damage.bin", "txt"]))
+        .chain(forms(SMALL_STORE, &["bin.gz", "txt"]))
         .chain(npm)
         // `wasm/js/test/released.test.mjs` tests these.
         .chain(forms("0.1.6/npm/reject-on-error", &["json.gz", "txt"]))

@@ -175,6 +175,25 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await write(tab, "one more"), [...expected.state.slice(1), "one more"]);
   });
 
+  test("a command that version 0.1.8 has held back is applied once", async (t) => {
+    const { browser, tab, expected } = await releasedTab(t, "0.1.8/npm/held");
+    await show([await browser.start(tab)], ...expected.state, ...expected.held);
+    assert.deepEqual(await write(await browser.reload(tab), "rice"), [...expected.state, ...expected.held, "rice"]);
+  });
+
+  test("a command that version 0.1.8 has held back is known to be unsent, so it can be refused", async (t) => {
+    const { browser, tab, expected } = await releasedTab(t, "0.1.8/npm/held");
+    await tab.evaluate(() => {
+      machine.needsVersion = () => {
+        throw new Error("this command no longer exists");
+      };
+    });
+    assert.deepEqual(await read(await browser.start(tab)), expected.state);
+    const status = () => tab.evaluate(() => list.pending[0].status);
+    await until(async () => (await status()) !== "waiting");
+    assert.equal(await status(), "refused");
+  });
+
   test("a state that version 0.1.5 has deleted does not return from its former store", async (t) => {
     const { browser, tab, expected } = await releasedTab(t, "0.1.5/npm/deleted");
     assert.deepEqual(await read(await browser.start(tab)), expected.state);

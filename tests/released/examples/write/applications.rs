@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use raftbare_released::applications::{describe, erased, run};
-use raftbare_released::files;
+use raftbare_released::{files, small_store};
 
 /// Writes the images of a single-board cluster: after a few commands, and after its first snapshots.
 pub(crate) fn write(directory: &Path) -> Result<()> {
@@ -21,4 +21,12 @@ pub(crate) fn write(directory: &Path) -> Result<()> {
         fs::write(path.with_extension("txt"), describe(image)?)?;
     }
     Ok(())
+}
+
+pub(crate) fn write_small_store(directory: &Path) -> Result<()> {
+    let path = directory.join("small-store/full");
+    let image = small_store::filled()?;
+    files::pack(&path.with_extension("bin.gz"), &image)?;
+    let text = small_store::describe(image)?;
+    Ok(fs::write(path.with_extension("txt"), text)?)
 }

@@ -6,6 +6,7 @@
 
 mod applications;
 mod boards;
+mod degraded;
 mod marker;
 mod programs;
 mod replaced;
@@ -16,6 +17,7 @@ mod service;
 mod sqlite;
 mod tokens;
 mod transfer;
+mod types;
 mod wires;
 mod witness;
 mod witness_board;
@@ -26,9 +28,10 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 14] = [
+const KINDS: [&str; 17] = [
     "applications",
     "boards",
+    "degraded",
     "json-api",
     "recordings",
     "replaced",
@@ -37,8 +40,10 @@ const KINDS: [&str; 14] = [
     "server",
     "servers",
     "service",
+    "small-store",
     "sqlite",
     "transfer",
+    "types",
     "witness",
     "witness-board",
 ];
@@ -59,6 +64,12 @@ fn main() -> Result<()> {
     }
     if is_wanted("applications") {
         applications::write(directory)?;
+    }
+    if is_wanted("small-store") {
+        applications::write_small_store(directory)?;
+    }
+    if is_wanted("degraded") {
+        degraded::write(directory)?;
     }
     if is_wanted("replaced") {
         replaced::write(directory)?;
@@ -83,6 +94,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("transfer") {
         runtime.block_on(transfer::write(directory))?;
+    }
+    if is_wanted("types") {
+        runtime.block_on(types::write(directory))?;
     }
     if is_wanted("witness") {
         runtime.block_on(witness::write(directory))?;

@@ -8,10 +8,8 @@ use anyhow::{Context as _, Result};
 use embassy_time::Timer;
 use raftbare_released::applications::erased;
 use raftbare_released::files;
-use raftbare_released::replaced::{Bus, describe, run};
+use raftbare_released::replaced::{ANNOUNCEMENT, Bus, describe, run};
 
-/// The first byte of an announcement.
-const ANNOUNCEMENT: u8 = 0x48;
 /// The first byte of a message to a board of generation 1.
 const TO_REPLACEMENT: u8 = 0x51;
 

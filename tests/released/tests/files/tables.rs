@@ -64,6 +64,15 @@ pub(crate) const TOKENS: &str = "0.1.7/json-api/tokens";
 /// The flash images of three boards, of which one is a replacement.
 pub(crate) const REPLACED: &str = "0.1.7/replaced/boards";
 
+/// The flash images of three boards amid a replacement, and an announcement of damage.
+pub(crate) const DEGRADED: &str = "0.1.8/degraded/boards";
+
+/// A flash image whose snapshot is longer than its layout plans.
+pub(crate) const SMALL_STORE: &str = "0.1.8/small-store/full";
+
+/// A store with the files `types` and `panicked-0`.
+pub(crate) const TYPES: &str = "0.1.8/types/history";
+
 /// The stores of three servers.
 pub(crate) const PEERS: &str = "0.1.5/servers/peers";
 pub(crate) const DIVERGED: &str = "0.1.5/servers/diverged";

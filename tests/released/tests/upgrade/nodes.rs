@@ -58,7 +58,7 @@ impl Nodes {
         Client::new(self.processes.addresses.clone(), TIMEOUT)
     }
 
-    fn start_node(&mut self, id: u64, program: Program) {
+    pub(crate) fn start_node(&mut self, id: u64, program: Program) {
         let addresses = &self.processes.addresses;
         let voters: Vec<_> = addresses.keys().map(u64::to_string).collect();
         let mut command = kv::serve(program.path(), id, addresses, self.processes.dir());
@@ -92,7 +92,7 @@ impl Nodes {
     }
 
     /// Waits until a node has applied all that is in the leader's log now.
-    async fn expect_applied(&self, id: u64) {
+    pub(crate) async fn expect_applied(&self, id: u64) {
         let last = self.leader_status().await.last;
         until_some("the node has applied the log", async || {
             let status = status(&self.processes.addresses[&id]).await.ok()?;

@@ -17,6 +17,8 @@ pub(crate) const V0_1_3: Version = Version::Release(0, 1, 3);
 pub(crate) const V0_1_4: Version = Version::Release(0, 1, 4);
 /// The first release with peer lists, the admin protocol and format 2 of the database.
 pub(crate) const V0_1_5: Version = Version::Release(0, 1, 5);
+/// The first release whose key-value server sends its address in the handshake.
+pub(crate) const V0_1_8: Version = Version::Release(0, 1, 8);
 
 impl Version {
     fn parse(text: &str) -> Self {
