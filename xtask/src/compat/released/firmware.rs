@@ -3,11 +3,12 @@
 use super::{
     compiler::{Compiler, Output},
     libraries::Libraries,
-    sources::{code, read},
+    sources::{change, code, emptied, read},
     versions::{RELEASES, Release},
 };
 use crate::{
-    firmware::{TUTORIAL, board_build, convert, pico_emulator},
+    firmware::{TUTORIAL, board_build, cargo_like_boards, convert, package_targets, pico_emulator},
+    npm::copy,
     setup::tools::Tool,
     util::{
         console,
@@ -18,6 +19,7 @@ use crate::{
 use anyhow::{Context, Result};
 use std::{
     collections::HashSet,
+    fs,
     path::{Path, PathBuf},
 };
 
@@ -62,6 +64,9 @@ struct Firmware {
 /// Runs each released firmware that differs from today's in its emulator.
 pub(crate) fn test() -> Result<()> {
     check_types()?;
+    for uart in in_packages(&[UART], &[MAIN])? {
+        uart.build_with_own_manifest()?;
+    }
     // The witness for QEMU runs the same library code as the one for the Pico, which is tested below.
     let witness = in_packages(&["qemu-mps2"], &[WITNESS])?;
     build_all("qemu-mps2", &witness, Output::Check, &[])?;
@@ -72,12 +77,6 @@ pub(crate) fn test() -> Result<()> {
     let mut pico = in_packages(&PICO, &[MAIN, WITNESS])?;
     pico.extend(in_pages()?);
     let flags = ["-Clink-arg=-Tlink-rp.x"];
-    build_all(
-        "pico",
-        &in_packages(&[UART], &[MAIN])?,
-        Output::Program,
-        &flags,
-    )?;
     let built = build_all("pico", &pico, Output::Program, &flags)?;
     let images = built.iter().map(|built| convert("pico", built));
     let images = images.collect::<Result<Vec<_>>>()?;
@@ -170,6 +169,22 @@ fn in_pages() -> Result<Vec<Firmware>> {
 }
 
 impl Firmware {
+    /// Builds a copy of a standalone package for the Pico. No board package has its dependencies and their features.
+    fn build_with_own_manifest(&self) -> Result<()> {
+        let released = self.release.sources()?.join(directory_of(self.package));
+        let package = emptied(self.release.directory().join(self.package))?;
+        copy(&released, &package)?;
+        let lock = root().join(BOARDS).join("Cargo.lock");
+        fs::copy(lock, package.join("Cargo.lock"))?;
+        let manifest = package.join("Cargo.toml");
+        let library = format!("path = {:?}", root().join("embedded-example"));
+        change(&manifest, "path = \"..\"", &library)?;
+        // The binary must not overwrite that of today's package.
+        change(&manifest, "name = \"", "name = \"released-")?;
+        let mut cargo = cargo_like_boards(package_targets()["pico"])?;
+        run(cargo.arg("--manifest-path").arg(manifest))
+    }
+
     fn build(&self, mut compiler: Compiler, output: Output, flags: &[&str]) -> Result<PathBuf> {
         // `serve` has had a second parameter since 0.1.1, and no signature fits both calls. So a firmware of 0.1.0 keeps
         // its USB console.
