@@ -145,6 +145,14 @@ describe("the layout", () => {
     }
   });
 
+  test("keeps a burst of the client's commands apart, and the foremost command readable", () => {
+    const command = { caller: undefined, callerId: undefined, callee: 0, isResponse: false };
+    const trips = [1, 2, 3, 4, 5, 6].map((at) => ({ ...command, share: 1 - at / 10, word: `x = 1${at}` }));
+    const tokens = placeTokens(layOut(1_140, 480, 5), trips);
+    expect(tokens[0]!.text).toBe("x = 11");
+    expect(tokens.slice(1).filter((token, at) => overlap(token, tokens[at]!))).toEqual([]);
+  });
+
   test.each(["snapshot", "11 entries", "‖ x = 17"])("has room for %s on a phone", (word) => {
     const trip = { ...broadcast(0, 2, 0.5, false)[0]!, word };
     expect(placeTokens(layOut(374, 490, 3), [trip])[0]!.text).toBe(word.replace(" = ", "="));
@@ -276,7 +284,8 @@ test("the headline leads a newcomer from the first value through a crash to the 
   const next = run.cluster.leader!;
   expect(after).toEqual([
     "There is no leader. The first node whose timer runs out will ask for votes.",
-    `Node ${next} asks for votes. A majority of them makes a leader.`,
+    `Node ${next} asks for votes. A leader needs a majority of the whole cluster.`,
+    `Node ${next} is elected, and first commits an entry of its own term.`,
     `Node ${next} leads now, and x = 7 is still there. Send a new value! send`,
   ]);
   run.send(next, "x = 8");
@@ -284,6 +293,25 @@ test("the headline leads a newcomer from the first value through a crash to the 
   for (const id of [1, 2, 3, 4].filter((id) => id !== next).slice(2)) run.cluster.crash(id);
   run.cluster.crash(next);
   expect(headlines()).toEqual(["With 2 of 5 nodes there is no majority: nothing changes until more are back. restart"]);
+});
+
+test.each<[string, string[], (run: Run) => void]>([
+  ["its leader crashes", [], (run) => run.cluster.crash(5)],
+  ["the leader's own disk is frozen", ["options * asynchronous", "#: stick 5"], () => {}],
+  ["only a deposed leader is left", ["cut 5<->*"], (run) => run.act([`crash ${run.cluster.leader}`, "mend"])],
+])("no headline names an older value than a confirmed write, when %s", (_, before, afterCommit) => {
+  const run = runningCluster(5, 500_000, { seed: 11 });
+  run.propose(5, ["x = 7"]);
+  runFor(run, 200);
+  run.act(before);
+  runFor(run, 1_000);
+  run.propose(run.cluster.leader!, ["x = 8"]);
+  while (run.moment.requests.at(-1)!.status !== "committed") run.step();
+  afterCommit(run);
+  for (let steps = 0; steps < 300; steps += 1) {
+    expect(situation(run.servers, run.moment, []).headline).not.toContain("x = 7");
+    run.step();
+  }
 });
 
 test("the headline says at once that the leader is cut off from the majority", () => {

@@ -36,6 +36,7 @@ export interface Read {
 
 /** A committed command whose text is known. */
 export interface CommittedCommand {
+  readonly term: number;
   readonly index: number;
   readonly command: string;
 }

@@ -64,7 +64,7 @@ function election(servers: readonly ServerState[], { settings }: VisibleMoment):
   const [shortestTimeout] = settings.election;
   if (shortestTimeout >= STALLED_TIMEOUT_US) return `${state} ${STALLED}`;
   if (candidates.length === 0) return `${state} The first node whose timer runs out will ask for votes.`;
-  return `${state} A majority of them makes a leader.`;
+  return `${state} A leader needs a majority of the whole cluster.`;
 }
 
 /** Whether the newest command is so recent that the followers are still due to hear of its commit. */
@@ -81,17 +81,24 @@ function leadership(
   moment: VisibleMoment,
   isLinked: (id: bigint) => boolean,
 ): Situation {
-  const { log, commitIndex, matchIndexes } = leader.node!;
+  const { log, commitIndex, currentTerm, matchIndexes } = leader.node!;
   const last = log.lastPosition;
+  // A new or deposed leader can be unaware of a commit. To name its own value would suggest that a confirmed write is lost.
+  const newest = moment.committed.at(-1);
+  const value = newest?.command;
+  const hasOwnCommit = log.entries.getTerm(commitIndex) === currentTerm;
+  const isDeposed = newest !== undefined && (hasOwnCommit ? newest.index > commitIndex : newest.term > currentTerm);
+  if (isDeposed)
+    return { headline: `Node ${leader.id} believes that it leads, but a later leader has committed ${value}.` };
   if (commitIndex < last.index) {
     const command = moment.commands.get(`${last.term}/${last.index}`);
     if (command !== undefined) return { headline: `The leader copies ${command}, and waits for a majority.` };
   }
   const down = servers.filter(({ node }) => node === undefined);
   const without = down.length === 0 ? "" : `, without ${nodes(down, "nodes")}`;
-  const value = valueAt(moment, leader.applied);
   if (value === undefined)
     return { headline: `Node ${leader.id} leads term ${last.term}${without}.`, suggests: "send" };
+  if (!hasOwnCommit) return { headline: `Node ${leader.id} is elected, and first commits an entry of its own term.` };
   const isNew = moment.commands.get(`${last.term}/${last.index}`) === value;
   if (!isNew)
     return {
@@ -102,7 +109,7 @@ function leadership(
   const running = servers.filter(({ node, isWitness }) => node !== undefined && !isWitness);
   const holders = running.filter(({ applied }) => valueAt(moment, applied) === value);
   const behind = running.filter(
-    (server) => !holders.includes(server) && matchIndexes.has(server.id) && isLinked(server.id),
+    (server) => server !== leader && !holders.includes(server) && matchIndexes.has(server.id) && isLinked(server.id),
   );
   if (behind.length > 0) {
     if (isJustCommitted(moment)) return { headline: `A majority has ${value}, so the client gets its answer.` };

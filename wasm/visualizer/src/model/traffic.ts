@@ -37,6 +37,8 @@ export interface Token extends Coordinates {
 /** The room for the arrowhead at the end of a lane. */
 const HEAD = 9;
 const GAP = 2;
+/** The width of a tag of the client that has no room for its text. */
+const BLANK_WIDTH = 12;
 
 function laneOffset({ rowHeight }: Layout): number {
   return Math.min(15, rowHeight / 4);
@@ -76,6 +78,7 @@ function size(layout: Layout, { word, isResponse, callerId }: Trip, isWhole: boo
   const height = Math.min(layout.isNarrow ? 22 : 26, 2 * laneOffset(layout) - 1);
   const badge = isResponse ? undefined : callerId;
   if (word === undefined || (badge !== undefined && !isWhole)) return { width: height, height, text: undefined, badge };
+  if (callerId === undefined && !isWhole) return { width: BLANK_WIDTH, height, text: undefined, badge };
   const whole = isResponse && isWhole && callerId !== undefined ? `${word} to ${callerId}` : word;
   const text = layout.isNarrow ? whole.replace(" = ", "=") : whole;
   const width = text.length * (layout.isNarrow ? 7.3 : 8.4) + 15;
@@ -96,8 +99,10 @@ function placeLane(layout: Layout, trips: readonly Trip[]): Token[] {
   const symbols = [...trips.keys()].filter((at) => trips[at]!.word === undefined);
   const squeeze = Math.min(0, slack()) / symbols.length;
   for (const at of symbols) sizes[at] = { ...sizes[at]!, width: Math.max(-GAP, sizes[at]!.width + squeeze) };
+  // The client has no badge, so one of its tags always keeps its text.
+  const keptWhole = trips.findLast(({ callerId }) => callerId === undefined);
   for (const [at, trip] of trips.entries()) {
-    if (trip.word !== undefined && slack() < -GAP / 2) sizes[at] = size(layout, trip, false);
+    if (trip.word !== undefined && trip !== keptWhole && slack() < -GAP / 2) sizes[at] = size(layout, trip, false);
   }
   // Each token moves only within the lane's free space, so tokens never collide. In a full lane, they overlap evenly.
   const free = slack();

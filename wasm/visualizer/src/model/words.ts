@@ -85,7 +85,7 @@ export function flightLabel(payload: Payload, commands: Commands, isSimplified: 
       // A simplified stage shows only commands, so other entries look like heartbeats.
       if (isSimplified && command === undefined) return undefined;
       if (length > 1 && !isSimplified) return `${length} entries`;
-      return length === 0 ? undefined : command !== undefined && command.length < 10 ? command : "entry";
+      return length === 0 ? undefined : command !== undefined && command.length < 10 ? command : "1 entry";
     }
     case "appendEntriesReply":
       return undefined;
