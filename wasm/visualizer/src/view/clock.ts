@@ -1,6 +1,7 @@
 import { effect } from "@preact/signals";
 import { HeadlinePace } from "../model/pace.js";
 import { prefersReducedMotion } from "./motion.js";
+import { isPressingMovingTarget } from "./press.js";
 import { shownSituation } from "./situation.js";
 import { fixedSpeed } from "./speed.js";
 import { afterChange, branch, isPlaying, stopAt, timeline, view } from "./store.js";
@@ -65,8 +66,10 @@ export function startClock(): void {
   let pending = 0;
   const tick = (now: number): void => {
     frame = requestAnimationFrame(tick);
-    pending += Math.min(MAX_MS, now - (before ?? now));
+    const elapsed = Math.min(MAX_MS, now - (before ?? now));
     before = now;
+    if (isPressingMovingTarget()) return;
+    pending += elapsed;
     if (prefersReducedMotion() && pending < REDUCED_MOTION_FRAME_MS) return;
     advance(pending);
     pending = 0;

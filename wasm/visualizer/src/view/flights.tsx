@@ -5,7 +5,7 @@ import { flightSummary, flightText, payloadText } from "../model/words.js";
 import { WIDE } from "./lesson-state.js";
 import { pointing } from "./pointing.js";
 import { SimulationControls } from "./read-only.js";
-import { act, inspect, selectedFlight, view } from "./store.js";
+import { act, inspect, isPlaying, selectedFlight, view } from "./store.js";
 
 const DELAY_US = 50_000;
 
@@ -58,8 +58,14 @@ export function Flights() {
   useLayoutEffect(() => {
     if (!WIDE.matches) chosen.current?.scrollIntoView({ block: "nearest" });
   }, [selected?.number]);
+  // A message arrives sooner than keys can reach it. So with the keyboard's focus in the list, a message pauses the page.
+  const list = useRef<HTMLUListElement>(null);
+  const pauseForKeyboard = (): void => {
+    if (flights.length > 0 && list.current!.matches(":focus-visible, :has(:focus-visible)")) isPlaying.value = false;
+  };
+  useLayoutEffect(pauseForKeyboard, [flights.length > 0]);
   return (
-    <section class="card flights" aria-label="Messages in flight">
+    <section class="card flights" aria-label="Messages in flight" onFocusIn={pauseForKeyboard}>
       <h2>
         Messages in flight <small>{flights.length}</small>
       </h2>
@@ -84,7 +90,7 @@ export function Flights() {
           </details>
         </div>
       )}
-      <ul tabIndex={0} aria-label="List of messages" {...pointing}>
+      <ul ref={list} tabIndex={0} aria-label="List of messages" {...pointing}>
         {flights.length === 0 && <li class="faint">No messages in flight.</li>}
         {flights.map((flight) => (
           <li key={flight.number} data-flight={flight.number}>

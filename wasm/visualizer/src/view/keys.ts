@@ -84,10 +84,11 @@ function isHandledByTarget(event: KeyboardEvent): boolean {
   if (event.ctrlKey || event.metaKey || event.altKey || areKeysListed.value) return true;
   // A presenter's remote sends these keys, wherever the focus is.
   if (isLecture.value && event.key.startsWith("Page")) return false;
-  if (target.closest("input, select, textarea") !== null) return true;
+  if (target.closest("select, textarea") !== null) return true;
+  if (target.matches("input") && /^(Arrow|Page)/.test(event.key)) return true;
   if (event.key === "Escape") return document.querySelector(":popover-open") !== null;
   if (event.key.startsWith("Page")) return target.closest(".drawers") !== null;
-  return event.key === " " && target.closest('button, summary, [tabindex="0"]') !== null;
+  return event.key === " " && target.closest('button, summary, input:not([type="range"]), [tabindex="0"]') !== null;
 }
 
 /** The name of a key in {@link Actions}. Shift is not part of it where it only selects a character, such as `?`. */

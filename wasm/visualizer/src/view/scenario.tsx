@@ -16,6 +16,10 @@ export function openScenario(text: string): void {
   }
 }
 
+function copyText(): void {
+  void copy(currentScenario(), "The scenario is in the clipboard.", "Press “Show”, and copy the text from there.");
+}
+
 /** The run as a text, which Rust tests can play, too. */
 export function ScenarioPanel() {
   return (
@@ -29,7 +33,7 @@ export function ScenarioPanel() {
         <button type="button" class="main" onClick={() => void copyLink()}>
           Copy link
         </button>
-        <button type="button" onClick={() => void copy(currentScenario(), "The scenario is in the clipboard.")}>
+        <button type="button" onClick={copyText}>
           Copy text
         </button>
         <button type="button" onClick={() => download("scenario.txt", scenarioWithEvents(), "text/plain")}>

@@ -1,3 +1,4 @@
+import { useSignal } from "@preact/signals";
 import type { Settings } from "raftbare/simulator";
 import { act, view } from "./store.js";
 
@@ -70,30 +71,46 @@ const SLIDERS: readonly Slider[] = [
   },
 ];
 
+/** A slider that keeps a draft until its release, so that a drag is one change of the run, and no frame undoes it. */
+function SettingSlider({ label, min, max, step, unit, value, change }: Slider) {
+  const { settings } = view.value.moment;
+  const draft = useSignal<number | undefined>(undefined);
+  const shown = draft.value ?? value(settings);
+  const release = (): void => {
+    const chosen = draft.value;
+    draft.value = undefined;
+    if (chosen === undefined || chosen === value(settings)) return;
+    act(({ cluster }) => cluster.setSettings(change(chosen, settings)));
+  };
+  return (
+    <label>
+      <span>{label}</span>
+      <input
+        type="range"
+        min={min}
+        max={max}
+        step={step}
+        value={String(shown)}
+        onInput={(event) => (draft.value = event.currentTarget.valueAsNumber)}
+        onChange={release}
+        // A drag that returns to its start causes no `change`.
+        onPointerUp={release}
+        onPointerCancel={() => (draft.value = undefined)}
+      />
+      <span class="value">
+        {shown} {unit}
+      </span>
+    </label>
+  );
+}
+
 /** The timing of the network, the disks and the timers. */
 export function SettingsPanel() {
-  const { settings } = view.value.moment;
   return (
     <section class="card settings" aria-label="Settings">
       <h2>Settings</h2>
-      {SLIDERS.map(({ label, min, max, step, unit, value, change }) => (
-        <label key={label}>
-          <span>{label}</span>
-          <input
-            type="range"
-            min={min}
-            max={max}
-            step={step}
-            value={value(settings)}
-            onChange={(event) => {
-              const changed = change(Number(event.currentTarget.value), settings);
-              act(({ cluster }) => cluster.setSettings(changed));
-            }}
-          />
-          <span class="value">
-            {value(settings)} {unit}
-          </span>
-        </label>
+      {SLIDERS.map((slider) => (
+        <SettingSlider key={slider.label} {...slider} />
       ))}
     </section>
   );

@@ -27,15 +27,19 @@ export function scenarioWithEvents(): string {
 export async function copyLink(): Promise<void> {
   const hash = await toHash(currentScenario());
   replaceHash(hash);
-  await copy(`${location.href.split("#")[0]}#${hash}`, "The link to this scenario is in the clipboard.");
+  await copy(
+    `${location.href.split("#")[0]}#${hash}`,
+    "The link to this scenario is in the clipboard.",
+    "Copy the link from the address bar.",
+  );
 }
 
-export async function copy(text: string, done: string): Promise<void> {
+export async function copy(text: string, done: string, remedy: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(text);
     message.value = done;
   } catch {
-    message.value = "This page cannot use the clipboard. Copy the link from the address bar.";
+    message.value = `This page cannot use the clipboard. ${remedy}`;
   }
 }
 

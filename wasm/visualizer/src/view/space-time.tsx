@@ -73,7 +73,11 @@ function Plot() {
     const element = scroller.current!;
     const observer = new ResizeObserver(() => (width.value = element.clientWidth));
     observer.observe(element);
-    return () => observer.disconnect();
+    return () => {
+      observer.disconnect();
+      // The stage would otherwise keep highlighting the last event.
+      point(undefined);
+    };
   }, []);
   const wanted = shownTop();
   useLayoutEffect(() => {
@@ -81,7 +85,9 @@ function Plot() {
     if (Math.abs(element.scrollTop - wanted) > 1) element.scrollTop = wanted;
   }, [wanted]);
   const onScroll = (): void => {
-    const { scrollTop } = scroller.current!;
+    // The event of the last frame's scrolling can come after the drawer has closed.
+    if (scroller.current === null) return;
+    const { scrollTop } = scroller.current;
     if (Math.abs(scrollTop - shownTop()) > 2) scrollTo(scrollTop);
   };
   const Renderer = sizeOf(shown) > CROWDED ? CanvasPlot : SvgPlot;
@@ -110,6 +116,7 @@ function Plot() {
           {/* biome-ignore lint/a11y: the viewport around this element handles the keyboard. */}
           <div
             class="sticky"
+            onPointerDown={(event) => point(rowAt(event))}
             onPointerMove={(event) => point(rowAt(event))}
             onPointerLeave={() => point(undefined)}
             onClick={(event) => {

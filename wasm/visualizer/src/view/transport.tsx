@@ -5,6 +5,7 @@ import type { Timeline } from "../engine/timeline.js";
 import { isInLesson } from "./controls.js";
 import { isExercise } from "./lesson-state.js";
 import { isFollowing } from "./live.js";
+import { Menu } from "./menu.js";
 import { SPEEDS, chooseSpeed, selectedSpeed } from "./speed.js";
 import { isPlaying, move, view } from "./store.js";
 
@@ -115,6 +116,7 @@ export function Transport() {
           max={Math.ceil(end)}
           step={1000}
           value={now}
+          onPointerDown={() => (isPlaying.value = false)}
           onInput={seek}
         />
         <span class="end">
@@ -122,9 +124,9 @@ export function Transport() {
         </span>
         <label class="speed">
           <span>Speed</span>
-          <select
+          <Menu
             value={String(selectedSpeed.value ?? "auto")}
-            onChange={({ currentTarget: { value } }) => chooseSpeed(value === "auto" ? undefined : Number(value))}
+            onChoose={(value) => chooseSpeed(value === "auto" ? undefined : Number(value))}
           >
             <option value="auto">Auto</option>
             {SPEEDS.map((speed) => (
@@ -132,7 +134,7 @@ export function Transport() {
                 {speedText(speed)}
               </option>
             ))}
-          </select>
+          </Menu>
         </label>
       </div>
     </section>

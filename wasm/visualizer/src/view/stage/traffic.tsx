@@ -12,6 +12,7 @@ import { flightKind, flightLabel, isResponse, payloadText } from "../../model/wo
 import { openDrawer } from "../drawer-state.js";
 import { isSimplified } from "../lesson-state.js";
 import { pointedEnds } from "../pointing.js";
+import { capturePointer } from "../press.js";
 import { inspect, recording, selectedFlight, timeline, view } from "../store.js";
 import { clientState } from "./client.js";
 import { ids, layout, rowOf, showsProgress } from "./scene.js";
@@ -72,7 +73,13 @@ function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token
   };
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: a shortcut for pointers; the drawer "Messages" has the same list.
-    <g class={classes.join(" ")} transform={`translate(${token.x} ${token.y})`} data-flight={number} onClick={show}>
+    <g
+      class={classes.join(" ")}
+      transform={`translate(${token.x} ${token.y})`}
+      data-flight={number}
+      onPointerDown={capturePointer}
+      onClick={show}
+    >
       <title>{`${from} to ${to}: ${payloadText(payload, witnesses.has(from) || witnesses.has(to), commands)}`}</title>
       {trip.word === undefined ? (
         <>
@@ -144,6 +151,14 @@ function Arrows({ trips }: { trips: readonly Trip[] }) {
   );
 }
 
+function ClientArrow({ path }: { path: string }) {
+  return (
+    <g class="client-message">
+      <path class="line" d={path} />
+    </g>
+  );
+}
+
 /**
  * The arrow of a client that waits. In the first lesson, the leader's arrows would otherwise seem to come from the
  * client. A read needs it because no log entry shows which node has the request.
@@ -153,11 +168,7 @@ function PendingCall() {
   const call = calls.at(-1);
   if (call?.outcome !== "waiting" || inFlight.length > 0) return null;
   if (!isSimplified.value && call.command !== READ_LABEL) return null;
-  return (
-    <g class="client-message">
-      <path class="line" d={pathOf({ caller: undefined, callee: rowOf(call.node), isResponse: false })} />
-    </g>
-  );
+  return <ClientArrow path={pathOf({ caller: undefined, callee: rowOf(call.node), isResponse: false })} />;
 }
 
 /** The messages in flight, and the client's commands and their answers. */
@@ -182,12 +193,14 @@ export function Traffic() {
       {blocked.map((message) => (
         <Blocked key={`${message.from} ${message.to}`} message={message} />
       ))}
+      {[...new Set(trips.slice(flights.length).map(pathOf))].map((path) => (
+        <ClientArrow key={path} path={path} />
+      ))}
       {clientMessages.map(({ kind }, at) => {
         const trip = trips[flights.length + at]!;
         const token = tokens[flights.length + at]!;
         return (
           <g key={`client-message ${at}`} class={`client-message ${kind}`}>
-            <path class="line" d={pathOf(trip)} />
             <g transform={`translate(${token.x} ${token.y})`}>
               <Tag token={token} trip={trip} />
             </g>
