@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { commonOptions } from "../src/engine/options.js";
+import { addNode, changeOptions, commonOptions } from "../src/engine/options.js";
 import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { tallies } from "../src/model/majorities.js";
@@ -134,4 +134,25 @@ test("a truncated AppendEntries request shows its remaining entries", () => {
   const texts = [...run.moment.flights.values()].map(({ text }) => text).filter((text) => text.includes("cmd"));
   expect(texts.length).toBeGreaterThan(0);
   for (const text of texts) expect(text).toMatch(/\[cmd\]$/);
+});
+
+test.each(["timeout 1", "propose 5"])("asynchronous storage can be switched on at each moment after `%s`", (line) => {
+  const run = runningCluster(5, 500_000, { seed: 11 });
+  run.act([line]);
+  for (let steps = 0; steps < 70; steps += 1) {
+    const fork = run.fork();
+    changeOptions(fork, ALL, { asynchronousStorage: true });
+    fork.runTo(fork.moment.now + 50_000);
+    expect(fork.broken).toEqual([]);
+    expect(fork.moment.disks.size).toBe(5);
+    fork.free();
+    run.step();
+  }
+});
+
+test("an added node gets the options and the bug that all nodes have", () => {
+  const run = runningCluster(3, 500_000);
+  run.act(["options * stable 4", "options 1 stable 4 never-leads", "flaw * VoteNotStored"]);
+  addNode(run, 4);
+  expect(scenarioText(run)).toContain("options 4 stable 4\nflaw 4 VoteNotStored\n");
 });

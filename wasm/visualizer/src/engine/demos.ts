@@ -15,19 +15,14 @@ export function splitVote(run: Run): void {
   const up = [...run.moment.outline].filter(([, node]) => node !== undefined).map(([id]) => id);
   const [first, second, ...others] = up;
   if (first === undefined || second === undefined) return;
-  for (const id of up) drainActions(run, id);
+  for (const id of up) run.drainActions(id);
   run.act([`timeout ${first}`, `timeout ${second}`]);
-  for (const id of [first, second]) drainActions(run, id);
+  for (const id of [first, second]) run.drainActions(id);
   const favourite = new Map(others.map((id, at) => [id, at % 2 === 0 ? first : second]));
   for (const flight of [...run.moment.flights.values()]) {
     const isFirst = favourite.get(flight.to) === flight.from;
     if (favourite.has(flight.to) && !isFirst) run.cluster.delay(flight.number, DELAY_US);
   }
-}
-
-/** Executes all pending actions of a node. */
-export function drainActions(run: Run, id: number): void {
-  while (!run.isOver && run.moment.outline.get(id)?.next !== undefined) run.act([`take ${id} 1`]);
 }
 
 /**
@@ -41,17 +36,17 @@ export function forgetVote(run: Run): void {
   if (leader === undefined || rival === undefined || voter === undefined) return;
   const timeout = (id: number): void => {
     run.act([`timeout ${id}`]);
-    drainActions(run, id);
+    run.drainActions(id);
   };
   run.act(["flaw * VoteNotStored", `cut ${rival}<->${leader}`, `crash ${leader}`, `restart ${leader}`, "lose"]);
-  drainActions(run, leader);
+  run.drainActions(leader);
   timeout(rival);
   timeout(leader);
   // The voter restarts with its vote of the old term, which was for the old leader. So that node's request comes last.
   for (const id of [rival, leader]) {
     run.act([`deliver ${id}->${voter} next`]);
-    drainActions(run, voter);
+    run.drainActions(voter);
     run.act([`crash ${voter}`, `restart ${voter}`, `deliver ${voter}->${id} next`]);
-    drainActions(run, voter);
+    run.drainActions(voter);
   }
 }

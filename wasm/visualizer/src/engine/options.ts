@@ -1,4 +1,6 @@
 import type { NodeOptions } from "raftbare/simulator";
+import type { Run } from "./run.js";
+import type { VisibleMoment } from "./timeline.js";
 
 /** The options that are on or off. */
 export type Switch = "neverLeads" | "refusesLostTail" | "asynchronousStorage" | "events";
@@ -19,4 +21,46 @@ export function commonOptions(all: readonly NodeOptions[]): NodeOptions {
 /** Returns the value if all are equal. */
 function common(values: readonly (number | undefined)[]): number | undefined {
   return new Set(values).size === 1 ? values[0] : undefined;
+}
+
+/** The nodes that have options: all but the witnesses. */
+export function serverIds({ outline, witnesses }: VisibleMoment): number[] {
+  return [...outline.keys()].filter((id) => !witnesses.has(id));
+}
+
+export function optionsOf({ options }: VisibleMoment, id: number): NodeOptions {
+  return options.get(id) ?? {};
+}
+
+/** The running nodes among `ids` that a change switches to asynchronous storage. */
+function becomingAsynchronous({ outline }: VisibleMoment, ids: readonly number[], change: NodeOptions): number[] {
+  return change.asynchronousStorage ? ids.filter((id) => outline.get(id)?.isAsynchronous === false) : [];
+}
+
+/** Why {@link changeOptions} must not make this change now, if that is so. */
+export function optionsRefusal(moment: VisibleMoment, ids: readonly number[], change: NodeOptions): string | undefined {
+  const frozen = becomingAsynchronous(moment, ids, change).find((id) => moment.stuck.has(id));
+  if (frozen === undefined) return undefined;
+  return `Node ${frozen} must finish its writes before its storage becomes asynchronous, but its disk is frozen. First press “Thaw the disk” under “Node”.`;
+}
+
+/** Changes the given options of these nodes. Each node keeps its other options. */
+export function changeOptions(run: Run, ids: readonly number[], change: NodeOptions): void {
+  const { moment, cluster } = run;
+  // `Node::set_options` requires that each action pending at the switch is stored before the next one is executed. An
+  // asynchronous disk would only queue the writes, and a vote could leave before it is durable.
+  for (const id of becomingAsynchronous(moment, ids, change)) run.drainActions(id);
+  const merged = ids.map((id) => ({ ...optionsOf(moment, id), ...change }));
+  const areAlike = new Set(merged.map((options) => JSON.stringify(options))).size === 1;
+  if (areAlike && ids.length === serverIds(moment).length) cluster.setNodeOptions(merged[0]!);
+  else for (const [at, id] of ids.entries()) cluster.setNodeOptions(merged[at]!, id);
+}
+
+/** Starts a node with the options and the planted bug that the page shows for all nodes. */
+export function addNode(run: Run, id: number): void {
+  const { moment, cluster } = run;
+  const shared = commonOptions(serverIds(moment).map((other) => optionsOf(moment, other)));
+  cluster.start(id);
+  if (moment.options.size > 0) changeOptions(run, [id], shared);
+  if (moment.flaw !== undefined) run.act([`flaw ${id} ${moment.flaw}`]);
 }

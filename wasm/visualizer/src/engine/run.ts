@@ -75,6 +75,11 @@ export class Run implements Timeline {
     for (const line of lines) this.cluster.act(line);
   }
 
+  /** Executes all pending actions of a node now. */
+  drainActions(id: number): void {
+    while (!this.isOver && this.cluster.state.outline.get(id)?.next !== undefined) this.act([`take ${id} 1`]);
+  }
+
   /** The next `count` commands of the client. */
   nextCommands(count = 1): string[] {
     return nextCommands([...this.cluster.state.commands.values(), ...this.#sent.map(({ command }) => command)], count);

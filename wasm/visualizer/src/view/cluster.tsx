@@ -1,50 +1,68 @@
-import { signal } from "@preact/signals";
-import { ClusterConfig, MOST_NODES } from "raftbare/simulator";
+import { type ClusterConfig, MOST_NODES } from "raftbare/simulator";
 import { WITH_WITNESS } from "../engine/new-cluster.js";
-import { membership, currentConfig } from "../model/membership.js";
+import { addNode } from "../engine/options.js";
+import type { Timeline } from "../engine/timeline.js";
 import { currentLeader } from "../model/log.js";
-import { act, startCluster, isPlaying, message, view } from "./store.js";
+import {
+  type MemberRole,
+  type Roles,
+  idsWithRole,
+  memberRole,
+  nextConfig,
+  remainingStep,
+} from "../model/member-change.js";
+import { currentConfig } from "../model/membership.js";
+import { Menu } from "./menu.js";
+import { act, startCluster, isPlaying, refuse, selectionSignal, timeline, view } from "./store.js";
 
-type MemberRole = "voter" | "non-voter" | "none";
-/** The roles that the operator has chosen. Other nodes keep theirs. */
-const wanted = signal<ReadonlyMap<number, MemberRole>>(new Map());
+/** The roles that the user has chosen, and where in which run. They do not apply to its past, or to other branches. */
+const choice = selectionSignal<{ readonly roles: Roles; readonly run: Timeline; readonly lines: number } | undefined>(
+  undefined,
+);
 
-function currentRole(id: number, config: ClusterConfig | undefined): MemberRole {
-  const current = membership(config, BigInt(id));
-  return current === "voter" || current === "leaving" ? "voter" : current === "non-voter" ? "non-voter" : "none";
+function chosenRoles(): Roles {
+  const chosen = choice.value;
+  return chosen?.run === timeline.value && chosen.lines <= view.value.lines ? chosen.roles : new Map();
 }
 
-/** Proposes the chosen membership, through joint consensus if the voters change. */
-function change(config: ClusterConfig): void {
-  const { ids, servers } = view.value;
+function choose(roles: Roles): void {
+  choice.value = { roles, run: timeline.value, lines: view.value.lines };
+}
+
+/** Proposes the next change towards these roles. */
+function propose(config: ClusterConfig, roles: Roles): void {
+  const { servers, moment } = view.value;
   const leader = currentLeader(servers);
-  if (leader === undefined) {
-    message.value = "There is no leader now, so the members cannot change.";
-    return;
-  }
-  const roles = new Map(ids.map((id) => [id, wanted.value.get(id) ?? currentRole(id, config)]));
-  const idsWithRole = (role: MemberRole): bigint[] => ids.filter((id) => roles.get(id) === role).map(BigInt);
-  const voters = idsWithRole("voter");
-  if (voters.length === 0) {
-    message.value = "A cluster needs a voter.";
-    return;
-  }
-  const old = [...config.voters];
-  const isSame = old.length === voters.length && old.every((id) => voters.includes(id));
-  const newVoters = isSame ? [] : voters;
-  const nonVoters = idsWithRole("non-voter").filter((id) => !old.includes(id));
-  act(({ cluster }) => {
-    cluster.proposeConfig(Number(leader.id), new ClusterConfig({ voters: old, newVoters, nonVoters }));
-  });
-  wanted.value = new Map();
+  if (remainingStep(config, roles) === undefined) return refuse("First choose another role for a node.");
+  if (idsWithRole(roles, "voter").every((id) => moment.witnesses.has(id)))
+    return refuse("A cluster needs a voter that can lead.");
+  if (leader === undefined) return refuse("There is no leader now. Propose the change again after the election.");
+  if (leader.node!.transferTarget !== undefined)
+    return refuse("The leader is transferring its leadership. Propose the change again afterwards.");
+  const chosen = chosenRoles();
+  act(({ cluster }) => cluster.proposeConfig(Number(leader.id), nextConfig(config, roles)));
+  // The choice stays, also on a new branch: it can need a second change, and a proposal can be lost with its leader.
+  choose(chosen);
+}
+
+function startChosenCluster(kind: string): void {
+  if (kind === "witness") startCluster(3, WITH_WITNESS);
+  else startCluster(Number(kind));
+  isPlaying.value = true;
+}
+
+/** On Windows and Linux, an arrow key would choose the first entry of the closed menu, and so discard the run. */
+function openOnArrow(event: KeyboardEvent): void {
+  if (event.altKey || !event.key.startsWith("Arrow") || !("showPicker" in HTMLSelectElement.prototype)) return;
+  event.preventDefault();
+  (event.currentTarget as HTMLSelectElement).showPicker();
 }
 
 export function ClusterPanel() {
   const { ids, servers } = view.value;
   const config = currentConfig(servers);
-  const choose = (id: number, role: string): void => {
-    wanted.value = new Map([...wanted.value, [id, role as MemberRole]]);
-  };
+  const chosen = chosenRoles();
+  const roles = new Map(ids.map((id) => [id, chosen.get(id) ?? memberRole(config, id)]));
   const spare = Array.from({ length: MOST_NODES }, (_, at) => at + 1).find((id) => !ids.includes(id));
   return (
     <section class="card cluster" aria-label="Members">
@@ -57,17 +75,14 @@ export function ClusterPanel() {
           : "A change of voters goes through joint consensus (§6): for a while both majorities are needed."}
       </p>
       <div class="members">
-        {ids.map((id) => (
+        {[...roles].map(([id, role]) => (
           <label key={id}>
             {id}{" "}
-            <select
-              value={wanted.value.get(id) ?? currentRole(id, config)}
-              onChange={(event) => choose(id, event.currentTarget.value)}
-            >
+            <Menu value={role} onChoose={(value) => choose(new Map(chosen).set(id, value as MemberRole))}>
               <option value="voter">voter</option>
               <option value="non-voter">non-voter</option>
               <option value="none">not a member</option>
-            </select>
+            </Menu>
           </label>
         ))}
       </div>
@@ -76,30 +91,21 @@ export function ClusterPanel() {
           type="button"
           class="main"
           disabled={!config || config.isJointConsensus}
-          onClick={() => config && change(config)}
+          onClick={() => config && propose(config, roles)}
         >
           Propose the change
         </button>
-        <button
-          type="button"
-          disabled={spare === undefined}
-          onClick={() => act(({ cluster }) => cluster.start(spare!))}
-        >
+        <button type="button" disabled={spare === undefined} onClick={() => act((run) => addNode(run, spare!))}>
           Add a node
         </button>
       </div>
+      <p class="remaining-step" aria-live="polite">
+        {(config && remainingStep(config, roles)) ?? ""}
+      </p>
       <div class="row">
         <label>
           New cluster of{" "}
-          <select
-            value=""
-            onChange={(event) => {
-              const { value } = event.currentTarget;
-              if (value === "witness") startCluster(3, WITH_WITNESS);
-              else startCluster(Number(value));
-              isPlaying.value = true;
-            }}
-          >
+          <Menu value="" onChoose={startChosenCluster} onKeyDown={openOnArrow}>
             <option value="">…</option>
             {Array.from({ length: MOST_NODES }, (_, at) => (
               <option key={at} value={String(at + 1)}>
@@ -107,7 +113,7 @@ export function ClusterPanel() {
               </option>
             ))}
             <option value="witness">2 servers and a witness</option>
-          </select>
+          </Menu>
         </label>
       </div>
     </section>

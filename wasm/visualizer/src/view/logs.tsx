@@ -1,15 +1,14 @@
-import { signal } from "@preact/signals";
 import { type Cell, cellText, logTable, type Row, type WitnessMarks } from "../model/log.js";
 import { termColour } from "../model/geometry.js";
 import { captionOf } from "../model/stage.js";
 import { positionText } from "../model/words.js";
 import { proposeToLeader } from "./user-actions.js";
 import { SimulationControls } from "./read-only.js";
-import { view } from "./store.js";
+import { selectionSignal, view } from "./store.js";
 
 /** How many entries are listed, and the last of them; undefined follows the end. */
 const LENGTH = 24;
-const lastShown = signal<number | undefined>(undefined);
+const lastShown = selectionSignal<number | undefined>(undefined);
 
 /** With more nodes than this, commands are written without spaces. */
 const MAX_NODES_WITH_SPACES = 5;

@@ -1,8 +1,7 @@
-import { signal } from "@preact/signals";
-import { act, timeline, view } from "./store.js";
+import { act, selectionSignal, timeline, view } from "./store.js";
 
 /** Which side a node is on, for a partition into two groups. */
-const selectedSide = signal<ReadonlySet<number>>(new Set());
+const selectedSide = selectionSignal<ReadonlySet<number>>(new Set());
 
 function toggleSide(id: number): void {
   const next = new Set(selectedSide.value);

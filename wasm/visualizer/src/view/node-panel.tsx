@@ -1,6 +1,7 @@
 import type { Action, LogPosition, ServerState } from "raftbare/simulator";
 import { formatAction, formatPosition } from "raftbare/simulator";
 import { signal } from "@preact/signals";
+import { useState } from "preact/hooks";
 import { commandsText, type Span, spanOfAction, withCommand } from "../engine/commands.js";
 import type { ExecutedAction } from "../engine/moment.js";
 import { refusedBy, isStoring } from "../model/storage.js";
@@ -13,7 +14,6 @@ import { PendingWrites, FreezeDisk } from "./storage.js";
 import { act, isPlaying, recording, selectedNode, view } from "./store.js";
 import { WitnessPanel } from "./witness.js";
 
-const choice = signal(0);
 const showsNotation = signal(false);
 
 function entryText(position: LogPosition): string {
@@ -97,11 +97,10 @@ function crashesOf(server: ServerState, isAsynchronous: boolean): readonly Crash
 
 function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous: boolean }) {
   const choices = crashesOf(server, isAsynchronous);
-  const chosen = choices[Math.min(choice.value, choices.length - 1)]!;
-  const crash = (): void => {
-    choice.value = 0;
-    act(({ cluster }) => cluster.crash(Number(server.id), chosen.point));
-  };
+  const [choice, setChoice] = useState<CrashChoice>();
+  // The choice holds as long as the pending work still offers that point.
+  const chosen = choices.find((offered) => JSON.stringify(offered) === JSON.stringify(choice)) ?? choices[0]!;
+  const crash = (): void => act(({ cluster }) => cluster.crash(Number(server.id), chosen.point));
   return (
     <div class="row">
       <button type="button" class="bad" onClick={crash}>
@@ -112,7 +111,7 @@ function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous
         <select
           value={String(choices.indexOf(chosen))}
           onFocus={() => (isPlaying.value = false)}
-          onChange={(event) => (choice.value = Number(event.currentTarget.value))}
+          onChange={(event) => setChoice(choices[Number(event.currentTarget.value)])}
         >
           {choices.map(({ label }, at) => (
             <option key={label} value={String(at)}>
@@ -183,7 +182,7 @@ function ServerPanel({ server }: { server: ServerState }) {
           </button>
         </div>
         {node ? (
-          <Crash server={server} isAsynchronous={isAsynchronous} />
+          <Crash key={id} server={server} isAsynchronous={isAsynchronous} />
         ) : (
           <div class="row">
             <button type="button" onClick={crashOrRestart}>

@@ -1,4 +1,4 @@
-import { batch, computed, signal } from "@preact/signals";
+import { type Signal, batch, computed, signal } from "@preact/signals";
 import type { ClusterOptions } from "raftbare/simulator";
 import { newCluster } from "../engine/new-cluster.js";
 import type { Moment } from "../engine/moment.js";
@@ -62,6 +62,24 @@ export const servers = computed(() => view.value.servers);
 
 export function changed(): void {
   tick.value += 1;
+  // The selected node need not exist in the past, in another branch or in a recording.
+  const { ids } = view.peek();
+  if (!ids.some((id) => id === selectedNode.peek())) selectedNode.value = ids[0];
+}
+
+/** Says why the page does not do what the user has asked for. The control returns to what is in force. */
+export function refuse(reason: string): void {
+  message.value = reason;
+  changed();
+}
+
+const selectionResets: (() => void)[] = [];
+
+/** A selection in a panel, which outlives the panel's drawer, but not the cluster. */
+export function selectionSignal<T>(initial: T): Signal<T> {
+  const selection = signal(initial);
+  selectionResets.push(() => (selection.value = initial));
+  return selection;
 }
 
 function add(run: Run, forkedAt: Branch["forkedAt"]): void {
@@ -87,6 +105,7 @@ export function begin(run: Run): void {
     focusedRow.value = undefined;
     selectedFlight.value = undefined;
     message.value = "";
+    for (const reset of selectionResets) reset();
     add(run, undefined);
     const nodes = [...run.moment.outline];
     selectedNode.value = (nodes.find(([, node]) => node?.role === "leader") ?? nodes[0])?.[0];
@@ -112,15 +131,10 @@ export function startScenario(text: string): void {
 
 /** Intervenes at the shown moment. In the past, this forks a new branch, and both branches are kept. */
 export function act(what: readonly string[] | ((run: Run) => void)): void {
-  if (recording.value !== undefined) {
-    message.value = readOnly.value;
-    return;
-  }
+  if (recording.value !== undefined) return refuse(readOnly.value);
   const { run, name } = branch.value;
-  if (run.isOver) {
-    message.value = "This run has ended, because a guarantee is violated. Go back in time to continue from there.";
-    return;
-  }
+  if (run.isOver)
+    return refuse("This run has ended, because a guarantee is violated. Go back in time to continue from there.");
   if (!run.isAtEnd) {
     add(run.fork(), { from: name, time: run.moment.now });
     message.value = `The past is kept as branch ${name}; this is branch ${branch.value.name}.`;
@@ -150,8 +164,6 @@ export function watchRecording(what: typeof recording.value): void {
     recording.value = what;
     selectedFlight.value = undefined;
     focusedRow.value = undefined;
-    const ids = view.value.ids;
-    if (selectedNode.value === undefined || !ids.includes(selectedNode.value)) selectedNode.value = ids[0];
     changed();
   });
 }
