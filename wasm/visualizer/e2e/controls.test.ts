@@ -257,6 +257,22 @@ test("a message is picked although the mouse follows it", needs("devtools"), () 
   }),
 );
 
+test("a drag into the past and back returns to the present, with the same node selected", needs("devtools"), () =>
+  withVisitor(mouse, async (visitor, page) => {
+    await visitor.begin("Setup");
+    await visitor.press("Add a node");
+    await visitor.press("Show node 6");
+    // The run now ends between two steps of the slider.
+    await visitor.press("On by an event");
+    const selected = '[aria-label="Select a node"] [aria-pressed=true]';
+    await visitor.slide(timeSlider(page), "min");
+    expect(await visitor.text(selected)).toBe("1");
+    await visitor.slide(timeSlider(page), "max");
+    expect.soft(await visitor.text(".timeline .end")).toBe("now");
+    expect(await visitor.text(selected)).toBe("6");
+  }),
+);
+
 test("the diagram closes without an exception while it scrolls, and leaves no highlight", () =>
   withVisitor(mouse, async (visitor, page) => {
     await visitor.begin("Diagram");

@@ -4,7 +4,7 @@ import { hasMovedTime } from "./controls.js";
 import { drawers } from "./drawer-state.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { back, isExercise, next, toggleLecture } from "./lesson-state.js";
-import { selectedNode, view } from "./store.js";
+import { chosenNode, selectedNode, view } from "./store.js";
 import { changeSpeed } from "./speed.js";
 import { step, steps, togglePlay } from "./transport.js";
 
@@ -103,7 +103,7 @@ export function startKeys(): void {
     const node = Number(event.key);
     const name = nameOf(event);
     const keys = isLecture.value ? lectureKeys() : KEYS;
-    if (node >= 1 && view.value.ids.includes(node)) selectedNode.value = node;
+    if (node >= 1 && view.value.ids.includes(node)) chosenNode.value = node;
     else if (keys[name] !== undefined) keys[name]();
     else return;
     event.preventDefault();

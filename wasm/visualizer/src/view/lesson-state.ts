@@ -16,7 +16,7 @@ import {
   message,
   move,
   recording,
-  selectedNode,
+  chosenNode,
   showBranch,
   stopAt,
   view,
@@ -178,7 +178,7 @@ function enter(at: number): PlayedLesson {
   if (known === undefined) restart();
   else showBranch(known.id);
   stepIndex.value = at;
-  selectedNode.value = step.value!.nodes?.[0] ?? selectedNode.value;
+  chosenNode.value = step.value!.nodes?.[0] ?? chosenNode.value;
   return played!;
 }
 

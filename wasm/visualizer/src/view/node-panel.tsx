@@ -11,7 +11,7 @@ import { actionWords, roleName, seconds } from "../model/words.js";
 import { crashOrRestart, fireTimer, propose, takeSnapshot } from "./user-actions.js";
 import { SimulationControls } from "./read-only.js";
 import { PendingWrites, FreezeDisk } from "./storage.js";
-import { act, isPlaying, recording, selectedNode, view } from "./store.js";
+import { act, chosenNode, isPlaying, recording, selectedNode, view } from "./store.js";
 import { WitnessPanel } from "./witness.js";
 
 const showsNotation = signal(false);
@@ -222,14 +222,14 @@ function ServerPanel({ server }: { server: ServerState }) {
 
 export function NodePanel() {
   const { servers, ids } = view.value;
-  const id = selectedNode.value ?? ids[0];
+  const id = selectedNode.value;
   const server = servers.find((server) => Number(server.id) === id);
   if (server === undefined) return null;
   return (
     <section class="card node-panel" aria-label="Selected node">
       <div class="tabs" role="group" aria-label="Select a node">
         {ids.map((tabId) => (
-          <button type="button" key={tabId} aria-pressed={tabId === id} onClick={() => (selectedNode.value = tabId)}>
+          <button type="button" key={tabId} aria-pressed={tabId === id} onClick={() => (chosenNode.value = tabId)}>
             {tabId}
           </button>
         ))}

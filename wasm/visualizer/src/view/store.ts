@@ -31,7 +31,8 @@ export const currentId = signal(0);
 export const isPlaying = signal(false);
 /** The time at which the page stops playing. */
 export const stopAt = signal<number | undefined>(undefined);
-export const selectedNode = signal<number | undefined>(undefined);
+/** The node that was last chosen. Read {@link selectedNode}, which exists at the shown moment. */
+export const chosenNode = signal<number | undefined>(undefined);
 export const selectedFlight = signal<number | undefined>(undefined);
 /** A recording that is watched in the place of the simulation, or a running cluster. */
 export const recording = signal<
@@ -60,11 +61,14 @@ export const view = computed(() => {
 /** The servers. They are the same object until a line is played. */
 export const servers = computed(() => view.value.servers);
 
+/** The chosen node, or the first node where that does not exist: in the past, in another branch or in a recording. */
+export const selectedNode = computed(() => {
+  const { ids } = view.value;
+  return ids.find((id) => id === chosenNode.value) ?? ids[0];
+});
+
 export function changed(): void {
   tick.value += 1;
-  // The selected node need not exist in the past, in another branch or in a recording.
-  const { ids } = view.peek();
-  if (!ids.some((id) => id === selectedNode.peek())) selectedNode.value = ids[0];
 }
 
 /** Says why the page does not do what the user has asked for. The control returns to what is in force. */
@@ -108,7 +112,7 @@ export function begin(run: Run): void {
     for (const reset of selectionResets) reset();
     add(run, undefined);
     const nodes = [...run.moment.outline];
-    selectedNode.value = (nodes.find(([, node]) => node?.role === "leader") ?? nodes[0])?.[0];
+    chosenNode.value = (nodes.find(([, node]) => node?.role === "leader") ?? nodes[0])?.[0];
   });
   old.forEach(({ run }) => run.free());
 }

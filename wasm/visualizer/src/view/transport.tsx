@@ -58,6 +58,8 @@ export function PlayOnly() {
   );
 }
 
+const SLIDER_STEP_US = 1_000;
+
 export function Transport() {
   const { now, end, lines, isAtEnd, isOver } = view.value;
   const seek = (event: Event): void => {
@@ -113,8 +115,9 @@ export function Transport() {
           aria-label="Time"
           aria-valuetext={seconds(now)}
           min={0}
-          max={Math.ceil(end)}
-          step={1000}
+          // A slider stops only at whole steps, and its last step must reach the present.
+          max={Math.ceil(end / SLIDER_STEP_US) * SLIDER_STEP_US}
+          step={SLIDER_STEP_US}
           value={now}
           onPointerDown={() => (isPlaying.value = false)}
           onInput={seek}

@@ -6,7 +6,7 @@ import { trunksWidth } from "../../model/traffic.js";
 import { switchPower } from "../user-actions.js";
 import { openDrawer } from "../drawer-state.js";
 import { isSimplified, step } from "../lesson-state.js";
-import { recording, selectedNode } from "../store.js";
+import { chosenNode, recording } from "../store.js";
 import { LogCells } from "./log-cells.js";
 import { DiskIcon, NodeShape } from "./node-shape.js";
 import { pressable } from "./pressable.js";
@@ -94,7 +94,7 @@ function Row({ row, at }: { row: StageRow; at: number }) {
   // Arrows between connected nodes can pass an isolated node, so the partition does not extend across them.
   const partitionLeft = network.x + trunksWidth(layout.value);
   const select = (): void => {
-    selectedNode.value = row.id;
+    chosenNode.value = row.id;
     openDrawer("Node");
   };
   return (
