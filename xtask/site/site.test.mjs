@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { runInThisContext } from "node:vm";
 import { chromium } from "playwright-core";
 
 const directory = process.env.RAFTBARE_SITE ?? assert.fail("RAFTBARE_SITE is not set: run `cargo xtask site`");
@@ -62,6 +63,11 @@ test("npm installs the package from its address, and the README's program runs",
   await run(`npm install ${packageUrl} ${flags}`, { cwd });
   const { stdout } = await run("node main.mjs", { cwd });
   assert.match(stdout, /^committed$/m);
+});
+
+test("the script file runs a cluster", async () => {
+  const program = `${await download("downloads/raftbare.js")}; new raftbare.Cluster().runUntil(2_000_000).leader`;
+  assert.equal(typeof runInThisContext(program), "number");
 });
 
 test("the JavaScript API has each class under the name of its import", async () => {

@@ -212,7 +212,7 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
 }
 
 /// Installs the development dependencies and makes the package. Returns the packed file, which is always
-/// `npm/raftbare.tgz` in the target directory.
+/// `npm/raftbare.tgz` in the target directory. The script file `raftbare.js` is beside it.
 ///
 /// Other processes can read that file meanwhile, because it is replaced by a rename.
 pub(crate) fn pack_all() -> Result<PathBuf> {

@@ -98,11 +98,17 @@ fn server() -> Result<Vec<File>> {
 }
 
 fn package() -> Result<Vec<File>> {
-    Ok(vec![File {
+    let packed = File {
         name: "raftbare.tgz".to_owned(),
         built: npm::pack_all()?,
         usage: "run `npm install ./raftbare.tgz`".to_owned(),
-    }])
+    };
+    let script = File {
+        name: "raftbare.js".to_owned(),
+        built: packed.built.with_file_name("raftbare.js"),
+        usage: r#"load it with `<script src="raftbare.js"></script>`"#.to_owned(),
+    };
+    Ok(vec![packed, script])
 }
 
 fn images() -> Result<Vec<File>> {

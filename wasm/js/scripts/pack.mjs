@@ -1,7 +1,7 @@
 // Makes the package out of the modules that `cargo xtask npm` has compiled into `src/wasm`:
 // node scripts/pack.mjs FOLDER
 //
-// Packs FOLDER/package as FOLDER/raftbare.tgz. Prints the sizes of the modules.
+// Packs FOLDER/package as FOLDER/raftbare.tgz, and puts the script file beside it. Prints the sizes of the modules.
 import { fail } from "node:assert";
 import { execSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -11,6 +11,7 @@ import { createRequire } from "node:module";
 import { dirname, join, toNamespacedPath } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
+import { build } from "esbuild";
 import { generateBoundary } from "./boundary.mjs";
 
 const js = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -88,6 +89,26 @@ async function optimise([name, passes]) {
   console.log(`${name}_bg.wasm: ${bytes.length} bytes, ${gzipSync(bytes, { level: 9 }).length} gzip`);
 }
 
+/**
+ * Writes `raftbare/simulator`, which includes `Node`, as one classic script: a page on disk cannot import modules.
+ * @param {string} dist
+ * @param {{ version: string, license: string }} manifest
+ */
+async function writeScriptFile(dist, { version, license }) {
+  // Unlike the `var` of esbuild's `globalName`, this global also exists if a module imports the file.
+  const contents = 'import * as api from "./simulator/inline.js"; globalThis.raftbare = api;';
+  await build({
+    stdin: { contents, resolveDir: dist },
+    outfile: join(dist, "raftbare.js"),
+    banner: { js: `/*! raftbare ${version}, ${license} */\n"use strict";` },
+    bundle: true,
+    format: "iife",
+    target: "es2022",
+    minify: true,
+    keepNames: true, // errors and the console show the names of classes
+  });
+}
+
 await Promise.all(Object.entries(PASSES).map(optimise));
 generateBoundary(wasm);
 
@@ -125,8 +146,12 @@ for (const [path, { types, default: main }] of Object.entries(manifest.exports))
   if (!manifest.files.includes(`/${path.split("/")[1]}`)) fail(`add ${path} to "files" in package.json`);
 }
 writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+await writeScriptFile(join(target, "dist"), manifest);
 // On Windows, npm is a batch file, which only a shell can start.
 const packed = execSync("npm pack --json --silent", { cwd: target });
 const [{ filename, size, entryCount }] = Object.values(JSON.parse(packed.toString()));
 renameSync(join(target, filename), join(folder, "raftbare.tgz"));
+// Other processes can read the results meanwhile, so each is replaced by a rename.
+cpSync(join(target, "dist/raftbare.js"), join(folder, "raftbare.js.new"));
+renameSync(join(folder, "raftbare.js.new"), join(folder, "raftbare.js"));
 console.log(`${filename}: ${size} bytes, ${entryCount} files`);
