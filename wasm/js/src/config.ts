@@ -1,5 +1,5 @@
 import { ids, notAnInstance, object, u64 } from "./check.js";
-import { warnOfUnknown } from "./warn.js";
+import { warnOfUnknown, warnOnce } from "./warn.js";
 
 const EMPTY: readonly bigint[] = Object.freeze([]);
 
@@ -47,6 +47,7 @@ export class ClusterConfig {
     } = {},
   ) {
     const { voters, newVoters, nonVoters } = object(members, "members");
+    if (Symbol.iterator in members) warnOnce("ClusterConfig", "ignores a list: pass `{ voters: [1n, 2n] }`");
     warnOfUnknown("ClusterConfig", members, ["voters", "newVoters", "nonVoters"]);
     this.voters = sorted(voters, "voters");
     this.newVoters = sorted(newVoters, "newVoters");

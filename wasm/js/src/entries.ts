@@ -51,6 +51,9 @@ function checkEntry(value: unknown): LogEntry {
  * Uses memory for its terms and configurations, but not for its commands: a million commands take two numbers. Entries
  * that a node returns are a copy, which you may change.
  *
+ * The fields are private. So compare entries with {@link equals}: a test's deep equality sees no difference. Freezing
+ * and Immer do not protect them either: {@link clone} entries in an immutable state before you change them.
+ *
  * ```ts
  * import { LogEntries, LogPosition } from "raftbare";
  *
@@ -230,10 +233,11 @@ export class LogEntries {
   overwrite(entries: LogEntries): void {
     const { prevPosition } = checkEntries(entries, "entries");
     if (!this.contains(prevPosition)) throw new RangeError("the entries do not follow these");
+    if (entries === this) return;
     this.#truncateAfter(prevPosition.index);
     this.#lastIndex = entries.#lastIndex;
-    this.#terms.push(...entries.#terms);
-    this.#configs.push(...entries.#configs);
+    this.#terms = this.#terms.concat(entries.#terms);
+    this.#configs = this.#configs.concat(entries.#configs);
   }
 
   /** A copy. */

@@ -9,6 +9,8 @@ import { show } from "./show.js";
  *
  * A node needs it after a restart, together with its term and vote.
  *
+ * To compare two logs, compare `String(log)`. The fields are private, so a test's deep equality sees no difference.
+ *
  * ```ts
  * import { ClusterConfig, Log, LogEntries, LogPosition } from "raftbare";
  *
@@ -21,7 +23,7 @@ export class Log {
 
   /**
    * Makes a log of `entries` that follow a snapshot whose configuration is `snapshotConfig`. The snapshot's position
-   * is `entries.prevPosition`.
+   * is `entries.prevPosition`. The log does not copy `entries`, so it changes with them.
    *
    * ```ts
    * const log = new Log(snapshot.config, storedEntries);

@@ -227,3 +227,19 @@ test("a node sits out `campaignDelay` timeouts, and keeps that delay after an in
     assert.equal(node.role, role);
   }
 });
+
+test("entries can be overwritten with very many terms, and with themselves", async () => {
+  const { LogEntries, LogPosition } = await import("raftbare");
+  const terms = Array.from({ length: 150_000 }, (_, at) => ({ type: "term", term: BigInt(at + 1) }));
+  const entries = new LogEntries(LogPosition.ZERO);
+  entries.overwrite(LogEntries.from(LogPosition.ZERO, terms));
+  entries.overwrite(entries);
+  assert.deepEqual(entries.lastPosition, { term: 150_000n, index: 150_000n });
+});
+
+test("a set in place of the members gets a warning with the right form", async (t) => {
+  const { ClusterConfig } = await import("raftbare");
+  const { mock } = t.mock.method(console, "warn", () => {});
+  assert.deepEqual(new ClusterConfig(new Set([1n, 2n])).voters, []);
+  assert.match(mock.calls[0].arguments[0], /\{ voters: /);
+});
