@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TIMEOUT, needs } from "./browser.mjs";
-import { Browser, freeze, hide, isHost, read, show, write } from "./tabs.mjs";
+import { Browser, bundle, freeze, hide, isHost, read, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
 /** Opens a tab with the machine that `create` returns. As with Immer, the source of `apply` is always the same. */
@@ -285,6 +285,23 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
       assert.deepEqual(await write(blocked, "jam"), [...items, "jam"]);
     },
   );
+
+  test("a page and a worker with the same code in two bundles lose no write, and get a remedy", async (t) => {
+    const tab = await (await Browser.open(t)).tab();
+    const minified = await bundle(`
+      import { Service } from "raftbare/service";
+      Service.start({ name: "list", machine: { initial: [], apply: (a, b) => [...a, b] } })
+        .then((list) => list.write("milk"))
+        .then((items) => postMessage(items));`);
+    await tab.evaluate(async (script) => {
+      globalThis.warnings = [];
+      console.warn = (text) => warnings.push(text);
+      globalThis.worker = new Worker(URL.createObjectURL(new Blob([script], { type: "text/javascript" })));
+      await new Promise((resolve) => worker.addEventListener("message", resolve));
+    }, minified);
+    assert.deepEqual(await write(tab, "tea"), ["milk", "tea"]);
+    assert.match(await tab.evaluate(() => warnings.join()), /a page and a worker .* start the service in one/);
+  });
 
   test("tabs with the same source do not take turns", async (t) => {
     const browser = await Browser.open(t);

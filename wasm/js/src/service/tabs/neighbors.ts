@@ -12,6 +12,9 @@ import {
 } from "./takeover.js";
 import type { MemberStatus } from "../members/status.js";
 
+const SEPARATE_BUNDLES =
+  "If a page and a worker bundle the same code separately, only the text differs: start the service in one of them.";
+
 /** The other tabs of a service, and how their options compare with those of this tab. */
 export class Neighbors<State, Command> {
   readonly #name: string;
@@ -51,8 +54,9 @@ export class Neighbors<State, Command> {
     if (this.#hasWarnedOfRival || !this.isRival(options)) return;
     this.#hasWarnedOfRival = true;
     console.warn(
-      `raftbare: another tab runs "${this.#name}" with another \`apply\` and the same \`version\`, so the tabs take ` +
-        "turns to apply their own writes. Reload the older tab, and raise `version` whenever you deploy a change.",
+      `raftbare: another tab or worker runs "${this.#name}" with the same \`version\` and another \`apply\`, judged ` +
+        "by its source text, so the two take turns to apply their own writes. If you have changed the code, reload the " +
+        `older tab, and raise \`version\` whenever you deploy a change. ${SEPARATE_BUNDLES}`,
     );
   }
 
@@ -91,9 +95,9 @@ export class Neighbors<State, Command> {
     if (this.#superseded.has(tab) || !supersedes(own, host, this.#status()?.condition)) return false;
     if (own.address !== undefined && hasOtherApply(own, host)) {
       console.warn(
-        `raftbare: "${this.#name}" has another \`apply\` with the same \`version\`, which now replays the log, ` +
-          "so its state can differ from that of other machines. Before you deploy a change, raise `version`, and keep " +
-          "the old behaviour while `context.version` is lower.",
+        `raftbare: "${this.#name}" has another \`apply\` with the same \`version\`, which now replays the log. ` +
+          "If you have changed the code, its state can differ from that of other machines: raise `version`, and " +
+          `keep the old behaviour while \`context.version\` is lower. ${SEPARATE_BUNDLES}`,
       );
     }
     this.#superseded.add(tab);
