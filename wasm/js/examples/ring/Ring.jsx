@@ -5,7 +5,7 @@ import "./ring.css";
 
 const cluster = new Cluster({ nodes: 5 }).runUntil(150_000); // shortly before the first election
 
-/** A cluster at work. Click on a node to crash or restart it, and on a message to lose it. */
+/** A cluster at work. A message moves away before a click ends, so it reacts to the press. */
 export function Ring() {
   const shown = useSyncExternalStore(cluster.subscribe, cluster.snapshot);
   useEffect(() => cluster.play(), []);
@@ -16,9 +16,9 @@ export function Ring() {
           <circle
             key={message.id}
             className="message"
-            r="4"
+            r="6"
             {...placeOnTheWay(message, shown)}
-            onClick={() => cluster.lose(message.id)}
+            onPointerDown={() => cluster.lose(message.id)}
           />
         ))}
         {shown.nodes.map(({ id, role, term }) => {
@@ -43,7 +43,8 @@ export function Ring() {
       <button type="button" onClick={() => cluster.propose()}>
         Propose a command
       </button>
-      <p>Committed: {Math.max(...shown.nodes.map((node) => node.commitIndex))}</p>
+      <p>Click a node to crash or restart it, and a message to lose it.</p>
+      <p>Commit index: {Math.max(...shown.nodes.map((node) => node.commitIndex))}</p>
     </div>
   );
 }

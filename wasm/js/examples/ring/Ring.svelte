@@ -13,11 +13,12 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
 
 <div class="ring">
   <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
+    <!-- A message moves away before a click ends, so it reacts to the press. -->
     {#each $cluster.messages as message (message.id)}
-      <circle class="message" r="4" {...placeOnTheWay(message, $cluster)} onclick={() => cluster.lose(message.id)} />
+      <circle class="message" role="presentation" r="6" {...placeOnTheWay(message, $cluster)} onpointerdown={() => cluster.lose(message.id)} />
     {/each}
     {#each $cluster.nodes as node (node.id)}
-      <g class={node.role} transform={translate(placeOf(node.id, $cluster))} onclick={() => toggle(node)}>
+      <g class={node.role} role="presentation" transform={translate(placeOf(node.id, $cluster))} onclick={() => toggle(node)}>
         <title>node {node.id}: {node.role} in term {node.term}</title>
         <circle r="16" />
         <text>{node.id}</text>
@@ -26,5 +27,6 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
   </svg>
   <input type="range" aria-label="Time" max={cluster.history.end} value={$cluster.time} oninput={(event) => cluster.seek(Number(event.currentTarget.value))}>
   <button type="button" onclick={() => cluster.propose()}>Propose a command</button>
-  <p>Committed: {Math.max(...$cluster.nodes.map((node) => node.commitIndex))}</p>
+  <p>Click a node to crash or restart it, and a message to lose it.</p>
+  <p>Commit index: {Math.max(...$cluster.nodes.map((node) => node.commitIndex))}</p>
 </div>

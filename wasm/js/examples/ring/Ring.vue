@@ -22,7 +22,8 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
 <template>
   <div class="ring">
     <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
-      <circle v-for="message in shown.messages" :key="message.id" class="message" r="4" v-bind="placeOnTheWay(message, shown)" @click="cluster.lose(message.id)" />
+      <!-- A message moves away before a click ends, so it reacts to the press. -->
+      <circle v-for="message in shown.messages" :key="message.id" class="message" r="6" v-bind="placeOnTheWay(message, shown)" @pointerdown="cluster.lose(message.id)" />
       <g v-for="node in shown.nodes" :key="node.id" :class="node.role" :transform="translate(placeOf(node.id, shown))" @click="toggle(node)">
         <title>node {{ node.id }}: {{ node.role }} in term {{ node.term }}</title>
         <circle r="16" />
@@ -31,6 +32,7 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
     </svg>
     <input type="range" aria-label="Time" :max="cluster.history.end" :value="shown.time" @input="cluster.seek(Number($event.target.value))">
     <button type="button" @click="cluster.propose()">Propose a command</button>
-    <p>Committed: {{ Math.max(...shown.nodes.map((node) => node.commitIndex)) }}</p>
+    <p>Click a node to crash or restart it, and a message to lose it.</p>
+    <p>Commit index: {{ Math.max(...shown.nodes.map((node) => node.commitIndex)) }}</p>
   </div>
 </template>
