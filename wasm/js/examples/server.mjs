@@ -57,7 +57,7 @@ const stored = new Map(
 );
 
 /**
- * Returns when the pairs are on the disk. An error ends the program, so it never sends what it did not store.
+ * Returns when the pairs are on the disk. It blocks, so that no input reaches the node during the write.
  * @param {string[][]} pairs
  */
 function save(pairs) {
@@ -90,36 +90,42 @@ let timer;
 
 /** Does what the node asks for, in its order, then applies the commands that are committed. */
 function execute() {
-  for (const action of node.drainActions()) {
-    switch (action.type) {
-      case "setElectionTimeout": {
-        const time = { leader: 50, candidate: 150 + 150 * Math.random(), follower: 300 + 300 * Math.random() };
-        clearTimeout(timer);
-        timer = setTimeout(() => {
-          node.handleElectionTimeout();
-          execute();
-        }, time[node.role]);
-        break;
+  try {
+    for (const action of node.drainActions()) {
+      switch (action.type) {
+        case "setElectionTimeout": {
+          const time = { leader: 50, candidate: 150 + 150 * Math.random(), follower: 300 + 300 * Math.random() };
+          clearTimeout(timer);
+          timer = setTimeout(() => {
+            node.handleElectionTimeout();
+            execute();
+          }, time[node.role]);
+          break;
+        }
+        case "saveCurrentTerm":
+        case "saveVotedFor":
+          save([["state", Buffer.from(encodeHardState(node)).toString("base64")]]);
+          break;
+        case "appendLogEntries": {
+          entries.overwrite(action.entries); // drops the entries that the new ones replace
+          const commands = commandsAmong(action.entries).map((position) => [position, stored.get(position)]);
+          save([["log", Buffer.from(encodeEntries(entries)).toString("base64")], ...commands]);
+          break;
+        }
+        case "broadcastMessage":
+          node.peers.forEach((to) => send(to, action.message));
+          break;
+        case "sendMessage":
+          send(action.to, action.message);
+          break;
+        case "installSnapshot":
+          throw new Error("this program takes no snapshots, so it cannot send one");
       }
-      case "saveCurrentTerm":
-      case "saveVotedFor":
-        save([["state", Buffer.from(encodeHardState(node)).toString("base64")]]);
-        break;
-      case "appendLogEntries": {
-        entries.overwrite(action.entries); // drops the entries that the new ones replace
-        const commands = commandsAmong(action.entries).map((position) => [position, stored.get(position)]);
-        save([["log", Buffer.from(encodeEntries(entries)).toString("base64")], ...commands]);
-        break;
-      }
-      case "broadcastMessage":
-        node.peers.forEach((to) => send(to, action.message));
-        break;
-      case "sendMessage":
-        send(action.to, action.message);
-        break;
-      case "installSnapshot":
-        throw new Error("this program takes no snapshots, so it cannot send one");
     }
+  } catch (error) {
+    // The node counts the failed write as stored. Do not throw: a web framework would catch the error, and continue.
+    console.error(error);
+    process.exit(1);
   }
   while (applied < node.commitIndex) {
     applied += 1n;

@@ -14,7 +14,7 @@ for (const id of [1n, 2n, 3n, 4n]) {
 }
 const commands = new Map(); // numbers by position; see `server.mjs` for how to store them and send them along
 /** @type {[bigint, import("raftbare").Message | Snapshot][]} */
-const network = [];
+const network = []; // a queue: no message may reach a node amid its actions
 
 /** Shortens the log of a server. Do this now and then, for example after every 10,000 commands. */
 function takeSnapshot(/** @type {Server} */ server) {

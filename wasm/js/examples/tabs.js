@@ -97,7 +97,7 @@ function load(key, decode, start) {
 const { currentTerm, votedFor } = load("state", decodeHardState, { currentTerm: 0n, votedFor: undefined });
 const entries = load("log", decodeEntries, new LogEntries(LogPosition.ZERO));
 const node = Node.restart(id, currentTerm, votedFor, new Log(new ClusterConfig(), entries));
-node.setOptions({ asynchronousStorage: true });
+node.setOptions({ asynchronousStorage: true }); // without this, no input may reach the node during a write
 
 const channel = new BroadcastChannel("raft");
 const [output] = document.querySelectorAll("pre");
@@ -134,7 +134,8 @@ function execute() {
         /** @type {[string, Command][]} */
         const commands = commandsAmong(action.entries).map((position) => [position, stored.get(position)]);
         const { lastPosition } = action.entries;
-        save([["log", encodeEntries(entries)], ...commands], () => node.handleLogPersisted(lastPosition));
+        // The log comes last: if `put` throws, IndexedDB still commits the earlier pairs.
+        save([...commands, ["log", encodeEntries(entries)]], () => node.handleLogPersisted(lastPosition));
         break;
       }
       case "broadcastMessage":
@@ -192,7 +193,21 @@ function send(to, message) {
     message.entries.truncate(1000); // the leader sends the rest when these have arrived
     commands = commandsAmong(message.entries).map((position) => [position, stored.get(position)]);
   }
-  channel.postMessage({ to, message: encodeMessage(message), commands });
+  post({ to, message: encodeMessage(message), commands });
+}
+
+/**
+ * Returns whether the packet was sent. Raft tolerates a lost message, but an exception would skip the remaining actions.
+ * @param {object} packet
+ */
+function post(packet) {
+  try {
+    channel.postMessage(packet);
+    return true;
+  } catch (error) {
+    console.warn(error);
+    return false;
+  }
 }
 
 channel.onmessage = ({ data: { to, message, commands, command } }) => {
@@ -208,8 +223,9 @@ channel.onmessage = ({ data: { to, message, commands, command } }) => {
  * @param {Command} command
  */
 function offer(command) {
-  if (node.leaderId === id) propose(command);
-  else if (node.leaderId !== undefined) channel.postMessage({ to: node.leaderId, command });
+  if (node.leaderId === id) return propose(command);
+  const isSent = node.leaderId !== undefined && post({ to: node.leaderId, command });
+  if (!isSent) offeredIn = 0n; // `execute` offers the command again
 }
 
 /** @param {Command} command */
@@ -229,6 +245,7 @@ form.onsubmit = (event) => {
   offer(command);
   show();
 };
+form.add.disabled = false;
 
 if (id === 1n) node.createCluster(ids); // does nothing if the log has entries
 execute();

@@ -3,7 +3,7 @@ import { Node } from "raftbare";
 const ids = [1n, 2n, 3n];
 const nodes = new Map(ids.map((id) => [id, Node.start(id)]));
 /** @type {[bigint, import("raftbare").Message][]} */
-const network = [];
+const network = []; // a queue: no message may reach a node amid its actions
 
 /** Executes the actions of all nodes and delivers their messages, until nothing is left to do. */
 function run() {

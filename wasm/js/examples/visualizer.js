@@ -22,33 +22,38 @@ const servers = [1n, 2n, 3n, 4n, 5n].map((id) => {
 function execute(/** @type {Server} */ server) {
   const { node, disk } = server;
   if (node === undefined) return;
-  for (const action of node.drainActions()) {
-    switch (action.type) {
-      case "setElectionTimeout":
-        server.timeoutAt = now + (node.role === "leader" ? 1000 : 2000 + 3000 * Math.random());
-        break;
-      case "saveCurrentTerm":
-        disk.currentTerm = node.currentTerm;
-        break;
-      case "saveVotedFor":
-        disk.votedFor = node.votedFor;
-        break;
-      case "appendLogEntries":
-        disk.entries.overwrite(action.entries);
-        break;
-      case "broadcastMessage":
-        for (const to of node.peers) send(disk, to, action.message);
-        break;
-      case "sendMessage":
-        send(disk, action.to, action.message);
-        break;
-      case "installSnapshot":
-        throw new Error("this page takes no snapshots, so it cannot send one");
+  try {
+    for (const action of node.drainActions()) {
+      switch (action.type) {
+        case "setElectionTimeout":
+          server.timeoutAt = now + (node.role === "leader" ? 1000 : 2000 + 3000 * Math.random());
+          break;
+        case "saveCurrentTerm":
+          disk.currentTerm = node.currentTerm;
+          break;
+        case "saveVotedFor":
+          disk.votedFor = node.votedFor;
+          break;
+        case "appendLogEntries":
+          disk.entries.overwrite(action.entries);
+          break;
+        case "broadcastMessage":
+          for (const to of node.peers) send(disk, to, action.message);
+          break;
+        case "sendMessage":
+          send(disk, action.to, action.message);
+          break;
+        case "installSnapshot":
+          throw new Error("this page takes no snapshots, so it cannot send one");
+      }
     }
+  } catch (error) {
+    console.error(error);
+    crash(server); // The node counts a write as stored, even if that write has failed or was skipped.
   }
 }
 
-/** Sends a message with the payloads of its commands. */
+/** Queues a message with the payloads of its commands. A direct call of the receiver would interrupt `execute`. */
 function send(/** @type {Disk} */ disk, /** @type {bigint} */ to, /** @type {Message} */ message) {
   const payloads = new Map();
   for (const [position, entry] of message.type === "appendEntriesCall" ? message.entries.iterWithPositions() : []) {
@@ -84,13 +89,17 @@ function propose(/** @type {string} */ text) {
   return true;
 }
 
-/** Starts a node from its disk, or crashes it. */
-function toggle(/** @type {Server} */ server) {
-  const { id, disk, node } = server;
-  const log = new Log(new ClusterConfig(), disk.entries);
-  server.node = node === undefined ? RaftNode.restart(id, disk.currentTerm, disk.votedFor, log) : undefined;
+/** Stops a node. Only its disk remains. */
+function crash(/** @type {Server} */ server) {
+  server.node?.free();
+  server.node = undefined;
   server.timeoutAt = Infinity;
-  node?.free();
+}
+
+/** Starts a node from its disk. */
+function restart(/** @type {Server} */ server) {
+  const { id, disk } = server;
+  server.node = RaftNode.restart(id, disk.currentTerm, disk.votedFor, new Log(new ClusterConfig(), disk.entries));
   execute(server);
 }
 
@@ -98,9 +107,10 @@ function toggle(/** @type {Server} */ server) {
 
 const [ring] = document.querySelectorAll("div");
 const [logs] = document.querySelectorAll("ol");
+const [output] = document.querySelectorAll("output");
 const buttons = servers.map((server) => {
   const button = ring.appendChild(document.createElement("button"));
-  button.onclick = () => toggle(server);
+  button.onclick = () => (server.node === undefined ? restart(server) : crash(server));
   return place(button, server.id, server.id, 0);
 });
 
@@ -143,18 +153,17 @@ function draw() {
   for (const { to, message, arrivesAt } of network)
     ring.append(place(span(message.type), message.from, to, 1 - (arrivesAt - now) / LATENCY_MS));
   logs.replaceChildren(...servers.map(drawLog));
+  if (servers.some(({ node }) => node?.role === "leader")) output.value = "";
 }
 
 const [form] = document.forms;
-const [output] = document.querySelectorAll("output");
 form.onsubmit = (event) => {
   event.preventDefault();
-  const isProposed = propose(form.text.value);
-  output.value = isProposed ? "" : "There is no leader.";
-  if (isProposed) form.reset();
+  if (propose(form.text.value)) form.reset();
+  else output.value = "There is no leader.";
 };
 
-servers.forEach(toggle);
+servers.forEach(restart);
 servers[0].node?.createCluster(servers.map(({ id }) => id));
 
 let lastFrame = performance.now();

@@ -3,7 +3,8 @@ import type { Message } from "./message.js";
 
 /**
  * An action that you must execute for a node. Execute actions in order, and finish each one that saves before you start
- * the next: then no message leaves before the data that it depends on is stored.
+ * the next: then no message leaves before the data that it depends on is stored. {@link RaftNode.drainActions} has the
+ * loop around this function, and its rules.
  *
  * ```ts
  * import { assertNever, type Action, type RaftNode } from "raftbare";
@@ -13,12 +14,17 @@ import type { Message } from "./message.js";
  *     case "setElectionTimeout": return restartTimer(node.role);
  *     case "saveCurrentTerm": return saveTerm(node.currentTerm);
  *     case "saveVotedFor": return saveVote(node.votedFor);
- *     case "broadcastMessage": return node.peers.forEach((to) => send(to, action.message));
+ *     case "broadcastMessage": return node.peers.forEach((to) => queue(() => send(to, action.message)));
  *     case "appendLogEntries": return append(action.entries);
- *     case "sendMessage": return send(action.to, action.message);
- *     case "installSnapshot": return sendSnapshot(action.to);
+ *     case "sendMessage": return queue(() => send(action.to, action.message));
+ *     case "installSnapshot": return queue(() => sendSnapshot(action.to));
  *     default: return assertNever(action);
  *   }
+ * }
+ *
+ * // Sends after the loop has ended. A send that fails is a lost message.
+ * function queue(transmit: () => unknown): void {
+ *   Promise.resolve().then(transmit).catch(console.warn);
  * }
  * ```
  */

@@ -31,7 +31,7 @@ export let handleOf: (node: Node) => NodeHandle;
  *
  * using node = Node.start(1n); // frees the node at the end of the block; garbage collection does it later
  * const position = node.createCluster([1n]);
- * node.drainActions().forEach((action) => { }); // store, send, set the timer
+ * node.drainActions().forEach((action) => { }); // store, send, set the timer: see `drainActions` for the rules
  * node.getCommitStatus(position); // "committed": alone, it is a majority
  * ```
  */
@@ -165,7 +165,7 @@ export class Node {
    * starts an election; a leader sends heartbeats. Calling it too often causes needless elections, but is always safe.
    *
    * ```ts
-   * timer = setTimeout(() => { node.handleElectionTimeout(); execute(node); }, 300);
+   * timer = setTimeout(() => { node.handleElectionTimeout(); run(node); }, 300);
    * ```
    */
   handleElectionTimeout(): void {
@@ -194,8 +194,8 @@ export class Node {
   }
 
   /**
-   * Changes the optional extensions that this node uses. Options are not stored: set them after each start and restart.
-   * No action follows.
+   * Replaces all options of this node: an option that you omit returns to its default, except for
+   * `asynchronousStorage`. Options are not stored: set them after each start and restart. No action follows.
    *
    * ```ts
    * node.setOptions({ stableLeadership: { silentTimeouts: 8 } });
@@ -209,10 +209,13 @@ export class Node {
   /**
    * With {@link NodeOptions.asynchronousStorage}, call this when the log is durably stored up to a position: the
    * `lastPosition` of the entries of an `appendLogEntries` that you have taken. Write and report in the order in which
-   * you have taken the actions. One report covers all earlier ones.
+   * you have taken the actions. One report covers all earlier ones, so stop the node if a write fails.
    *
    * ```ts
-   * write(entries).then(() => { node.handleLogPersisted(entries.lastPosition); execute(node); });
+   * write(entries).then(
+   *   () => { node.handleLogPersisted(entries.lastPosition); run(node); },
+   *   (error) => { node.free(); console.error(error); },
+   * );
    * ```
    */
   handleLogPersisted(position: LogPosition): void {
@@ -222,11 +225,14 @@ export class Node {
 
   /**
    * With {@link NodeOptions.asynchronousStorage}, call this when a term and vote are durably stored. Pass the values
-   * that they had when you took `saveCurrentTerm` or `saveVotedFor`.
+   * that they had when you took `saveCurrentTerm` or `saveVotedFor`. Stop the node if the write fails.
    *
    * ```ts
    * const { currentTerm, votedFor } = node;
-   * save(currentTerm, votedFor).then(() => { node.handleHardStatePersisted(currentTerm, votedFor); execute(node); });
+   * save(currentTerm, votedFor).then(
+   *   () => { node.handleHardStatePersisted(currentTerm, votedFor); run(node); },
+   *   (error) => { node.free(); console.error(error); },
+   * );
    * ```
    */
   handleHardStatePersisted(currentTerm: bigint, votedFor: bigint | undefined): void {
@@ -308,8 +314,26 @@ export class Node {
    * take. You can process several inputs before taking the actions. This is cheaper, because pending actions are
    * merged.
    *
+   * The node counts a write as stored once you have taken its action, unless it has
+   * {@link NodeOptions.asynchronousStorage}. So nothing may interrupt your loop:
+   *
+   * - Queue each message. If you call its receiver directly, the reply arrives amid the actions.
+   * - Treat a send that fails as a lost message, and continue.
+   * - If a write fails, stop the node.
+   * - While you await a write, give the node no input, and do not act on its commit index. The package's
+   *   `examples/loop.js` queues the inputs meanwhile. With `asynchronousStorage`, inputs need not wait.
+   *
+   * This loop is for synchronous storage. {@link Action} shows `execute`.
+   *
    * ```ts
-   * for (const action of node.drainActions()) execute(node, action);
+   * function run(node: RaftNode): void {
+   *   try {
+   *     for (const action of node.drainActions()) execute(node, action);
+   *   } catch (error) {
+   *     node.free(); // every later input throws
+   *     throw error;
+   *   }
+   * }
    * ```
    */
   drainActions(most: number = 0xffff_ffff): Action[] {
@@ -319,11 +343,8 @@ export class Node {
   }
 
   /**
-   * Takes the next action; `undefined` if no action is pending.
-   *
-   * ```ts
-   * for (let action; (action = node.nextAction()) !== undefined; ) await execute(node, action);
-   * ```
+   * Takes the next action; `undefined` if no action is pending. The rules of {@link drainActions} apply here too: in
+   * particular, the node counts a write as stored while you still await that write.
    */
   nextAction(): Action | undefined {
     return this.drainActions(1)[0];

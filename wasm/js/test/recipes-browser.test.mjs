@@ -49,6 +49,7 @@ test("three tabs keep a list, whichever of them are open", { timeout: TIMEOUT },
   await add(tabs[2], "rice");
   await show(tabs, "milk", "eggs", "rice");
   await show([fourth], sentence);
+  assert.ok(await fourth.getByRole("button").isDisabled());
   await tabs.shift().close();
   tabs.push(fourth);
   await show(tabs, "milk", "eggs", "rice");
@@ -88,7 +89,7 @@ test("the visualizer restarts nodes from their disks, and replaces uncommitted c
   await page.goto(`${await serve(t, here, { pages })}/visualizer.html`);
   const count = (selector) => page.locator(selector).count();
   const toggle = async (...ids) => {
-    for (const id of ids) await page.getByRole("button", { name: `node ${id}` }).click();
+    for (const id of ids) await page.getByRole("button", { name: `node ${id}` }).click({ delay: 100 });
   };
   const propose = async (text) => {
     await until(async () => (await count(".leader")) === 1);
@@ -113,9 +114,14 @@ test("the visualizer restarts nodes from their disks, and replaces uncommitted c
   await show("x=1 x=2? x=3?", ...Array(4).fill("x=1?"));
   await toggle(1);
   await until(async () => (await count("#ring span")) === 0);
+  await page.getByLabel("Command").fill("x=4");
+  await page.getByRole("button", { name: "Propose" }).click();
+  const notice = () => page.locator("output").textContent();
+  assert.equal(await notice(), "There is no leader.");
 
   // The next leader proposes at the index of x=3.
   await toggle(2, 3, 4);
+  await until(async () => (await notice()) === "");
   await propose("x=4");
   await show("x=1? x=2? x=3?", "x=1 x=4", "x=1 x=4", "x=1 x=4", "x=1?");
   await toggle(1, 5);
