@@ -11,6 +11,17 @@ export function focusOnMouseDown() {
   });
 }
 
+/** Precedes each synthetic press and release of the mouse with its pointer event. */
+export function addPointerEvents() {
+  const precede = (/** @type {MouseEvent} */ { type, target, isTrusted, clientX, clientY, button, buttons }) => {
+    if (isTrusted) return;
+    const pointer = { clientX, clientY, button, buttons, pointerType: "mouse", isPrimary: true, bubbles: true };
+    target?.dispatchEvent(new PointerEvent(type.replace("mouse", "pointer"), pointer));
+  };
+  addEventListener("mousedown", precede, { capture: true });
+  addEventListener("mouseup", precede, { capture: true });
+}
+
 /**
  * Lets React see what `fill` enters. Playwright assigns `value`, which React intercepts on the element, and React ignores
  * an `input` event for the value that it saw last. Real input bypasses that setter.

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { webkit } from "playwright-core";
 import { WebSocket } from "ws";
-import { bypassValueSetter, focusOnMouseDown } from "./input.mjs";
+import { addPointerEvents, bypassValueSetter, focusOnMouseDown } from "./input.mjs";
 
 /** @import { Browser, BrowserContextOptions, ConnectOverCDPTransport } from "playwright-core" */
 
@@ -173,6 +173,7 @@ class Context extends EventEmitter {
     this.#connections.push(connection);
     context.on("weberror", (error) => this.emit("weberror", error));
     page.setDefaultTimeout(this.#timeout);
+    await page.addInitScript(addPointerEvents);
     await page.addInitScript(focusOnMouseDown);
     await page.addInitScript(bypassValueSetter);
     await page.emulateMedia({ colorScheme, reducedMotion });
