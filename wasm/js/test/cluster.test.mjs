@@ -335,7 +335,8 @@ test("commands have texts, and another future has others", () => {
   cluster.seek(SECOND - 1).propose("y = 2");
   assert.deepEqual(entry(), { index, term: 1, type: "command", command: "y = 2" });
   cluster.seek(SECOND - 2).proposeConfig(leader, new ClusterConfig({ voters: [1n, 2n, 3n], nonVoters: [4n] }));
-  assert.deepEqual(entry(), { index, term: 1, type: "clusterConfig", command: null });
+  const members = { voters: [1, 2, 3], newVoters: [], nonVoters: [4] };
+  assert.deepEqual(entry(), { index, term: 1, type: "clusterConfig", command: null, members });
   assert.equal(cluster.propose("refused", (leader % 3) + 1), undefined);
   cluster.propose();
   assert.equal(entry().command, null);

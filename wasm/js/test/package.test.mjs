@@ -13,7 +13,7 @@ const MOST_GZIP = 28_700;
 const MOST_SERVICE_GZIP = 128_000;
 
 /** The same of the simulator, which brings messages along, and of the JavaScript around it. */
-const MOST_SIMULATOR_GZIP = { module: 198_600, javascript: 21_000 };
+const MOST_SIMULATOR_GZIP = { module: 198_600, javascript: 23_600 };
 
 const manifest = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
 const files = readdirSync(installed, { recursive: true, withFileTypes: true })

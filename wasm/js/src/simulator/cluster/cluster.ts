@@ -1,8 +1,12 @@
 import { count, object, text as checkText } from "../../check.js";
 import type { NodeOptions } from "../../options.js";
 import { show } from "../../show.js";
-import { Acts, MOST_NODES } from "./acts.js";
+import { warnOnce } from "../../warn.js";
+import { Acts } from "./acts.js";
+import { DEFAULT_SPEED, MOST_NODES, checkTime, coerceSpeed, coerceTime } from "./arguments.js";
 import type { History } from "./history.js";
+import { rehearse } from "./line.js";
+import { Listeners } from "./listeners.js";
 import { type Observer, Run } from "./run.js";
 import { readScenario, scenarioText } from "./scenario.js";
 import { DEFAULTS, type Settings, checkSettings, settingLines } from "./settings.js";
@@ -16,7 +20,7 @@ export interface ClusterOptions extends Settings {
   readonly nodes: number;
   /** Number of witnesses among these nodes: the last ones. They vote, but store no commands. Default 0. */
   readonly witnesses?: number;
-  /** Options of the nodes. By default all are off. */
+  /** Options of the nodes, also of those that you start later. By default all are off. */
   readonly nodeOptions: NodeOptions;
 }
 
@@ -39,6 +43,7 @@ const MAX_FRAME_MS = 100;
  * cluster.runUntil(1_000_000); // one simulated second
  * cluster.leader; // 2
  * cluster.propose("x = 1");
+ * cluster.runUntil(1_100_000); // time to replicate the command
  * cluster.crash(2);
  * cluster.snapshot().nodes.map(({ id, role, term }) => `${id} ${role} ${term}`);
  * cluster.seek(500_000); // back in time
@@ -51,9 +56,8 @@ export class Cluster<T = undefined> extends Acts {
 
   #run: Run<T>;
   #snapshot: ClusterSnapshot | undefined;
-  #future = 0;
   #isChanged = true;
-  readonly #listeners = new Set<(snapshot: ClusterSnapshot) => void>();
+  readonly #listeners = new Listeners(() => this.snapshot());
 
   /** Creates a cluster at time 0. An {@link Observer} computes a value of yours that follows it. */
   constructor(options: Partial<ClusterOptions> = {}, observer?: Observer<T>) {
@@ -76,8 +80,9 @@ export class Cluster<T = undefined> extends Acts {
    * `SyntaxError` with the number of the line that is invalid.
    */
   static fromScript<T = undefined>(text: string, observer?: Observer<T>): Cluster<T> {
+    const { lines, end } = readScenario(checkText(text, "text"));
     const cluster = new Cluster({ nodes: 0 }, observer);
-    for (const { line, at, number } of readScenario(checkText(text, "text"))) {
+    for (const { line, at, number } of lines) {
       try {
         cluster.#run.act(line, at);
       } catch (error) {
@@ -87,12 +92,14 @@ export class Cluster<T = undefined> extends Acts {
         throw new SyntaxError(`line ${number}: ${what}`);
       }
     }
+    // The end of a script neither plays a step nor delays one.
+    cluster.seekLine(lines.length, Math.min(end, cluster.nextAt ?? end));
     return cluster;
   }
 
   /** The run up to the present time as text: for links, files and regression tests, also in Rust. */
   toScript(): string {
-    return scenarioText(this.#run.history, this.state.lines);
+    return scenarioText(this.#run.history, this.state.lines, this.time);
   }
 
   /** The simulated time in microseconds. */
@@ -126,7 +133,7 @@ export class Cluster<T = undefined> extends Acts {
 
   /**
    * The present state as plain data. It is the same object until something changes, and so are its parts: a node that
-   * has not changed is the same object in the next snapshot.
+   * has not changed is the same object in the next snapshot. You may keep and freeze snapshots, but do not modify them.
    *
    * This method and {@link subscribe} need no `this`: in React, write
    * `useSyncExternalStore(cluster.subscribe, cluster.snapshot)`.
@@ -134,28 +141,27 @@ export class Cluster<T = undefined> extends Acts {
   readonly snapshot = (): ClusterSnapshot => {
     if (this.#isChanged || this.#snapshot === undefined) {
       const events = this.#run.recent.flatMap((step) => step.events).slice(-MAX_EVENTS);
-      const { future } = this.#run;
-      this.#snapshot = takeSnapshot(this.state, events, this.#snapshot, future === this.#future);
-      this.#future = future;
+      this.#snapshot = takeSnapshot(this.state, events, this.#snapshot);
       this.#isChanged = false;
     }
     return this.#snapshot;
   };
 
   /**
-   * Calls `listener` with the snapshot now, and after each change. Returns a function that unsubscribes. A cluster is a
-   * Svelte store.
+   * Calls `listener` with the snapshot now, and once after each call that acts or moves the time, unless that call
+   * throws. Returns a function that unsubscribes. A cluster is a Svelte store.
+   *
+   * A listener may act. If that changes the snapshot, it is called again after it has returned, up to 1,000 times.
    */
-  readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => {
-    const own = (snapshot: ClusterSnapshot): void => listener(snapshot); // The same function can be subscribed twice.
-    own(this.snapshot());
-    this.#listeners.add(own);
-    return () => void this.#listeners.delete(own);
-  };
+  readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => this.#listeners.add(listener);
 
   /** An act in the past begins a new future, and forgets the old one. {@link fork} first to keep it. */
   act(line: string, time = this.time): Step | undefined {
-    return this.#change(() => this.#run.act(checkText(line, "line"), checkTime(time)));
+    const at = checkTime(time);
+    if (checkText(line, "line").trimEnd().includes("\n")) warnOnce("act", "takes one line: call it for each line");
+    if (at < this.time) warnOnce("act(line, time)", `plays its line now, as ${at} has passed: first call seek(${at})`);
+    rehearse(this.state, [line]);
+    return this.#change(() => this.#run.act(line, at));
   }
 
   /**
@@ -178,12 +184,21 @@ export class Cluster<T = undefined> extends Acts {
     return this;
   }
 
-  /** Goes to the state after this number of lines of the {@link history}, at the time of the last one, or later. */
-  seekLine(lines: number, time?: number): void {
-    this.#change(() => this.#run.seekLine(count(lines, "lines"), time));
+  /**
+   * Goes to the state after this number of lines of the {@link history}: at the time of the last one, or at a later
+   * `time`, but not beyond that of the next line.
+   */
+  seekLine(lines: number, time = 0): void {
+    this.#change(() => this.#run.seekLine(count(lines, "lines"), coerceTime("seekLine", time)));
   }
 
-  /** An independent cluster with the same past, which can have another future. By default it has the same observer. */
+  /**
+   * An independent cluster with the same past, which can have another future. It has no listeners, and by default the
+   * same observer.
+   *
+   * Another `observer` continues from the {@link observed} value, and its `initial` is not used. To observe the run
+   * from its beginning, call `Cluster.fromScript(cluster.toScript(), observer)`.
+   */
   fork(observer?: Observer<T>): Cluster<T> {
     const fork = new Cluster<T>({ nodes: 0 });
     fork.#run.free();
@@ -192,14 +207,15 @@ export class Cluster<T = undefined> extends Acts {
   }
 
   /**
-   * Lets time pass continuously, by default 50 times slower than in reality. Returns a function that stops it, as
-   * effects of React and Svelte do.
+   * Lets time pass continuously, at `speed` simulated seconds per second: by default 0.02. Returns a function that
+   * stops it, as effects of React and Svelte do.
    */
-  play(speed = 0.02): () => void {
+  play(speed = DEFAULT_SPEED): () => void {
+    const usPerMs = 1_000 * coerceSpeed(speed);
     let before = performance.now();
     const tick = (): void => {
       const now = performance.now();
-      this.runUntil(this.time + Math.min(now - before, MAX_FRAME_MS) * 1_000 * speed);
+      this.runUntil(this.time + Math.min(now - before, MAX_FRAME_MS) * usPerMs);
       before = now;
     };
     if (typeof requestAnimationFrame === "undefined") {
@@ -220,22 +236,20 @@ export class Cluster<T = undefined> extends Acts {
     this.#run.free();
   }
 
-  #change<R>(how: () => R): R {
-    try {
-      return how();
-    } finally {
-      this.#isChanged = true;
-      if (this.#listeners.size > 0) {
-        const snapshot = this.snapshot();
-        for (const listener of [...this.#listeners]) listener(snapshot);
-      }
-    }
+  /** @internal */
+  protected asOneAct<R>(how: () => R): R {
+    return this.#listeners.notifyAfter(how);
   }
-}
 
-function checkTime(time: unknown): number {
-  if (typeof time === "number" && time >= 0 && time <= Number.MAX_SAFE_INTEGER) return time;
-  throw new RangeError(`time must be a number of microseconds, got ${String(time)}`);
+  #change<R>(how: () => R): R {
+    return this.asOneAct(() => {
+      try {
+        return how();
+      } finally {
+        this.#isChanged = true;
+      }
+    });
+  }
 }
 
 /** The lines that create a cluster of new voters. The first one whose timer fires asks for votes. */

@@ -6,7 +6,7 @@
  *
  * | Directive | Meaning |
  * |---|---|
- * | `#: at 152340` | play the following lines at this time |
+ * | `#: at 152340` | play the following lines at this time. As the last line: the time at which the run was saved |
  * | `#: seed 7` | the seed of all random values |
  * | `#: latency 9000 15000`, `#: loss 50` | the range of message delays; lost messages per thousand |
  * | `#: heartbeat 50000`, `#: election 150000 300000` | the heartbeat interval; the range of election timeouts |
@@ -14,6 +14,7 @@
  * | `#: stick 2`, `#: unstick 2` | freeze and release the disk of node 2 |
  * | `#: command 1/4 x%3D1` | the URL-encoded text of the command at this position |
  * | `#: arrive 1->2 next 50000` | the next message from 1 to 2 arrives after this time |
+ * | `#: resume 1->2 next` | before `release`: the time for which this message was held does not count as travel |
  */
 export interface Directive {
   readonly name: string;

@@ -3,8 +3,7 @@ import type { Role } from "../../status.js";
 import type { NodeSummary, Played, Recorded } from "../played.js";
 import type { ScriptEvent } from "../script-event.js";
 import type { Write } from "../state.js";
-import { parsePayload } from "../notation.js";
-import { type Flight, type SimulatedMessage, messageOf } from "./message.js";
+import { type Flight, type SimulatedMessage, messageOf, sentOverCuts } from "./message.js";
 import type { ClusterState } from "./state.js";
 
 /** Data that a node has stored: its term, its vote, log entries, or a snapshot. */
@@ -68,7 +67,7 @@ export interface StepResults {
 
 /** The events of a step: first inputs, then changes of the nodes, then messages that they have sent. */
 export function eventsOf(step: StepResults): ClusterEvent[] {
-  const { line, played, before, after, at: time } = step;
+  const { played, before, after, at: time } = step;
   const bodies: EventBody[] = [];
   for (const { node, did } of played.recorded) {
     const type = INPUTS[did];
@@ -82,17 +81,15 @@ export function eventsOf(step: StepResults): ClusterEvent[] {
     if (!before.flights.has(flight.number))
       bodies.push({ type: "sent", node: flight.from, message: messageOf(flight) });
   }
-  if (!line.startsWith("lose")) bodies.push(...lostAtOnce(step));
+  bodies.push(...lostAtOnce(step));
   return bodies.map((body) => ({ time, ...body }));
 }
 
 /** Messages over links that are cut. */
-function lostAtOnce({ played, at }: StepResults): EventBody[] {
-  const lost = played.recorded.filter(({ did, to }) => did === "drop" && to !== undefined);
-  return lost.map(({ node, to, text }) => {
-    const [from, payload] = [Number(node), parsePayload(text)];
-    const flight = { number: 0, from, to: Number(to), text: `${to} < ${text}`, payload };
-    return { type: "lost", node: from, message: messageOf({ ...flight, ...atOnce(at, true) }) };
+function lostAtOnce({ line, played, at }: StepResults): EventBody[] {
+  return sentOverCuts(line, played).map(({ from, to, text, payload }) => {
+    const flight = { number: 0, from: Number(from), to: Number(to), text, payload };
+    return { type: "lost", node: flight.from, message: messageOf({ ...flight, ...atOnce(at, true) }) };
   });
 }
 

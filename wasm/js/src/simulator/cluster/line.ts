@@ -3,38 +3,61 @@ import type { ScriptEvent } from "../script-event.js";
 import type { Violation } from "../state.js";
 import { isComment, parseDirective } from "./directive.js";
 import { updateDisks, setDiskFrozen } from "./disks.js";
-import { type Flight, address } from "./message.js";
+import { type Flight, address, progressAt, sentOverCuts } from "./message.js";
 import { updateOptions } from "./node-options.js";
 import { newFlight, newTimer, workTime } from "./schedule.js";
 import { changeSetting } from "./settings.js";
-import type { ClusterState } from "./state.js";
+import { type ClusterState, cloneState, isEnded } from "./state.js";
 import { Step } from "./step.js";
+import { updateVotes } from "./votes.js";
 
 /** The simulator's name for a line that cannot be executed. */
 const REFUSED = "The script can be played";
+
+const MAX_BLOCKED = 100;
 
 const NOTHING: Played = { events: [], details: [], recorded: [], failure: undefined };
 
 /**
  * Plays one line of a scenario. All random values depend on the settings, so the same lines at the same times lead to
  * the same state. Throws a `SyntaxError` if the line is invalid, and a `RangeError` if it cannot be executed, for
- * example if it crashes a node that is down; nothing has changed then.
+ * example if it crashes a node that is down; nothing has changed then, unless the line names several nodes.
  */
 export function playLine(state: ClusterState, line: string, at: number): Step {
-  state.now = Math.max(state.now, at);
-  const { outline, flights } = state;
+  const { now, outline, flights } = state;
+  state.now = Math.max(now, at);
   let played = NOTHING;
   const directive = parseDirective(line);
-  if (directive !== undefined) applyDirective(state, directive.name, directive.words, directive.numbers);
-  else if (!isComment(line)) played = playVerb(state, line);
+  try {
+    if (directive !== undefined) applyDirective(state, directive.name, directive.words, directive.numbers);
+    else if (!isComment(line)) played = playVerb(state, line);
+  } catch (error) {
+    state.now = now;
+    throw error;
+  }
   const step = new Step(line, state, played, { outline, flights });
   state.lines += 1;
   return step;
 }
 
+/**
+ * Throws if these lines would be refused halfway, by playing them on a copy. One line for one node needs no copy, since
+ * it is refused as a whole.
+ */
+export function rehearse(state: ClusterState, lines: readonly string[]): void {
+  if (!/[,*\n]/.test(lines.join("\n"))) return;
+  const copy = cloneState(state);
+  try {
+    for (const line of lines) if (!isEnded(copy)) playLine(copy, line, copy.now);
+  } finally {
+    copy.world.free();
+  }
+}
+
 function applyDirective(state: ClusterState, name: string, words: readonly string[], numbers: readonly number[]): void {
   if (name === "at") return;
   if (name === "arrive") return putOff(state, words.slice(0, -1).join(" "), numbers.at(-1) ?? NaN);
+  if (name === "resume") return resume(state, words.join(" "));
   if (name === "command") return nameCommand(state, words);
   if (name === "stick" || name === "unstick") return setDiskFrozen(state, numbers[0] ?? NaN, name === "stick");
   const settings = changeSetting(state.settings, name, numbers);
@@ -47,11 +70,24 @@ function putOff(state: ClusterState, wanted: string, inUs: number): void {
   const flights = [...state.flights.values()];
   const flight = flights.find((flight) => !flight.isHeld && address(flights, flight) === wanted);
   if (flight === undefined || !(inUs >= 0)) throw new SyntaxError(`no message is put off by "${wanted} ${inUs}"`);
-  const done = Math.min(0.95, (state.now - flight.sentAt) / Math.max(1, flight.arrivesAt - flight.sentAt));
+  const done = Math.min(0.95, progressAt(flight, state.now));
   const arrivesAt = state.now + inUs;
   // The message keeps its progress along the link, and slows down.
   const sentAt = Math.round(arrivesAt - inUs / (1 - done));
   state.flights = new Map(state.flights).set(flight.number, { ...flight, sentAt, arrivesAt, isLost: false });
+}
+
+/** `#: resume 1->2 next`: if this held message is released now, it continues from where it stopped. */
+function resume(state: ClusterState, wanted: string): void {
+  const flights = [...state.flights.values()];
+  const flight = flights.find((flight) => flight.isHeld && address(flights, flight) === wanted);
+  if (flight?.heldAt === undefined) throw new SyntaxError(`"${wanted}" is not a held message`);
+  const resumed = { ...shifted(flight, state.now - flight.heldAt), heldAt: state.now };
+  state.flights = new Map(state.flights).set(flight.number, resumed);
+}
+
+function shifted(flight: Flight, byUs: number): Flight {
+  return { ...flight, sentAt: flight.sentAt + byUs, arrivesAt: flight.arrivesAt + byUs };
 }
 
 /** `#: command 1/4 x%3D3`: the command at this position has this text. */
@@ -75,14 +111,13 @@ function playVerb(state: ClusterState, line: string): Played {
     state.witnesses = new Set([...state.outline.keys()].filter((id) => state.world.isWitness(BigInt(id))));
   }
   updateFlights(state, outline);
+  updateBlocked(state, line, played);
+  updateVotes(state, played);
   updateTimers(state, played.details);
   updateWork(state, line);
   updateDisks(state, line);
   if (verb === "timeout") clearFiredTimers(state, line);
-  if (verb === "options") {
-    const servers = [...state.outline.keys()].filter((id) => !state.witnesses.has(id));
-    state.options = updateOptions(state.options, line, servers);
-  }
+  if (verb === "options") updateOptions(state, line);
   const nonFatal = played.details.flatMap((event) => (event.type === "noted" ? [event.violation] : []));
   for (const broken of nonFatal) recordViolation(state, broken, false);
   if (violation !== undefined) recordViolation(state, violation, true);
@@ -114,12 +149,20 @@ function updateFlights(state: ClusterState, outline: Outline): void {
   state.flights = after;
 }
 
-/** A held message keeps its progress, and continues from there when it is released. */
+/** A released message keeps its time of arrival, or arrives at once if that has passed. */
 function withHeld({ now }: ClusterState, flight: Flight, isHeld: boolean): Flight {
   if (flight.isHeld === isHeld) return flight;
-  if (isHeld) return { ...flight, isHeld };
-  const by = Math.max(0, now - flight.arrivesAt);
-  return { ...flight, isHeld, isLost: false, sentAt: flight.sentAt + by, arrivesAt: flight.arrivesAt + by };
+  if (isHeld) return { ...flight, isHeld, heldAt: now };
+  const { heldAt: _, ...released } = shifted(flight, Math.max(0, now - flight.arrivesAt));
+  return { ...released, isHeld, isLost: false };
+}
+
+function updateBlocked(state: ClusterState, line: string, played: Played): void {
+  for (const message of sentOverCuts(line, played)) {
+    const number = BigInt((state.blocked.at(-1)?.number ?? 0) - 1);
+    const flight = { ...newFlight(state, { ...message, number }), isLost: true };
+    state.blocked = [...state.blocked.slice(1 - MAX_BLOCKED), flight];
+  }
 }
 
 function updateTimers(state: ClusterState, events: readonly ScriptEvent[]): void {

@@ -1,6 +1,8 @@
 import type { Message } from "../../message.js";
 import { voteKind } from "../../notation.js";
-import type { Payload } from "../state.js";
+import { parsePayload } from "../notation.js";
+import type { Played } from "../played.js";
+import type { Flying, Payload } from "../state.js";
 
 /** The kinds of vote requests by their names in the notation. */
 const VOTES = {
@@ -53,10 +55,13 @@ export interface Flight {
   /** Whether it gets lost on its way. */
   readonly isLost: boolean;
   readonly isHeld: boolean;
+  /** Present on a held message: the time at which it stopped. */
+  readonly heldAt?: number;
 }
 
 /**
- * A message in flight, as plain data. It has covered the fraction `(time - sentAt) / (arrivesAt - sentAt)` of its link.
+ * A message in flight, as plain data. The fraction of its link that it has covered is
+ * `heldProgress ?? (time - sentAt) / (arrivesAt - sentAt)`.
  */
 export interface SimulatedMessage {
   readonly id: number;
@@ -70,15 +75,17 @@ export interface SimulatedMessage {
   readonly text: string;
   readonly sentAt: number;
   readonly arrivesAt: number;
-  /** Whether it gets lost on its way. */
+  /** Whether it gets lost on its way. It then disappears after 60 % of its link. */
   readonly isLost: boolean;
   /** Whether it waits until you release it. */
   readonly isHeld: boolean;
+  /** Present on a held message: the fraction of its link at which it waits, from 0 to 1. */
+  readonly heldProgress?: number;
 }
 
 /** A message as data. */
 export function messageOf(flight: Flight): SimulatedMessage {
-  const { number: id, from, to, text, payload, sentAt, arrivesAt, isLost, isHeld } = flight;
+  const { number: id, from, to, text, payload, sentAt, arrivesAt, isLost, isHeld, heldAt } = flight;
   const message = payload.type === "message" ? payload.message : undefined;
   return {
     id,
@@ -92,7 +99,21 @@ export function messageOf(flight: Flight): SimulatedMessage {
     arrivesAt,
     isLost,
     isHeld,
+    ...(heldAt !== undefined && { heldProgress: Math.min(1, progressAt(flight, heldAt)) }),
   };
+}
+
+/** The fraction of its link that a message has covered at a time, unless it is held. */
+export function progressAt({ sentAt, arrivesAt }: Flight, time: number): number {
+  return (time - sentAt) / Math.max(1, arrivesAt - sentAt);
+}
+
+/** The messages that a line has sent over cut links. The simulator gives them no numbers. */
+export function sentOverCuts(line: string, { recorded }: Played): Omit<Flying, "number">[] {
+  if (line.startsWith("lose")) return [];
+  return recorded.flatMap(({ did, node, to, text }) =>
+    did === "drop" && to !== undefined ? { from: node, to, text: `${to} < ${text}`, payload: parsePayload(text) } : [],
+  );
 }
 
 /** The fraction of the link after which a lost message disappears. */

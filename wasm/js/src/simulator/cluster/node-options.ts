@@ -1,4 +1,5 @@
 import { type NodeOptions, rawOptions } from "../../options.js";
+import type { ClusterState } from "./state.js";
 
 /** The names of the switches in scripts. */
 const SWITCHES = {
@@ -19,12 +20,18 @@ export function optionsLine(node: number | "*", options: NodeOptions): string {
   return `options ${node} ${words.join(" ") || "default"}`;
 }
 
-/** Returns the options of all nodes after an `options` line was played. */
-export function updateOptions(
-  known: ReadonlyMap<number, NodeOptions>,
-  line: string,
-  all: Iterable<number>,
-): ReadonlyMap<number, NodeOptions> {
+/**
+ * The lines that must precede a node's switch to asynchronous storage. The node relies on its pending actions being
+ * executed in order, whereas an asynchronous disk would let a message overtake a write.
+ */
+export function finishWritesLines({ world, outline, witnesses }: ClusterState, id: number): string[] {
+  if (outline.get(id)?.isAsynchronous !== false || witnesses.has(id)) return [];
+  const { saveCurrentTerm, saveVotedFor, appendLogEntries } = world.server(BigInt(id))!.node!.actions;
+  return saveCurrentTerm || saveVotedFor || appendLogEntries !== undefined ? [`take ${id}`] : [];
+}
+
+/** Updates the known options after an `options` line was played. */
+export function updateOptions(state: ClusterState, line: string): void {
   const [, ids = "", ...words] = line.split(" ");
   const numberAfter = (word: string): number | undefined => {
     const at = words.indexOf(word);
@@ -38,6 +45,8 @@ export function updateOptions(
     ...(campaignDelay !== undefined && { campaignDelay }),
     ...Object.fromEntries(NAMES.filter((name) => words.includes(SWITCHES[name])).map((name) => [name, true])),
   };
-  const targets = ids === "*" ? [...all] : ids.split(",").map(Number);
-  return new Map([...known, ...targets.map((id) => [id, options] as const)]);
+  const servers = [...state.outline.keys()].filter((id) => !state.witnesses.has(id));
+  const targets = ids === "*" ? servers : ids.split(",").map(Number);
+  state.options = new Map([...state.options, ...targets.map((id) => [id, options] as const)]);
+  if (ids === "*") state.commonOptions = options;
 }

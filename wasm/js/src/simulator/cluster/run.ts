@@ -61,7 +61,6 @@ export class Run<T> {
   #checkpoints: Checkpoint<T>[];
   #spacing = SPACING;
   #broken: readonly Broken[] = [];
-  #future = 0;
 
   constructor(observer: Observer<T>, history = new History(), checkpoint?: Checkpoint<T>) {
     this.history = history;
@@ -93,11 +92,6 @@ export class Run<T> {
     return this.#broken;
   }
 
-  /** How often the history was truncated. After a truncation, a log position can have another entry. */
-  get future(): number {
-    return this.#future;
-  }
-
   /** When the next line is played; `undefined` if nothing more happens. */
   get nextAt(): number | undefined {
     return this.isAtEnd ? nextDue(this.state)?.at : this.history.at(this.state.lines);
@@ -108,7 +102,7 @@ export class Run<T> {
     if (isEnded(this.state)) return undefined;
     const step = this.#play(line, at);
     if (step.place < this.history.length) this.#truncate(step.place);
-    this.history.push(line, at);
+    this.history.push(line, step.at);
     this.#observer.record?.(step);
     this.#checkpointIfDue();
     return step;
@@ -127,8 +121,7 @@ export class Run<T> {
   }
 
   /** Runs up to a time, in whole microseconds. */
-  runUntil(wanted: number): void {
-    const time = Math.round(wanted);
+  runUntil(time: number): void {
     let atOnce = 0;
     for (let at = this.nextAt; at !== undefined && at <= time && atOnce < MAX_LINES_PER_INSTANT; at = this.nextAt) {
       atOnce = at > this.state.now ? 0 : atOnce + 1;
@@ -137,21 +130,23 @@ export class Run<T> {
     if (!(this.isAtEnd && isEnded(this.state))) this.state.now = Math.max(this.state.now, time);
   }
 
-  /** Goes to the state after `lines` lines, at the time of the last of them, or later. */
-  seekLine(lines: number, time?: number): void {
+  /** Goes to the state after `lines` lines, at the time of the last of them, or later, up to that of the next. */
+  seekLine(lines: number, time = 0): void {
     const wanted = Math.max(0, Math.min(lines, this.history.length));
     const from = this.#checkpoints.findLast(({ state }) => state.lines <= wanted)!;
-    if (wanted < this.state.lines || from.state.lines > this.state.lines || time !== undefined) {
+    if (wanted < this.state.lines || from.state.lines > this.state.lines) {
       this.state.world.free();
       this.#current = copy(from);
     }
+    // The clock can be ahead of the last line, also in the checkpoint with which a fork began.
+    this.state.now = this.state.lines === 0 ? 0 : this.history.at(this.state.lines - 1);
     while (this.state.lines < wanted) this.step();
-    if (time !== undefined) this.state.now = Math.max(this.state.now, time);
+    const latest = this.isAtEnd ? Infinity : this.history.at(wanted);
+    this.state.now = Math.max(this.state.now, Math.min(time, latest));
   }
 
   /** Goes to a time, past or future. */
-  seek(wanted: number): void {
-    const time = Math.round(wanted);
+  seek(time: number): void {
     const count = this.history.countUntil(time);
     if (count < this.history.length) return this.seekLine(count, time);
     if (!this.isAtEnd || time < this.state.now) this.seekLine(count, Math.min(time, this.history.end));
@@ -186,7 +181,6 @@ export class Run<T> {
   }
 
   #truncate(from: number): void {
-    this.#future += 1;
     this.history.truncate(from);
     this.#broken = this.#broken.filter(({ line }) => line < from);
     this.#drop(({ state }) => state.lines > from);

@@ -4,16 +4,20 @@ import type { History } from "./history.js";
 /** The microseconds between two lines of a scenario that specifies no times. */
 const PACE = 20_000;
 
-/** The first lines of a run as a script. Rust plays it like this simulator. */
-export function scenarioText(history: History, length: number): string {
+/** The first lines of a run as a script that ends at the time `now`. Rust plays it like this simulator. */
+export function scenarioText(history: History, length: number, now: number): string {
   const text: string[] = [];
   let time = 0;
   for (let index = 0; index < length; index += 1) {
+    // Only the times of the history count: an act with this directive has had no effect.
+    if (parseDirective(history.line(index))?.name === "at") continue;
     const at = history.at(index);
     if (at !== time) text.push(directiveLine("at", at));
     time = at;
     text.push(history.line(index));
   }
+  // A script without any time would be paced.
+  if (now > time || (time === 0 && length > 0)) text.push(directiveLine("at", now));
   return text.map((line) => `${line}\n`).join("");
 }
 
@@ -24,8 +28,8 @@ interface Line {
   readonly number: number;
 }
 
-/** The lines of a text with their times. The output of earlier runs is skipped. */
-export function readScenario(text: string): Line[] {
+/** The lines of a text with their times, and the last time that it names. The output of earlier runs is skipped. */
+export function readScenario(text: string): { lines: Line[]; end: number } {
   const lines: Line[] = [];
   const all = text.split(/\r?\n/).map((line) => line.trimEnd());
   const hasTimes = all.some((line) => line.startsWith("#: at "));
@@ -45,5 +49,5 @@ export function readScenario(text: string): Line[] {
     lines.push({ line, at, number });
     if (!hasTimes) at += PACE;
   }
-  return lines;
+  return { lines, end: hasTimes ? at : 0 };
 }

@@ -1,4 +1,5 @@
 import { object } from "../../check.js";
+import { got } from "./arguments.js";
 import type { Range } from "./chance.js";
 import { directiveLine } from "./directive.js";
 
@@ -55,7 +56,7 @@ export function checkSettings(value: unknown): Partial<Settings> {
     if (!names.includes(name)) throw new TypeError(`there is no setting ${name}: use ${names.join(", ")}`);
     if (changeSetting(DEFAULTS, name, [setting].flat() as number[]) !== undefined) continue;
     const wanted = Array.isArray(DEFAULTS[name as Setting]) ? "[LEAST, MOST] in microseconds" : "a whole number from 0";
-    throw new RangeError(`${name} must be ${name === "heartbeat" ? "a whole number from 1" : wanted}`);
+    throw new RangeError(`${name} must be ${name === "heartbeat" ? "a whole number from 1" : wanted}, ${got(setting)}`);
   }
   return Object.fromEntries(given);
 }

@@ -1,19 +1,10 @@
-import type { LogEntries } from "../../entries.js";
 import type { Role } from "../../status.js";
 import type { ServerState, Violation } from "../state.js";
 import type { ClusterEvent } from "./events.js";
-import { type SimulatedMessage, messageOf } from "./message.js";
+import { type SimulatedEntry, logOf } from "./log.js";
+import { type SimulatedMessage, endOf, messageOf } from "./message.js";
+import { areEqual, share } from "./share.js";
 import type { ClusterState, Timer } from "./state.js";
-
-/** A log entry of a {@link SimulatedNode}. */
-export interface SimulatedEntry {
-  readonly index: number;
-  readonly term: number;
-  /** `term` is the first entry of a leader. */
-  readonly type: "command" | "term" | "clusterConfig";
-  /** The text of the command, if it has one. */
-  readonly command: string | null;
-}
 
 /** A node as data. */
 export interface SimulatedNode {
@@ -26,14 +17,22 @@ export interface SimulatedNode {
   readonly role: Role | "down";
   readonly term: number;
   readonly votedFor: number | null;
+  /** The nodes whose votes have reached this candidate or leader in its term, with itself. Empty on other nodes. */
+  readonly receivedVotes: readonly number[];
+  /** Present on a candidate in the pre-vote phase. Its `receivedVotes` are pre-votes for the next term. */
+  readonly isPreCandidate?: true;
   /** The leader that this node knows of. */
   readonly leader: number | null;
   /** The log, without the entries that a snapshot has replaced. */
   readonly log: readonly SimulatedEntry[];
+  /** The index of the last entry that its snapshot has replaced; 0 without a snapshot. */
+  readonly snapshotIndex: number;
   /** The index of the last entry on its disk. */
   readonly storedIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
+  /** On a leader, by node ID: the index up to which it knows each member's log to match its own. Empty on other nodes. */
+  readonly matchIndexes: Readonly<Record<number, number>>;
   /** The voters, with the future ones during a change. */
   readonly voters: readonly number[];
   /** The election timer or, on a leader, the heartbeat timer. */
@@ -49,6 +48,11 @@ export interface ClusterSnapshot {
   readonly nodes: readonly SimulatedNode[];
   /** The messages in flight, oldest first. */
   readonly messages: readonly SimulatedMessage[];
+  /**
+   * The messages that are running into a cut link, oldest first, and at most 100. Each has `isLost` and a negative `id`,
+   * and no act takes it.
+   */
+  readonly blockedMessages: readonly SimulatedMessage[];
   /** The links that are cut, each in one direction. */
   readonly cuts: readonly { readonly from: number; readonly to: number }[];
   /** The newest events, up to 100. */
@@ -57,40 +61,44 @@ export interface ClusterSnapshot {
   readonly violation: Violation | null;
 }
 
-/**
- * Takes a snapshot that shares all unchanged parts with `before`. `isSameFuture` is false if `before` can have other
- * entries at the same positions.
- */
+/** Takes a snapshot that shares all unchanged parts with `before`. Its values do not depend on `before`. */
 export function takeSnapshot(
   state: ClusterState,
   events: readonly ClusterEvent[],
   before: ClusterSnapshot | undefined,
-  isSameFuture: boolean,
 ): ClusterSnapshot {
-  const { world, now: time, timers, flights, broken, commands } = state;
+  const { world, now: time, flights, blocked, broken } = state;
   const ids = [...state.outline.keys()];
   const links = ids.flatMap((from) => ids.map((to) => ({ from, to })));
   const violation = broken.find(({ isFatal }) => isFatal);
+  const hasSameEvents =
+    before?.events.length === events.length && events.every((event, at) => areEqual(before.events[at], event));
   const snapshot: ClusterSnapshot = {
     time,
     nodes: world.servers.map((server) => {
-      const id = Number(server.id);
-      const known = isSameFuture ? before?.nodes.find((node) => node.id === id)?.log : undefined;
-      return nodeOf(server, timers.get(id), known ?? [], commands);
+      const known = before?.nodes.find((node) => node.id === Number(server.id));
+      return nodeOf(server, state, known);
     }),
     messages: [...flights.values()].map(messageOf).sort((one, other) => one.id - other.id),
+    blockedMessages: blocked.filter((flight) => time < endOf(flight)).map(messageOf),
     cuts: links.filter(({ from, to }) => world.isCut(BigInt(from), BigInt(to))),
-    events,
+    events: hasSameEvents ? before.events : events,
     violation: violation === undefined ? null : { property: violation.property, detail: violation.detail },
   };
-  return share(before, snapshot);
+  return share(before, snapshot, ["log", "events"]);
+}
+
+/** Whether a later snapshot shows anything new. Old events drop out even after a line without effect: that is no news. */
+export function hasNews(before: ClusterSnapshot, after: ClusterSnapshot): boolean {
+  const newest = after.events.at(-1);
+  if (newest !== undefined && !areEqual(before.events.at(-1), newest)) return true;
+  return !areEqual(before, { ...after, events: before.events });
 }
 
 function nodeOf(
   { id, isWitness, alone, node, disk, applied }: ServerState,
-  timer: Timer | undefined,
-  logBefore: SimulatedNode["log"],
-  commands: ClusterState["commands"],
+  { timers, tallies, commands }: ClusterState,
+  before: SimulatedNode | undefined,
 ): SimulatedNode {
   const { currentTerm, votedFor, log } = node ?? disk;
   const { voters, newVoters } = log.latestConfig;
@@ -101,66 +109,20 @@ function nodeOf(
     role: node?.role ?? "down",
     term: Number(currentTerm),
     votedFor: numberOf(votedFor),
+    receivedVotes: tallies.get(Number(id))?.voters ?? [],
+    ...(node?.isPreCandidate && { isPreCandidate: true }),
     leader: numberOf(node?.leaderId),
-    log: logOf(log.entries, logBefore, commands),
+    log: logOf(log.entries, commands, before?.log),
+    snapshotIndex: isWitness ? 0 : Number(log.snapshotPosition.index),
     storedIndex: Number(disk.log.lastPosition.index),
     commitIndex: Number(node?.commitIndex ?? 0n),
     appliedIndex: Number(applied),
+    matchIndexes: Object.fromEntries([...(node?.matchIndexes ?? [])].map(([member, index]) => [member, Number(index)])),
     voters: [...new Set([...voters, ...newVoters].map(Number))],
-    timer: timer ?? null,
+    timer: timers.get(Number(id)) ?? null,
   };
-}
-
-/** Log entries as data. Up to the last position that both logs contain, they are equal (Log Matching, §5.3). */
-function logOf(
-  entries: LogEntries,
-  before: SimulatedNode["log"],
-  commands: ClusterState["commands"],
-): SimulatedNode["log"] {
-  const common = before.findLast(({ term, index }) => entries.contains({ term: BigInt(term), index: BigInt(index) }));
-  const first = Number(entries.prevPosition.index) + 1;
-  const log = common === undefined ? [] : before.filter(({ index }) => index >= first && index <= common.index);
-  const next = log.length > 0 ? common!.index + 1 : first;
-  for (let index = next; index < first + entries.length; index += 1) {
-    const place = BigInt(index);
-    const [term, { type }] = [Number(entries.getTerm(place)), entries.getEntry(place)!];
-    log.push({ index, term, type, command: commands.get(`${term}/${index}`) ?? null });
-  }
-  return log.length === before.length && next === first + entries.length ? before : log;
 }
 
 function numberOf(value: bigint | undefined): number | null {
   return value === undefined ? null : Number(value);
-}
-
-/**
- * Returns `before` if `next` equals it; else `next`, in which each part that equals its counterpart in `before` is
- * replaced by that. Counterparts in lists have the same `id` or `index`, or the same place.
- */
-export function share<T>(before: unknown, next: T): T {
-  if (before === next || !isObject(before) || !isObject(next)) return next;
-  const known = Array.isArray(before) ? counterparts(before) : (key: string): unknown => before[key];
-  const keys = Object.keys(next);
-  let isSame = keys.length === Object.keys(before).length;
-  for (const key of keys) {
-    const part = share(known(key, next[key]), next[key]);
-    isSame &&= part === before[key];
-    (next as Record<string, unknown>)[key] = part;
-  }
-  return isSame ? (before as T) : next;
-}
-
-/** Finds the counterpart of an element. */
-function counterparts(list: readonly unknown[]): (place: string, element: unknown) => unknown {
-  const same = new Set(list);
-  const byName = new Map(list.map((element, place) => [nameOf(String(place), element), element]));
-  return (place, element) => (same.has(element) ? element : byName.get(nameOf(place, element)));
-}
-
-function nameOf(place: string, element: unknown): unknown {
-  return isObject(element) ? (element.id ?? element.index ?? place) : place;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null;
 }

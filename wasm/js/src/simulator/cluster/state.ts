@@ -21,6 +21,13 @@ export interface Timer {
   readonly firesAt: number;
 }
 
+/** The votes or pre-votes that a node has received for a term. */
+interface Tally {
+  readonly term: bigint;
+  readonly isPreVote: boolean;
+  readonly voters: readonly number[];
+}
+
 /** A violated property. */
 export interface Broken {
   readonly property: string;
@@ -50,6 +57,10 @@ export interface ClusterState {
   flights: ReadonlyMap<number, Flight>;
   /** The highest number of a message so far. */
   newest: number;
+  /** @internal The newest messages that were sent over cut links. They are numbered from -1 downwards. */
+  blocked: readonly Flight[];
+  /** @internal The votes of candidates and leaders. */
+  readonly tallies: Map<number, Tally>;
   readonly timers: Map<number, Timer>;
   /** How many timers were set. */
   timerCount: number;
@@ -63,6 +74,8 @@ export interface ClusterState {
   commands: ReadonlyMap<string, string>;
   /** The options that were given to nodes. Nodes keep them in a restart. */
   options: ReadonlyMap<number, NodeOptions>;
+  /** @internal The options that were last given to all nodes. */
+  commonOptions: NodeOptions;
   broken: readonly Broken[];
 }
 
@@ -77,6 +90,8 @@ export function startState(): ClusterState {
     witnesses: new Set(),
     flights: new Map(),
     newest: 0,
+    blocked: [],
+    tallies: new Map(),
     timers: new Map(),
     timerCount: 0,
     work: new Map(),
@@ -84,6 +99,7 @@ export function startState(): ClusterState {
     stuck: new Set(),
     commands: new Map(),
     options: new Map(),
+    commonOptions: {},
     broken: [],
   };
 }
@@ -93,6 +109,7 @@ export function cloneState(state: ClusterState): ClusterState {
   return {
     ...state,
     world: state.world.clone(),
+    tallies: new Map(state.tallies),
     timers: new Map(state.timers),
     work: new Map(state.work),
     disks: new Map(state.disks),
