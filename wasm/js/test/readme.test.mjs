@@ -64,7 +64,16 @@ test("the program about the simulator finds the mistake that it makes", () => {
   assert.equal(lines.at(-1), "Persist before send");
 });
 
-test("the program with a clock has another leader after a crash", () => {
-  const nodes = ["1 leader 2", "2 down 1", "3 follower 2", "4 follower 2", "5 follower 2"];
-  assert.deepEqual(run("cluster.mjs"), ["2", ...nodes]);
+test("the program with a clock has another leader after a crash, and keeps its command", () => {
+  const [first, ...nodes] = run("cluster.mjs");
+  assert.deepEqual([first, nodes[1]], ["2", "2 down x = 1"]);
+  const roles = ["down", "follower", "follower", "follower", "leader"];
+  assert.deepEqual(
+    nodes.map((line) => line.slice(2)).sort(),
+    roles.map((role) => `${role} x = 1`),
+  );
+});
+
+test("the guide's observer collects the changes of roles", () => {
+  assert.match(run("timeline.mjs").join("\n"), /^\d+: node 2 becomes candidate\n.*: node 2 becomes leader$/ms);
 });

@@ -71,7 +71,8 @@ export const manual = (path) => readFileSync(join(process.env.RAFTBARE_ROOT, "do
 
 /** The text of the packed README, followed by the guides to this package. */
 export function documentation() {
-  const guides = ["browsers", "node-in-a-browser", "node-js", "visualizer"].map((name) => manual(`guides/${name}.md`));
+  const names = ["browsers", "node-in-a-browser", "node-js", "build-a-visualizer"];
+  const guides = names.map((name) => manual(`guides/${name}.md`));
   return [readFileSync(join(installed, "README.md"), "utf8"), ...guides].join("\n");
 }
 

@@ -88,6 +88,8 @@ test("the examples, and the scripts of their pages, compile in strict mode", asy
     return file;
   });
   assert.ok(files.length >= 20);
+  writeFileSync(join(here, "types/script-file.d.ts"), 'declare const raftbare: typeof import("raftbare/simulator");');
+  files.push("script-file.d.ts");
   ["ws", "@types"].forEach(linkTool);
   const options = { ...dom, allowJs: true, checkJs: true, noUncheckedIndexedAccess: false };
   const { code, output } = await compile("nodenext", files, options);

@@ -1,0 +1,140 @@
+// The example classroom.html, opened from disk, and the steps of its guide. The test steps the frames.
+import assert from "node:assert/strict";
+import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+import { pathToFileURL } from "node:url";
+import { TIMEOUT, newContext } from "./browser.mjs";
+import { here, installed, manual } from "./tools.mjs";
+
+const example = readFileSync(join(installed, "examples/classroom.html"), "utf8");
+
+/** Runs in the page, where frames then happen only in `passTime`. */
+function stepFrames() {
+  const waiting = new Set();
+  let now = 0;
+  performance.now = () => now;
+  globalThis.requestAnimationFrame = (callback) => waiting.add(callback) && callback;
+  globalThis.cancelAnimationFrame = (callback) => waiting.delete(callback);
+  globalThis.passTime = (ms) => {
+    now += ms;
+    for (const callback of [...waiting]) if (waiting.delete(callback)) callback(now);
+  };
+}
+
+async function visit(t, html, viewport) {
+  const directory = mkdtempSync(join(here, "classroom-"));
+  copyFileSync(join(installed, "dist/raftbare.js"), join(directory, "raftbare.js"));
+  writeFileSync(join(directory, "page.html"), html.replace("<style>", `<script>(${stepFrames})()</script><style>`));
+  const page = await (await newContext(t, { viewport })).newPage();
+  const errors = [];
+  page.on("pageerror", (error) => errors.push(String(error)));
+  page.on("console", (message) => /error|warning/.test(message.type()) && errors.push(message.text()));
+  await page.goto(pathToFileURL(join(directory, "page.html")).href);
+
+  const texts = (selector) =>
+    page.evaluate((selector) => [...document.querySelectorAll(selector)].map((found) => found.textContent), selector);
+
+  /** Plays until `count` elements contain a text. */
+  async function watch(selector, text = "", count = 1) {
+    const play = ([selector, text, count]) => {
+      for (let frame = 0; frame < 1_000; frame += 1) {
+        const found = [...document.querySelectorAll(selector)].filter(({ textContent }) => textContent.includes(text));
+        if (found.length >= count) return true;
+        passTime(100);
+      }
+      return false;
+    };
+    assert.ok(await page.evaluate(play, [selector, text, count]), `never shown: ${selector} ${text} ${errors}`);
+  }
+
+  /** Holds the mouse down for 100 ms, while the page goes on. */
+  async function press(selector) {
+    const centre = await page.evaluate((selector) => {
+      const element = document.querySelector(selector);
+      element.scrollIntoView({ block: "center" });
+      const { x, y, width, height } = element.getBoundingClientRect();
+      return [x + width / 2, y + height / 2];
+    }, selector);
+    await page.mouse.move(...centre);
+    await page.mouse.down();
+    await page.evaluate("for (let frame = 0; frame < 5; frame += 1) passTime(20)");
+    await page.mouse.up();
+  }
+  return { page, errors, texts, watch, press };
+}
+
+const DESKTOP = { width: 1280, height: 720 };
+
+for (const viewport of [DESKTOP, { width: 390, height: 664 }]) {
+  test(`a visitor interferes and rewinds, ${viewport.width} pixels wide`, { timeout: TIMEOUT }, async (t) => {
+    const { page, errors, texts, watch, press } = await visit(t, example, viewport);
+    const useTool = async (tool, node) => {
+      await page.selectOption("#tool", tool);
+      await press(`[data-node="${node}"] .disc`);
+    };
+    const timeLeft = async () => parseFloat(await page.getAttribute('[data-node="1"] .timer', "stroke-dasharray"));
+    const timeLeftAtFirst = await timeLeft();
+    await press("#propose");
+    assert.deepEqual(await texts("#notice"), ["Only a leader takes commands."]);
+    assert.ok((await timeLeft()) < timeLeftAtFirst);
+
+    await watch(".vote", "?", 4);
+    await press('[data-message="4"]');
+    const isFlying = async (id) => (await texts(`[data-message="${id}"]`)).length > 0;
+    assert.deepEqual([await isFlying(3), await isFlying(4)], [true, false]);
+    await watch("g.candidate", "●");
+    await watch("g.follower", "voted for 2");
+    await watch(".vote.reply", "✓");
+    await page.selectOption("#speed", "0.04");
+    await watch("#headline", "Node 2 leads term 1.");
+    await press("#propose");
+    await watch(".message", "+1");
+    await watch("td.committed.matched", "x=1", 5);
+    await watch("th", "commit 3, match 3", 5);
+
+    await useTool("partition", 2);
+    await useTool("command", 2);
+    await watch(".blocked", "", 4);
+    await watch("g.leader", "", 2);
+    await watch("td.uncommitted", "x=2");
+    await press("#mend");
+    await press("#add");
+    await watch("td.committed", "{12345}→{123456}", 6);
+    assert.doesNotMatch(String(await texts("td")), /x=2/);
+    assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"));
+
+    await useTool("compact", 6);
+    await watch("td", "snapshot");
+    await useTool("power", 6);
+    assert.equal((await texts("g.down")).length, 1);
+    await page.keyboard.press("6");
+    assert.deepEqual(await texts("g.down"), []);
+    await useTool("timer", 6);
+    assert.deepEqual(await texts("g.candidate .name"), ["6"]);
+
+    await page.fill("#time", "10");
+    await press("h1");
+    assert.deepEqual([await texts("#clock"), (await texts("g.follower")).length], [["0.010 s"], 5]);
+    await press("#pause");
+    await watch("td.committed", "x=1", 5);
+    await press("#pause");
+    const pausedAt = await texts("#clock");
+    await press("h1");
+    assert.deepEqual([await texts("#clock"), errors], [pausedAt, []]);
+  });
+}
+
+test("the page runs after each step of the guide, and ends as the example", { timeout: TIMEOUT }, async (t) => {
+  const blocks = manual("guides/build-a-visualizer.md").matchAll(/^### (\d\. .*?)\n.*?^```js\n(.*?)^```$/gms);
+  const steps = [...blocks].map(([, title, code]) => `// ${title}\n${code}`);
+  const pageAfter = (count) =>
+    example.replace(/(?<=<script type="module">\n).*(?=<\/script>)/s, () => steps.slice(0, count).join("\n"));
+  assert.equal(pageAfter(steps.length), example);
+  const results = [["#headline", "leads"], ["g.candidate"], [".message"], ["td", "no-op"], ["#clock", "0.09"]];
+  for (const [at, result] of results.entries()) {
+    const { errors, watch } = await visit(t, pageAfter(at + 1), DESKTOP);
+    await watch(...result);
+    assert.deepEqual(errors, []);
+  }
+});
