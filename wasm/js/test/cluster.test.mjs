@@ -362,6 +362,14 @@ test("a script is played to the same snapshot, and Rust plays it, too", () => {
   assert.throws(() => Cluster.fromScript("#: at 5\nstart 1\n#: at 4"), /line 3: no time from 5 on/);
 });
 
+test("the script of a new cluster can be passed line by line", () => {
+  const original = new Cluster();
+  const copy = new Cluster({ nodes: 0 });
+  for (const line of original.toScript().trimEnd().split("\n")) assert.ok(copy.act(line));
+  assert.equal(copy.runUntil(SECOND).toScript(), original.runUntil(SECOND).toScript());
+  assert.equal(copy.history.length, original.history.length);
+});
+
 test("options of nodes are lines of the script, and known at each time", () => {
   const cluster = elected();
   const some = { stableLeadership: { silentTimeouts: 4 }, neverLeads: true };

@@ -1,3 +1,4 @@
+import { parseDirective } from "./directive.js";
 import { History } from "./history.js";
 import { playLine } from "./line.js";
 import { nextDue } from "./schedule.js";
@@ -100,6 +101,8 @@ export class Run<T> {
   /** Plays a new line. A future that was known is forgotten. Returns `undefined` if the run has ended. */
   act(line: string, at = this.state.now): Step | undefined {
     if (isEnded(this.state)) return undefined;
+    // A script can be passed line by line. As in `fromScript`, its times do not become lines of the history.
+    if (parseDirective(line)?.name === "at" && at <= this.state.now) return playLine({ ...this.state }, line, at);
     const step = this.#play(line, at);
     if (step.place < this.history.length) this.#truncate(step.place);
     this.history.push(line, step.at);

@@ -9,8 +9,6 @@ export function scenarioText(history: History, length: number, now: number): str
   const text: string[] = [];
   let time = 0;
   for (let index = 0; index < length; index += 1) {
-    // Only the times of the history count: an act with this directive has had no effect.
-    if (parseDirective(history.line(index))?.name === "at") continue;
     const at = history.at(index);
     if (at !== time) text.push(directiveLine("at", at));
     time = at;
