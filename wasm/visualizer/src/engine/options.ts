@@ -61,6 +61,8 @@ export function addNode(run: Run, id: number): void {
   const { moment, cluster } = run;
   const shared = commonOptions(serverIds(moment).map((other) => optionsOf(moment, other)));
   cluster.start(id);
-  if (moment.options.size > 0) changeOptions(run, [id], shared);
+  // The node has the options that were last set for all nodes at once. The visitor can also have set them one by one.
+  const inherited = commonOptions([optionsOf(run.moment, id)]);
+  if (JSON.stringify(inherited) !== JSON.stringify(shared)) cluster.setNodeOptions(shared, id);
   if (moment.flaw !== undefined) run.act([`flaw ${id} ${moment.flaw}`]);
 }
