@@ -288,7 +288,7 @@ impl LeaderState {
     /// Records a call to this follower alone.
     pub(crate) fn record_repair(&mut self, id: NodeId, seqno: MessageSeqNo, repair: Repair) {
         if let Some(follower) = self.follower_mut(id) {
-            follower.last_repair = Some(SentRepair { seqno, repair });
+            follower.record_repair(SentRepair { seqno, repair });
         }
     }
 

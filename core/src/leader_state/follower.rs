@@ -24,6 +24,7 @@ pub(super) struct Follower {
     pub(super) answered_seqno: MessageSeqNo,
     pub(super) has_answered: bool,
     /// The leader's latest sequence number when it learned `match_index`. Later calls find those entries stored.
+    /// [`record_repair`](Self::record_repair) can raise it.
     pub(super) seqno_at_match: MessageSeqNo,
     /// Whether the follower is excluded, because it has lost entries that it had acknowledged.
     pub(super) has_lost_data: bool,
@@ -85,14 +86,23 @@ impl Follower {
     /// It is a proof only if the call was made after the acknowledgement had arrived, and started at the acknowledged
     /// position or later: the follower must then answer with that position or a later one.
     pub(super) fn has_lost(&self, seqno: MessageSeqNo, position: LogPosition) -> bool {
-        let begins_below = self.last_repair.is_some_and(|sent| {
-            sent.seqno == seqno
-                && sent
-                    .repair
-                    .start()
-                    .is_none_or(|start| start < self.match_index)
-        });
-        seqno > self.seqno_at_match && position.index < self.match_index && !begins_below
+        seqno > self.seqno_at_match
+            && position.index < self.match_index
+            && self.repair_below_match() != Some(seqno)
+    }
+
+    /// Records a call to this follower alone. The previous one can still be in flight, and its reply must stay excused.
+    pub(super) fn record_repair(&mut self, sent: SentRepair) {
+        if let Some(seqno) = self.repair_below_match() {
+            self.seqno_at_match = self.seqno_at_match.max(seqno);
+        }
+        self.last_repair = Some(sent);
+    }
+
+    /// The sequence number of the last repair, if that begins below the match index.
+    fn repair_below_match(&self) -> Option<MessageSeqNo> {
+        let sent = self.last_repair?;
+        (sent.repair.start() < Some(self.match_index)).then_some(sent.seqno)
     }
 
     /// §5.3: the repair for this follower, which is not at the end of the log, after its reply to the call `seqno`.
