@@ -19,6 +19,7 @@ mod kept;
 mod large_states;
 mod leaving;
 mod limits;
+mod lossy;
 mod markers;
 mod members;
 mod members_under_load;

@@ -20,6 +20,10 @@ pub(crate) struct Site {
     pub(crate) bytes_per_ms: u64,
     /// How many of a thousand envelopes get lost.
     pub(crate) loss_per_mille: u64,
+    /// How many of a thousand envelopes take twice as long, so that others overtake them.
+    pub(crate) late_per_mille: u64,
+    /// How many of a thousand envelopes arrive again, after twice the time.
+    pub(crate) duplicates_per_mille: u64,
     pub(crate) sync_us: u64,
     /// Whether the node drops snapshot chunks that arrive while its disk is busy, as replicas of version 0.1.0 do.
     pub(crate) drops_chunks: bool,
@@ -31,6 +35,8 @@ impl Site {
         delay_us: 1_000,
         bytes_per_ms: 1_000_000,
         loss_per_mille: 0,
+        late_per_mille: 0,
+        duplicates_per_mille: 0,
         sync_us: 0,
         drops_chunks: false,
     };
@@ -97,8 +103,8 @@ pub(crate) struct Timed {
     /// Whether nodes compact their logs without a snapshot.
     pub(crate) is_on_disk: bool,
     options: ReplicaOptions,
-    random: Random,
-    /// Envelopes by arrival time and sequence number, so that none overtakes another: sender, receiver, bytes.
+    pub(crate) random: Random,
+    /// Envelopes by arrival time and sequence number: sender, receiver, bytes.
     in_flight: BTreeMap<(u64, u64), (u64, u64, Vec<u8>)>,
     sent: u64,
     pub(crate) now_us: u64,
@@ -108,6 +114,10 @@ pub(crate) struct Timed {
     pub(crate) chunk_bytes: usize,
     /// Calls with entries that were sent to each node, and the entries in them.
     pub(crate) calls: BTreeMap<u64, (usize, usize)>,
+    /// The bytes of all envelopes that were sent to each node.
+    pub(crate) bytes_to: BTreeMap<u64, usize>,
+    /// Number of envelopes that were lost or late.
+    pub(crate) faults: usize,
 }
 
 impl Timed {
@@ -136,6 +146,8 @@ impl Timed {
             chunks: 0,
             chunk_bytes: 0,
             calls: BTreeMap::new(),
+            bytes_to: BTreeMap::new(),
+            faults: 0,
         };
         for (node, &site) in (1..).zip(sites) {
             this.add(node, site);
@@ -389,23 +401,36 @@ impl Timed {
         if !self.members.contains_key(&to) {
             return;
         }
+        *self.bytes_to.entry(to).or_default() += bytes.len();
         let mut time = self.now_us;
         for (node, direction) in [(from, 0), (to, 1)] {
             let member = self.members.get_mut(&node).expect("a node");
             let site = member.site;
             if self.random.chance(site.loss_per_mille) {
+                self.faults += 1;
                 return;
             }
             let start = time.max(member.busy_us[direction]);
             time = start + bytes.len() as u64 * 1_000 / site.bytes_per_ms;
             member.busy_us[direction] = time;
         }
-        time += self.members[&from]
-            .site
-            .delay_us
-            .max(self.members[&to].site.delay_us);
+        let [one, other] = [from, to].map(|node| self.members[&node].site);
+        let delay_us = one.delay_us.max(other.delay_us);
+        let mut happens = |per_mille| per_mille > 0 && self.random.chance(per_mille);
+        let is_late = happens(one.late_per_mille + other.late_per_mille);
+        if happens(one.duplicates_per_mille + other.duplicates_per_mille) {
+            self.schedule(time + 2 * delay_us, (from, to, bytes.clone()));
+        }
+        if is_late {
+            self.faults += 1;
+            time += delay_us;
+        }
+        self.schedule(time + delay_us, (from, to, bytes));
+    }
+
+    fn schedule(&mut self, arrival_us: u64, envelope: (u64, u64, Vec<u8>)) {
         self.sent += 1;
-        self.in_flight.insert((time, self.sent), (from, to, bytes));
+        self.in_flight.insert((arrival_us, self.sent), envelope);
     }
 
     /// The lengths of the payloads after the start of the log, up to the snapshot. All are of the first term.

@@ -40,6 +40,8 @@ struct Flow {
     withheld: u8,
     /// Limits `in_flight` further while the follower catches up.
     window: Window,
+    /// The index in the last reply. A reply that repeats it rejects its call.
+    replied_index: LogIndex,
     last_repair: LastRepair,
     /// Number of heartbeats since the last reply or other sign of life.
     silent_timeouts: u8,
@@ -199,9 +201,15 @@ impl Flows {
         }
     }
 
-    /// Records a reply, which acknowledges all calls up to its sequence number.
+    /// Records a reply with this index, which answers all calls up to its sequence number.
     #[inline]
-    pub(crate) fn record_reply(&mut self, term: Term, from: NodeId, seqno: MessageSeqNo) {
+    pub(crate) fn record_reply(
+        &mut self,
+        term: Term,
+        from: NodeId,
+        seqno: MessageSeqNo,
+        index: LogIndex,
+    ) {
         if self.term != Some(term) {
             return;
         }
@@ -211,9 +219,16 @@ impl Flows {
                 flow.last_repair = LastRepair::None;
             }
             flow.silent_timeouts = 0;
+            // After a lost call, the follower rejects all later ones. The node goes back only at the reply to its last repair,
+            // so rejections must not make room for further repairs.
+            let is_rejection = flow.replied_index == index;
+            flow.replied_index = index;
             while flow.in_flight.front().is_some_and(|&call| call <= seqno) {
                 flow.in_flight.pop_front();
-                flow.window.record_acknowledged(1);
+                match is_rejection {
+                    true => flow.window.record_loss(),
+                    false => flow.window.record_acknowledged(1),
+                }
             }
         }
     }
@@ -273,6 +288,7 @@ impl Flow {
             in_flight: heapless::Deque::new(),
             withheld: 0,
             window: Window::default(),
+            replied_index: LogIndex::ZERO,
             last_repair: LastRepair::None,
             silent_timeouts: 0,
             catch_up: CatchUp::NEW,
@@ -364,7 +380,8 @@ mod tests {
     }
 
     fn reply(flows: &mut Flows, term: u64, number: u64) {
-        flows.record_reply(Term::new(term), NodeId::new(2), MessageSeqNo::new(number));
+        let (seqno, index) = (MessageSeqNo::new(number), LogIndex::new(number));
+        flows.record_reply(Term::new(term), NodeId::new(2), seqno, index);
     }
 
     #[test]
