@@ -123,6 +123,38 @@ fn a_commit_allocates_nothing_while_entries_are_kept() {
     assert_eq!(most, 0, "allocations for a commit");
 }
 
+/// Commits a thousand commands this often, and then compacts the logs. Returns the bytes that the commits have allocated.
+fn write_and_compact(steady: &mut Steady, thousands: usize) -> u64 {
+    let writes = allocation_counter::measure(|| {
+        for _ in 0..thousands * 100 {
+            for _ in 0..10 {
+                steady.replicas[0].propose(1_u64.to_le_bytes()).unwrap();
+            }
+            steady.settle();
+        }
+    });
+    for replica in &mut steady.replicas {
+        assert!(replica.compact_log(replica.applied()));
+    }
+    steady.settle();
+    writes.bytes_total
+}
+
+#[test]
+fn a_busy_replica_gives_back_the_memory_of_a_long_log_and_then_allocates_nothing() {
+    let [usual, after_peak] = [3, 60].map(|peak| {
+        let mut steady = Steady::new(&options());
+        for thousands in [peak, 3, 3, 3] {
+            write_and_compact(&mut steady, thousands);
+        }
+        for thousands in [3, 2, 3] {
+            assert_eq!(write_and_compact(&mut steady, thousands), 0);
+        }
+        -allocation_counter::measure(|| drop(steady.replicas)).bytes_current
+    });
+    assert!(after_peak <= 2 * usual, "{after_peak} bytes, not {usual}");
+}
+
 #[test]
 fn an_idle_replica_gives_its_memory_back() {
     let mut options = ReplicaOptions::default();
