@@ -168,6 +168,25 @@ fn a_payload_too_long_for_its_type_is_refused() {
 }
 
 #[test]
+fn records_whose_snapshot_was_taken_away_are_refused() {
+    let mut stored = Stored::<Vec<u8>>::default();
+    stored.current_term = term(2);
+    stored.snapshot = Some(snapshot(at(1, 3)));
+    for record in valid_records() {
+        stored.push(&record).expect("it fits");
+    }
+    stored.snapshot.take();
+    let expected = StoredError::Gap {
+        expected: at(0, 0),
+        found: at(1, 3),
+    };
+    assert_eq!(
+        Replica::restart(id(1), options(), stored).err(),
+        Some(expected)
+    );
+}
+
+#[test]
 fn a_term_behind_the_log_is_refused() {
     let result = restarted(&valid_records(), |stored| stored.current_term = term(1));
     let expected = StoredError::TermBehind {

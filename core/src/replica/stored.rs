@@ -29,7 +29,8 @@ pub struct Stored<P> {
     pub current_term: Term,
     /// The vote of [`Batch::hard_state`](super::Batch::hard_state).
     pub voted_for: Option<NodeId>,
-    /// The newest [`Batch::snapshot`](super::Batch::snapshot). Set this before you add the first record.
+    /// The newest [`Batch::snapshot`](super::Batch::snapshot). Set this before you add the first record, and leave it in place:
+    /// the log begins there.
     pub snapshot: Option<Snapshot>,
     /// The index up to which the stored state has applied the log. The log is known to be committed up to here. If the
     /// state is in memory only, use 0: the replica then asks you to load the snapshot, and returns the commands after
@@ -165,6 +166,13 @@ impl<P: Payload> Stored<P> {
     pub(crate) fn into_parts(mut self) -> Result<Parts<P>, StoredError> {
         let base = self.base();
         let entries = match self.entries.take() {
+            // `push` refuses such records, so the program has changed `snapshot` since.
+            Some(entries) if entries.prev_position().index > base.index => {
+                return Err(StoredError::Gap {
+                    expected: base,
+                    found: entries.prev_position(),
+                });
+            }
             Some(entries) if entries.prev_position() != base => entries.since(base),
             entries => entries,
         };
@@ -217,7 +225,8 @@ pub enum StoredError {
     NotOneEntry(LogPosition),
     /// The payload of the record at this position cannot be decoded, or does not belong there.
     Payload(LogPosition),
-    /// A record does not follow the one before it, or the snapshot.
+    /// A record does not follow the one before it, or the snapshot. If your program takes [`Stored::snapshot`] away after
+    /// loading, that is the cause, and the store is intact.
     Gap {
         /// The position before the missing record.
         expected: LogPosition,
