@@ -21,6 +21,7 @@ const USUAL_BYTES: usize = 300_000;
 
 struct Race {
     timed: Timed,
+    command_bytes: usize,
     /// How long the new node is paused in `LoadSnapshot`. Its last reply is lost.
     load_ms: u64,
     loaded_at_us: u64,
@@ -51,6 +52,7 @@ impl Race {
         timed.set_state_len(state_bytes);
         Self {
             timed,
+            command_bytes: 1_000,
             load_ms: 0,
             loaded_at_us: 0,
             copy_ms: 0,
@@ -70,7 +72,7 @@ impl Race {
 
     fn write(&mut self, ms: u64) {
         for _ in 0..ms / 10 {
-            self.timed.propose(1_000);
+            self.timed.propose(self.command_bytes);
             (0..10).for_each(|_| self.step());
             self.peak_bytes = self.log_bytes().max(self.peak_bytes);
             self.problems.extend(self.timed.replica(1).problems());
@@ -234,6 +236,27 @@ fn a_crawling_transfer_takes_no_more_than_the_budget() {
 }
 
 #[test]
+fn the_budget_counts_the_overhead_of_short_commands() {
+    let budget = 20_000;
+    let mut race = Race::with_options(1_000_000, |options| {
+        options.catch_up_bytes = budget;
+        options.keep_bytes = 0;
+    });
+    race.command_bytes = 1;
+    race.add(Site {
+        bytes_per_ms: 50,
+        ..LINK
+    });
+    race.write(15_000);
+    let near_budget = budget * 9 / 10..budget * 11 / 10;
+    assert!(
+        near_budget.contains(&race.peak_bytes),
+        "{}",
+        race.peak_bytes
+    );
+}
+
+#[test]
 fn a_node_that_dies_while_it_loads_is_given_up_at_the_end_of_the_budget() {
     let budget = 1_000_000;
     let mut race = Race::new(100_000, budget);
@@ -296,6 +319,19 @@ fn a_transfer_resumes_after_an_outage() {
     race.assert_caught_up();
     assert_eq!(race.copies, 1);
     assert!(race.timed.chunk_bytes < 4_000_000);
+}
+
+#[test]
+fn a_copy_that_ends_during_an_outage_is_kept_for_its_follower() {
+    let mut race = Race::new(100_000, BUDGET);
+    race.timed.is_on_disk = true;
+    race.copy_ms = 2_000;
+    race.add(LINK);
+    race.write_until_progress(NEW, 0);
+    race.outage(NEW, 4_000);
+    race.write(6_000);
+    race.assert_caught_up();
+    assert_eq!(race.copies, 1);
 }
 
 #[test]

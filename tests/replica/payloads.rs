@@ -209,3 +209,21 @@ fn a_restart_finds_all_payloads_again() {
     cluster.crash(2);
     assert_eq!(payloads(cluster.replica(2)), ["1/3 a", "1/4 ", "1/5 c"]);
 }
+
+/// Each proposal frees two compacted payloads, so the last one may find only one.
+#[test]
+fn proposals_after_a_snapshot_free_only_compacted_payloads() {
+    for compacted in [500, 501] {
+        let mut cluster: Cluster = Cluster::bootstrapped(1, &options());
+        for _ in 0..compacted {
+            cluster.propose(1, b"before");
+        }
+        cluster.settle();
+        assert!(cluster.snapshot(1));
+        for _ in 0..300 {
+            cluster.propose(1, b"after");
+        }
+        cluster.settle();
+        assert_eq!(cluster.member(1).state.len(), compacted + 300);
+    }
+}
