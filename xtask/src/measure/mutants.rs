@@ -13,6 +13,7 @@ use std::{
     path::Path,
     process::Command,
     thread,
+    time::Instant,
 };
 
 /// Packages, and which tests of theirs.
@@ -84,8 +85,12 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     let results = directory.join("mutants.out");
     let mut ends = Ends::new();
     for tests in [nearest, EXACT, SIMULATED] {
+        let start = Instant::now();
         check_unchanged(&directory, tests)?;
+        // A timeout counts as a kill, so the unchanged tests must stay below it, even while all jobs share the processors.
+        let timeout = start.elapsed().as_secs().max(40) * (options.jobs as u64 + 1);
         let mut mutants = mutants(options, &directory, tests);
+        mutants.arg(format!("--timeout={timeout}"));
         match ends.is_empty() {
             // The random tests of replicas take longer than all others.
             true => mutants.args(["--", "--", "--skip=chaos"]),
@@ -133,7 +138,7 @@ fn mutants(options: &Options, directory: &Path, (packages, tests): Tests<'_>) ->
         // Most of the time is spent in building: unoptimised, without line numbers, and only these tests.
         .env("CARGO_PROFILE_DEV_DEBUG", "0")
         .args(["mutants", "-p", "raftbare", "--profile", "dev"])
-        .args(["--baseline", "skip", "--timeout", "120"])
+        .args(["--baseline", "skip"])
         .args(tests.iter().map(|it| format!("--cargo-arg={it}")))
         .args(packages.iter().flat_map(|it| ["--test-package", it]))
         .args(["--jobs", &options.jobs.to_string(), "-o"])
