@@ -29,6 +29,30 @@ fn set_checksum_is_equivalent_to_writing_the_bytes() {
 }
 
 #[test]
+fn verify_accepts_only_the_length_and_the_checksum_of_the_snapshot() {
+    let snapshot_of = |len, checksum| {
+        let mut replica = Replica::<Vec<u8>>::start(id(1), ReplicaOptions::default());
+        replica.create_cluster(&[id(1)]);
+        while let Some(batch) = replica.next_batch() {
+            replica.persisted(batch).for_each(drop);
+        }
+        let mut new = replica.begin_snapshot().expect("it is applied");
+        new.set_checksum(len, checksum);
+        assert!(replica.finish_snapshot(new));
+        let batch = replica.next_batch().expect("the log must be compacted");
+        batch.snapshot().expect("the batch names it").clone()
+    };
+    let snapshot = snapshot_of(9, 0xcbf4_3926);
+    assert!(snapshot.verify(["123456789"]));
+    assert!(snapshot.verify(["1234", "", "56789"]));
+    for damaged in ["", "12345678", "123456780", "567891234", "123456789\0"] {
+        assert!(!snapshot.verify([damaged]), "{damaged:?}");
+    }
+    assert!(!snapshot_of(10, 0xcbf4_3926).verify(["123456789"]));
+    assert!(snapshot_of(0, 0).verify([""]));
+}
+
+#[test]
 fn no_snapshot_begins_during_a_transfer() {
     let mut cluster = behind();
     cluster.isolated.insert(3);

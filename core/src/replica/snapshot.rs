@@ -83,10 +83,32 @@ impl Snapshot {
         self.len
     }
 
-    /// The CRC-32 of its bytes.
+    /// The CRC-32 of its bytes, as in zip and Ethernet. [`verify`](Self::verify) checks it.
     #[must_use]
     pub fn checksum(&self) -> u32 {
         self.checksum
+    }
+
+    /// Returns whether these parts, one after the other, have the length and the checksum of this snapshot.
+    ///
+    /// Call this when you load a snapshot from your store. Pass `[bytes]`, or an iterator that reads a large snapshot block by
+    /// block. If the result is `false`, stop the node: the bytes are damaged, or were not all passed to [`NewSnapshot::write`].
+    /// No bytes match a [marker](Self::is_marker).
+    ///
+    /// ```
+    /// # use raftbare::{LogPosition, NodeId, replica::Snapshot};
+    /// # let snapshot = Snapshot::for_new_cluster(LogPosition::ZERO, NodeId::new(1), b"state");
+    /// assert!(snapshot.verify([b"state"]));
+    /// assert!(snapshot.verify(b"state".chunks(2)));
+    /// assert!(!snapshot.verify([b"stale"]));
+    /// ```
+    #[must_use]
+    pub fn verify(&self, parts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> bool {
+        let mut found = NewSnapshot::new(self.position, ClusterConfig::new());
+        for part in parts {
+            found.write(part.as_ref());
+        }
+        self.is_same_as(&found.finish())
     }
 
     /// Returns whether this only marks up to where [`compact_log`](super::Replica::compact_log) has dropped the log.
@@ -198,7 +220,9 @@ impl NewSnapshot {
         self.position
     }
 
-    /// Adds the next bytes to the checksum. Store them yourself, before you finish the snapshot.
+    /// Adds the next bytes to the length and the checksum. Store them yourself, before you finish the snapshot.
+    ///
+    /// Followers are sent only as many bytes as you pass here. Without a call, they load an empty snapshot.
     pub fn write(&mut self, bytes: &[u8]) {
         self.len = self.len.saturating_add(bytes.len() as u64);
         self.crc.update(bytes);

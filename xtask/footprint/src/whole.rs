@@ -147,6 +147,7 @@ calls! {
     Snapshot::config(any());
     Snapshot::len(any());
     Snapshot::checksum(any());
+    Snapshot::verify(any(), any::<&[&[u8]]>());
     Snapshot::is_marker(any());
     Snapshot::decode(any(), any());
     Snapshot::encode(any(), vector());
