@@ -28,10 +28,8 @@ use crate::{ClusterConfig, Log, LogEntries, LogPosition, Message, NodeId};
 pub enum Action {
     /// Restart the timer. When it fires, call [`Node::handle_election_timeout`](crate::Node::handle_election_timeout).
     ///
-    /// The duration depends on the role at the moment when you execute the action. For a leader it is the heartbeat
-    /// interval, such as 50 ms; for a follower several times that, 300 ms or more; for a candidate a random time, 150
-    /// to 300 ms. The time of a follower can be random too, 300 to 600 ms, so that the followers of a failed leader do
-    /// not all start an election at once (§5.2, §9.3).
+    /// The duration depends on the role at the moment when you execute the action: see
+    /// [the rules for the timer](crate::guide::timer).
     SetElectionTimeout,
     /// Store [`Node::current_term`](crate::Node::current_term) durably before the next action.
     SaveCurrentTerm,

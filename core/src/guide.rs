@@ -3,13 +3,14 @@
 //! | Page | Topic |
 //! |---|---|
 //! | [`actions`] | the loop around a node, and the order of its actions |
+//! | [`timer`] | heartbeats and election timeouts, also for a `Replica` |
 //! | [`storage`] | what must be on the disk before what is sent, and how to restart |
 //! | [`commands`] | where commands are kept, when to apply them, and when to answer clients |
 //! | [`reads`] | linearizable reads |
 //! | [`snapshots`] | log compaction, and followers that are far behind |
 //! | [`members`] | how to add and remove nodes |
 //!
-//! A [`Replica`](crate::replica::Replica) follows all of these rules for you.
+//! A [`Replica`](crate::replica::Replica) follows these rules for you, except those for the timer.
 
 pub mod actions {
     //! The loop around a node, and the order of its actions.
@@ -47,16 +48,33 @@ pub mod actions {
     //! ```
     //!
     //! Take the actions with `while let`. A `for` loop would keep the node borrowed, so that its arms could not read the node.
+}
+
+pub mod timer {
+    //! The rules for the timer of a [`Node`](crate::Node) or a [`Replica`](crate::replica::Replica).
     //!
-    //! # The timer
+    //! Each node has one timer. Without it, a leader sends no heartbeats, and a failed leader is never replaced.
     //!
-    //! You choose the times. A follower waits for a random time, for example 150 to 300 ms, and a leader for a fixed,
-    //! shorter one, for example 50 ms. When the timer runs out, call
-    //! [`handle_election_timeout`](crate::Node::handle_election_timeout), whatever the role is.
+    //! | Layer | Restart the timer on | When it fires, in any role, call |
+    //! |---|---|---|
+    //! | `Replica` | [`SetTimer`](crate::replica::Output::SetTimer), which names the role | [`handle_timeout`](crate::replica::Replica::handle_timeout) |
+    //! | `Node` | [`SetElectionTimeout`](crate::Action::SetElectionTimeout), with the [`role`](crate::Node::role) at that moment | [`handle_election_timeout`](crate::Node::handle_election_timeout) |
     //!
-    //! In each round of your loop, pass on a limited number of messages, execute the actions, and then check the timer. A
-    //! message can restart the timer, so the actions come first. Check the timer even if more messages wait, or a stream of
-    //! requests prevents every election.
+    //! 1. **Choose the duration by the role.** A leader waits for the heartbeat interval, such as 50 ms. A follower or candidate
+    //!    waits for the election timeout, which is several times as long, such as 300 to 600 ms. The default options suit these
+    //!    durations. Scale both up if a round trip with a disk write can take nearly as long as an election timeout.
+    //! 2. **Draw each election timeout at random,** so that nodes rarely campaign at the same time (§5.2, §9.3).
+    //! 3. **Check the timer in each round of your loop, after the outputs or actions,** because they can restart it. Pass on a
+    //!    limited number of messages in a round, or a stream of requests prevents every election.
+    //! 4. **Keep the timer firing:** when it fires, start it again yourself. A replica can hold back `SetTimer` until its batch
+    //!    is stored, and it counts timeouts to report [`StoreStalled`](crate::replica::Problem::StoreStalled). A `Node` always
+    //!    asks for the next timer at once.
+    //! 5. **Back off after failed elections,** or a voter that is slower than the timeout prevents every election. Double the
+    //!    election timeout for each of a replica's [`failed_elections`](crate::replica::Replica::failed_elections), up to a
+    //!    limit. Read that number before you take the outputs, which borrow the replica.
+    //!
+    //! A wrong duration costs availability, but never safety. [The example of three replicas](crate::replica#example-three-replicas)
+    //! follows these rules.
 }
 
 pub mod storage {

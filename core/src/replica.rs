@@ -1,5 +1,255 @@
 //! [`Replica`]: a node with its commands, its clients and its snapshots, in the order that keeps it safe.
 //!
+//! A replica does no I/O. Your code around it, the *runtime*, provides a store, a network and a timer. Start from the example,
+//! look up [the methods](#which-methods-do-i-need), and then go through [the checklist](#checklist-for-mistakes-that-do-compile).
+//!
+//! # Example: three replicas
+//!
+//! Three servers replicate a counter. One of them starts late, catches up from a snapshot, and then restarts from its store.
+//! Disks, network and clock are simulated, and the crate `fastrand` draws the timeouts.
+//!
+//! ```
+//! use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Stored};
+//! use raftbare::{LogIndex, NodeId, Role};
+//! use std::collections::BTreeMap;
+//!
+//! type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+//! /// The amount to add to the counter. `Vec<u8>` works too: see `Payload`.
+//! type Command = [u8; 8];
+//! /// The envelopes in flight, each with its addressee. An envelope is a message with its commands.
+//! type Network = Vec<(NodeId, Vec<u8>)>;
+//!
+//! fn main() -> Result<()> {
+//!     let ids = [1, 2, 3].map(NodeId::new);
+//!     let mut servers = vec![Server::open(Disk::new(ids[0]))?, Server::open(Disk::new(ids[1]))?];
+//!     // Once in the life of a cluster, at one node. All other nodes just start.
+//!     servers[0].replica.create_cluster(&ids);
+//!     run(&mut servers)?;
+//!
+//!     // Only the leader accepts proposals. Two of three nodes are enough to commit them.
+//!     for _ in 0..20 {
+//!         let _ticket = servers[0].replica.propose(1_u64.to_le_bytes())?;
+//!     }
+//!     run(&mut servers)?;
+//! #   assert!(servers[0].replica.snapshot().is_some());
+//!
+//!     // The leader has compacted its log, so it sends node 3 a snapshot.
+//!     servers.push(Server::open(Disk::new(ids[2]))?);
+//!     run(&mut servers)?;
+//!     assert!(servers.iter().all(|server| server.count == 20));
+//!
+//!     // Node 3 crashes, and only its disk survives.
+//!     servers[2] = Server::open(servers[2].disk.clone())?;
+//!     run(&mut servers)?;
+//!     assert_eq!(servers[2].count, 20);
+//!     Ok(())
+//! }
+//!
+//! /// The event loop of each server, for one second.
+//! fn run(servers: &mut [Server]) -> Result<()> {
+//!     let mut network = Network::new();
+//!     for _millisecond in 0..1_000 {
+//!         let arrived = std::mem::take(&mut network);
+//!         for server in servers.iter_mut() {
+//!             server.now += 1;
+//!             for (to, envelope) in &arrived {
+//!                 if *to == server.disk.owner {
+//!                     let _ = server.replica.receive(envelope); // Invalid bytes change nothing.
+//!                 }
+//!             }
+//!             server.store_and_execute(&mut network)?;
+//!             server.compact()?;
+//!             server.check_timer();
+//!         }
+//!     }
+//!     Ok(())
+//! }
+//!
+//! struct Server {
+//!     replica: Replica<Command>,
+//!     disk: Disk,
+//!     /// The replicated state.
+//!     count: u64,
+//!     now: u64,
+//!     deadline: u64,
+//!     random: fastrand::Rng,
+//! }
+//!
+//! impl Server {
+//!     fn open(disk: Disk) -> Result<Self> {
+//!         let mut options = ReplicaOptions::default();
+//!         // Far below the defaults, so that this example needs a snapshot.
+//!         options.snapshot_after = 10;
+//!         options.keep_bytes = 0;
+//!         let replica = Replica::restart(disk.owner, options, disk.load()?)?;
+//!         let random = fastrand::Rng::with_seed(disk.owner.get());
+//!         Ok(Self { replica, disk, count: 0, now: 0, deadline: u64::MAX, random })
+//!     }
+//!
+//!     fn store_and_execute(&mut self, network: &mut Network) -> Result<()> {
+//!         while let Some(batch) = self.replica.next_batch() {
+//!             if let Err(error) = self.disk.save(&batch) {
+//!                 self.replica.storage_failed(batch);
+//!                 return Err(error);
+//!             }
+//!             let failed_elections = self.replica.failed_elections(); // The outputs borrow the replica.
+//!             for output in self.replica.persisted(batch) {
+//!                 let mut bytes = Vec::new();
+//!                 match output {
+//!                     Output::SetTimer(role) => {
+//!                         self.deadline = self.now + timeout(role, failed_elections, &mut self.random);
+//!                     }
+//!                     Output::Send(to, envelope) => {
+//!                         envelope.encode(&mut bytes)?;
+//!                         network.push((to, bytes));
+//!                     }
+//!                     Output::SendChunk(to, chunk) => {
+//!                         let file = self.disk.read_snapshot(chunk.snapshot())?;
+//!                         chunk.encode(&file[chunk.offset().try_into()?..][..chunk.len()], &mut bytes)?;
+//!                         network.push((to, bytes));
+//!                     }
+//!                     Output::LoadSnapshot(snapshot) => {
+//!                         let file = self.disk.read_snapshot(&snapshot)?;
+//!                         if !snapshot.verify([file]) {
+//!                             return Err("the stored snapshot is damaged".into());
+//!                         }
+//!                         self.count = u64::from_le_bytes(file.try_into()?);
+//!                     }
+//!                     Output::Apply { payload, ticket, .. } => {
+//!                         self.count += u64::from_le_bytes(*payload);
+//!                         if let Some(_ticket) = ticket { /* answer the client that waits for it */ }
+//!                     }
+//!                     Output::Rejected(_ticket) => { /* not applied: the client can retry */ }
+//!                     Output::Unknown(_ticket) => { /* tell the client that the outcome is unknown */ }
+//!                     // This runtime changes no members, and starts no reads.
+//!                     Output::ConfigCommitted { .. } | Output::ReadReady(_) | Output::ReadLost(_) => {}
+//!                 }
+//!             }
+//!         }
+//!         Ok(())
+//!     }
+//!
+//!     fn compact(&mut self) -> Result<()> {
+//!         if self.replica.wants_snapshot()
+//!             && let Some(mut snapshot) = self.replica.begin_snapshot()
+//!         {
+//!             let bytes = self.count.to_le_bytes();
+//!             snapshot.write(&bytes); // Only computes the length and the checksum.
+//!             if let Err(error) = self.disk.write_snapshot(snapshot.position().index, 0, &bytes) {
+//!                 self.replica.abandon_snapshot(snapshot);
+//!                 return Err(error);
+//!             }
+//!             self.replica.finish_snapshot(snapshot);
+//!         }
+//!         Ok(())
+//!     }
+//!
+//!     fn check_timer(&mut self) {
+//!         if self.now >= self.deadline {
+//!             self.replica.handle_timeout();
+//!             // The timer keeps firing, even if no `SetTimer` follows.
+//!             let role = self.replica.node().role();
+//!             self.deadline = self.now + timeout(role, self.replica.failed_elections(), &mut self.random);
+//!         }
+//!     }
+//! }
+//!
+//! /// In milliseconds; see `raftbare::guide::timer`.
+//! fn timeout(role: Role, failed_elections: u8, random: &mut fastrand::Rng) -> u64 {
+//!     match role {
+//!         Role::Leader => 50,
+//!         Role::Follower | Role::Candidate => random.u64(300..600) << failed_elections.min(3),
+//!     }
+//! }
+//!
+//! /// On a real disk, `save` and `write_snapshot` are transactions that end with an fsync.
+//! #[derive(Clone)]
+//! struct Disk {
+//!     /// A store belongs to one node ID.
+//!     owner: NodeId,
+//!     table: BTreeMap<u64, Vec<u8>>,
+//!     snapshots: BTreeMap<LogIndex, Vec<u8>>,
+//! }
+//!
+//! impl Disk {
+//!     fn new(owner: NodeId) -> Self {
+//!         Self { owner, table: BTreeMap::new(), snapshots: BTreeMap::new() }
+//!     }
+//!
+//!     fn save(&mut self, batch: &Batch<Command>) -> Result<()> {
+//!         if let Some(chunk) = batch.chunk() {
+//!             self.write_snapshot(chunk.snapshot().position().index, chunk.offset(), chunk.bytes())?;
+//!         }
+//!         for change in batch.changes() {
+//!             match change {
+//!                 Change::Remove(keys) => self.table.retain(|key, _| !keys.contains(key)),
+//!                 Change::Put(key, value) => {
+//!                     let mut bytes = Vec::new();
+//!                     value.encode(&mut bytes)?;
+//!                     self.table.insert(key, bytes);
+//!                 }
+//!             }
+//!         }
+//!         if let Some(current) = batch.snapshot() {
+//!             self.snapshots.retain(|&index, _| index >= current.position().index);
+//!         }
+//!         Ok(())
+//!     }
+//!
+//!     fn load(&self) -> Result<Stored<Command>> {
+//!         let mut stored = Stored::default();
+//!         for (&key, value) in &self.table {
+//!             stored.load(key, value)?;
+//!         }
+//!         Ok(stored)
+//!     }
+//!
+//!     fn write_snapshot(&mut self, index: LogIndex, offset: u64, bytes: &[u8]) -> Result<()> {
+//!         let file = self.snapshots.entry(index).or_default();
+//!         file.truncate(offset.try_into()?); // An interrupted transfer starts again.
+//!         file.extend_from_slice(bytes);
+//!         Ok(())
+//!     }
+//!
+//!     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<&[u8]> {
+//!         Ok(self.snapshots.get(&snapshot.position().index).ok_or("the snapshot is missing")?)
+//!     }
+//! }
+//! ```
+//!
+//! In the repository, `docs/tutorials/runtime.md` builds this runtime on real sockets and disks, and
+//! `docs/guides/databases.md` covers large states, a state on disk, reads at followers and many groups.
+//!
+//! # Which methods do I need?
+//!
+//! Each runtime needs these:
+//!
+//! | To | Call |
+//! |---|---|
+//! | start a node | [`restart`](Replica::restart), with an empty store for a new node; [`create_cluster`](Replica::create_cluster) once for a new cluster |
+//! | pass on inputs | [`receive`](Replica::receive), [`propose`](Replica::propose) |
+//! | run [the timer](crate::guide::timer) | [`handle_timeout`](Replica::handle_timeout), [`failed_elections`](Replica::failed_elections) |
+//! | store, and get the [`Output`]s | [`next_batch`](Replica::next_batch), then [`persisted`](Replica::persisted) or [`storage_failed`](Replica::storage_failed) |
+//! | compact the log | [`wants_snapshot`](Replica::wants_snapshot), [`begin_snapshot`](Replica::begin_snapshot), then [`finish_snapshot`](Replica::finish_snapshot) or [`abandon_snapshot`](Replica::abandon_snapshot) |
+//! | find the leader, and log what is wrong | [`node`](Replica::node), [`problems`](Replica::problems) |
+//!
+//! The rest is optional:
+//!
+//! | For | See |
+//! |---|---|
+//! | linearizable reads | [`read`](Replica::read) |
+//! | clients that give up | [`forget`](Replica::forget) |
+//! | membership changes | [`add_member`](Replica::add_member), [`remove_member`](Replica::remove_member), [`propose_config`](Replica::propose_config) |
+//! | leadership transfer | [`transfer_leadership`](Replica::transfer_leadership), [`abort_transfer`](Replica::abort_transfer) |
+//! | a start without a store, with imported data, or after quorum loss | [`start`](Replica::start), [`bootstrap`](Replica::bootstrap), [`recover`](Replica::recover) |
+//! | a store on another thread | [`outputs`](Replica::outputs) |
+//! | a state on disk | [`compact_log`](Replica::compact_log), [`wants_copy`](Replica::wants_copy), [`bootstrap_on_disk`](Replica::bootstrap_on_disk) |
+//! | very slow links | [`handle_partial_envelope`](Replica::handle_partial_envelope) |
+//! | idle groups | [`shrink_to_fit`](Replica::shrink_to_fit) |
+//! | voters without the data | [Witnesses](Replica#witnesses) |
+//! | status pages and metrics | [State and problems](Replica#state-and-problems) |
+//! | policies of the server, the firmware and the npm package | [For the runtimes of this project](Replica#for-the-runtimes-of-this-project) |
+//!
 //! # Which layer do I use?
 //!
 //! Use [`Replica`] unless you need your own message format, a log that you share with something else, or control over
@@ -25,55 +275,6 @@
 //! The messages of a replica depend on data that it has promised to remember. So you get its outputs only from
 //! [`Replica::persisted`], which takes the batch back as the proof that it is stored. (With asynchronous storage there
 //! is a second way: [`Replica::outputs`].)
-//!
-//! ```
-//! use raftbare::replica::{Change, Output, Replica, ReplicaOptions};
-//! use raftbare::NodeId;
-//! use std::collections::BTreeMap;
-//!
-//! let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
-//! replica.create_cluster(&[NodeId::new(1)]);
-//! let ticket = replica.propose(b"hello".to_vec())?;
-//!
-//! let (mut table, mut snapshots, mut state) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
-//! while let Some(batch) = replica.next_batch() {
-//!     if let Some(chunk) = batch.chunk() {
-//!         let file: &mut Vec<u8> = snapshots.entry(chunk.snapshot().position()).or_default();
-//!         file.truncate(chunk.offset().try_into()?);
-//!         file.extend_from_slice(chunk.bytes());
-//!     }
-//!     for change in batch.changes() {
-//!         match change {
-//!             Change::Remove(keys) => table.retain(|key, _| !keys.contains(key)),
-//!             Change::Put(key, value) => {
-//!                 let mut bytes = Vec::new();
-//!                 value.encode(&mut bytes)?;
-//!                 table.insert(key, bytes);
-//!             }
-//!         }
-//!     }
-//!     // ... and sync ...
-//!     for output in replica.persisted(batch) {
-//!         match output {
-//!             Output::SetTimer(_role) => { /* restart the timer */ }
-//!             Output::Send(_to, _envelope) => { /* encode, send */ }
-//!             Output::SendChunk(_to, _chunk) => { /* read from the stored snapshot, encode, send */ }
-//!             Output::LoadSnapshot(snapshot) => state = snapshots[&snapshot.position()].clone(),
-//!             Output::Apply { payload, ticket: who, .. } => {
-//!                 state.extend_from_slice(payload);
-//!                 assert_eq!(who, Some(ticket)); // answer the client
-//!             }
-//!             Output::ConfigCommitted { .. } | Output::Rejected(_) | Output::Unknown(_) => { /* answer the client */ }
-//!             Output::ReadReady(_) | Output::ReadLost(_) => { /* answer the client */ }
-//!         }
-//!     }
-//! }
-//! assert_eq!(state, b"hello");
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! `docs/tutorials/runtime.md` in the repository builds a complete runtime, with sockets, a store and snapshots.
-//! `docs/guides/databases.md` covers large states, a state on disk, reads at followers and many groups.
 //!
 //! # Mistakes that do not compile
 //!
@@ -128,24 +329,40 @@
 //!
 //! # Checklist for mistakes that do compile
 //!
+//! A replica cannot detect most of these mistakes. Some of them cause two leaders in one term, or lose acknowledged writes.
+//!
+//! **Identity**
+//!
+//! - Deliver an envelope only to its addressee, in its own cluster. The envelope names neither, so put the addressee's node ID
+//!   and a cluster ID into your frame or handshake, and drop what does not match.
+//! - Accept only complete envelopes, and only from nodes that you trust. The link must ensure this, with a checksum, or with
+//!   TLS on untrusted networks.
+//! - A store belongs to one node ID. Batches do not contain that ID, so store it yourself, and refuse to start under another ID.
+//!   Let only one process open a store at a time.
+//! - A lost store looks like a new one, so create a store only on an explicit command. Never reuse the node ID of a node whose
+//!   store is lost: add a new node in its place.
+//! - Call [`create_cluster`](Replica::create_cluster) only for a new cluster, and never at a node that joins.
+//!
+//! **Batches and outputs**
+//!
 //! - Return a batch only when it is durable: after the fsync, not after the write. After an error, or in doubt, call
-//!   [`Replica::storage_failed`].
-//! - Store [`Batch::chunk`] too. It is not among the [`Batch::changes`].
+//!   [`storage_failed`](Replica::storage_failed). An early `?` drops the batch, and the node falls silent.
+//! - Store all of a batch: the term and the vote as well as the log. [`Batch::chunk`] is not among the [`Batch::changes`].
 //! - Match each [`Output`] by name. A wildcard arm that swallows [`Output::LoadSnapshot`] leaves the node with a wrong state.
-//! - Restart the timer whenever you get [`Output::SetTimer`]. Its duration depends on the role. Check the timer after you have
-//!   executed the outputs, even if more envelopes wait.
+//!   If you cannot load a snapshot or apply a command, stop the node: the replica does not repeat that output.
+//! - Follow [the rules for the timer](crate::guide::timer).
+//!
+//! **State and snapshots**
+//!
 //! - When you apply a command, use only the state and the command: no clock, no random numbers, no iteration order of a
 //!   hash table.
-//! - If you store the state, store its applied index with it in one step. If you do not, leave [`Stored::applied`] at
-//!   0.
-//! - Make the bytes of a snapshot durable before you call [`Replica::finish_snapshot`], and keep them readable until a
-//!   batch names a newer snapshot. If you cannot store them, call [`Replica::abandon_snapshot`].
-//! - Detect damaged data: give your records a checksum, and compare a loaded snapshot with [`Snapshot::checksum`]. The replica
-//!   checks only the snapshots that it receives.
-//! - Never reuse the node ID of a node whose store is lost: add a new node in its place.
-//! - Let only one process open a store at a time.
-//! - Accept only complete envelopes, and only from members. The link must ensure this, with a checksum, or with TLS on
-//!   untrusted networks.
+//! - If you store the state, store its applied index with it in one step. If you do not, leave [`Stored::applied`] at 0.
+//! - Pass all bytes of a snapshot to [`NewSnapshot::write`], and make them durable before you call
+//!   [`finish_snapshot`](Replica::finish_snapshot). Delete them when you have stored a batch that names a newer snapshot.
+//! - Call [`abandon_snapshot`](Replica::abandon_snapshot) on each error path. An early `?` drops the [`NewSnapshot`], and
+//!   compaction stops without a report.
+//! - Detect damaged data: give your records a checksum, and check a snapshot with [`Snapshot::verify`] when you load it. The
+//!   replica checks only the snapshots that it receives.
 //!
 //! To test your store, pass its functions to `check_store` of the crate `raftbare-sim`.
 //!
@@ -241,7 +458,7 @@ use snapshot::OwnSnapshot;
 /// A [`Node`] with the commands of its log, its waiting clients and its snapshots. It performs no I/O. Its messages,
 /// commands and answers are available only after the data that they depend on is stored.
 ///
-/// See the [module](self) for an example.
+/// The [module](self) has an example of three replicas, and lists [the methods that each runtime needs](self#which-methods-do-i-need).
 ///
 /// A replica knows other nodes by their node IDs only. Your program must refuse nodes of other clusters, nodes whose
 /// ID is taken, and members that return with an empty store. Give each new node an ID that was never used, and

@@ -230,6 +230,9 @@ impl<P> Batch<P> {
     ///
     /// **Store the [`chunk`](Self::chunk) first.** Otherwise the node acknowledges a snapshot that it does not have.
     ///
+    /// **Delete older snapshots last,** if the batch names a [`snapshot`](Self::snapshot). Their bytes are not in this table, so no
+    /// change removes them.
+    ///
     /// To read the table again, pass it to [`Stored::load`](super::Stored::load) row by row. Make all changes
     /// in one transaction if you can. Otherwise make each one durable before the next.
     ///

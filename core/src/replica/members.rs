@@ -38,6 +38,24 @@ impl<P: Payload> Replica<P> {
     /// let ticket = replica.add_member(NodeId::new(2))?;
     /// assert!(replica.node().config().non_voters.contains(&NodeId::new(2)));
     /// assert_eq!(replica.add_member(NodeId::new(2)), Ok(ticket));
+    ///
+    /// // Node 2 never answers, so the ticket comes back with a configuration that lacks it.
+    /// let mut is_added = None;
+    /// for _heartbeat in 0..1_000 {
+    ///     replica.handle_timeout();
+    ///     while let Some(batch) = replica.next_batch() {
+    ///         // ... store the batch ...
+    ///         for output in replica.persisted(batch) {
+    ///             if let Output::ConfigCommitted { config, ticket: Some(ended), .. } = &output
+    ///                 && *ended == ticket
+    ///             {
+    ///                 is_added = Some(config.voters.contains(&NodeId::new(2)));
+    ///             }
+    ///             // ... execute the other outputs ...
+    ///         }
+    ///     }
+    /// }
+    /// assert_eq!(is_added, Some(false));
     /// # Ok::<(), raftbare::replica::Refusal>(())
     /// ```
     pub fn add_member(&mut self, id: NodeId) -> Result<Ticket, Refusal> {

@@ -4,7 +4,7 @@ use crate::codec::Limits;
 use crate::{NodeOptions, StableLeadership};
 
 /// The limits of a [`Replica`](super::Replica) on memory and traffic. They hold whatever other nodes send, and for each replica on
-/// its own: with many groups on one host, they add up.
+/// its own: with many groups on one host, they add up. A replica does not check that its options fit together.
 ///
 /// To replicate longer commands, raise [`max_call_bytes`](Self::max_call_bytes); no other option must change. All nodes
 /// of a cluster should have the same limits, because a node rejects envelopes that are longer than its own

@@ -20,14 +20,17 @@ use crate::{
 /// An output that you must execute.
 #[derive(Debug)]
 pub enum Output<'a, P> {
-    /// Restart the timer. When it fires, call [`Replica::handle_timeout`](super::Replica::handle_timeout). The
-    /// duration depends on the role: see [`Action::SetElectionTimeout`](crate::Action::SetElectionTimeout).
+    /// Restart the timer. When it fires, call [`Replica::handle_timeout`](super::Replica::handle_timeout).
+    ///
+    /// Keep the timer firing until the next `SetTimer`: with a one-shot timer, a stalled store or a dropped batch is never
+    /// reported. The duration depends on the role: see [the rules for the timer](crate::guide::timer).
     SetTimer(Role),
-    /// Send the envelope to this node.
+    /// Send the envelope to this node, and to no other: a vote that reaches another candidate can elect a second leader.
     Send(NodeId, Envelope<'a, P>),
     /// Read a chunk of the stored snapshot, and send it to this node.
     SendChunk(NodeId, ChunkToSend),
     /// Replace the state by that of this stored snapshot. All entries up to its position are then applied.
+    /// Check its bytes with [`Snapshot::verify`].
     ///
     /// The node is silent while you take no outputs. So if loading takes long, load in the background, keep sending, and queue
     /// the commands and reads that follow. Take no snapshot until that queue is empty;
@@ -43,6 +46,9 @@ pub enum Output<'a, P> {
         ticket: Option<Ticket>,
     },
     /// This configuration is committed.
+    ///
+    /// **A ticket here does not mean success.** A failed [`add_member`](super::Replica::add_member) ends with this output too,
+    /// so check that `config.voters` contains the new node.
     ConfigCommitted {
         /// Position of the configuration.
         position: LogPosition,

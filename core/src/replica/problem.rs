@@ -35,6 +35,10 @@ pub enum Problem {
     /// giving it back.
     StoreStalled,
     /// This node knows of no leader. That is normal for a moment, during an election.
+    ///
+    /// In a new cluster that has never had a leader, the cause can be that no node has called
+    /// [`create_cluster`](super::Replica::create_cluster). Never call it in response to this problem: a node that waits to join
+    /// reports the problem too, and would start a second cluster.
     NoLeader,
     /// This node knows of no leader, and its log ends with a change that removes it. It cannot tell whether that change is
     /// complete, or waits for its vote: see [`remove_member`](super::Replica::remove_member).

@@ -36,6 +36,8 @@ impl<P: Payload> Replica<P> {
 
     /// Creates a replica from the data that it has stored; see [`Node::restart`].
     ///
+    /// Precondition: the store was written under this node ID. The replica cannot check that, so store the ID yourself.
+    ///
     /// With an empty store, this is the same as [`start`](Self::start). If the stored data is inconsistent, an error
     /// says why, and the replica does not start, because it could break its promises.
     ///
@@ -106,6 +108,9 @@ impl<P: Payload> Replica<P> {
 
     /// Creates a cluster of these voters; see [`Node::create_cluster`]. Returns `false` if this node already has log
     /// entries, a snapshot or a configuration.
+    ///
+    /// Call this at one node of a new cluster, and just start the other voters. **Never call it at a node that joins.** That node
+    /// would start a second cluster, and if you add it later, its state can differ from the others' without a report.
     ///
     /// **The state must be empty:** a member that you add later can get just the log, and would lack all other data. To begin with
     /// data, use [`bootstrap`](Self::bootstrap).

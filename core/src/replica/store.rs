@@ -15,6 +15,10 @@ impl<P: Payload> Replica<P> {
     /// Messages, commands to apply and answers are returned when you pass the batch to [`persisted`](Self::persisted).
     /// So there can be batches with nothing to store.
     ///
+    /// If you propose while a batch is being stored, as with a store on another thread, turn on
+    /// [`asynchronous_storage`](crate::NodeOptions::asynchronous_storage) and call [`outputs`](Self::outputs). Otherwise, a busy
+    /// leader sends each follower only one call for each write.
+    ///
     /// ```
     /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
     /// # use raftbare::NodeId;
