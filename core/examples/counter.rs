@@ -1,7 +1,7 @@
 //! A replicated counter: three nodes with UDP and a durable store each. If you run it again, it continues to count.
 //!
-//! It has no snapshots and no clients. `docs/tutorials/runtime.md` adds snapshots, and refuses to start a node that has lost
-//! its store.
+//! It has no snapshots and no clients. `docs/tutorials/runtime.md` adds snapshots, and the checks that separate processes
+//! need: it refuses a lost store, another node's store, and datagrams for another node or cluster.
 
 use std::hash::{BuildHasher, RandomState};
 use std::net::{SocketAddr, UdpSocket};
@@ -39,7 +39,10 @@ fn run(id: u64, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
     let mut count = 0;
     while start.elapsed() < Duration::from_secs(3) {
         while let Some(batch) = replica.next_batch() {
-            save(&database, &batch)?;
+            if let Err(error) = save(&database, &batch) {
+                replica.storage_failed(batch);
+                return Err(error);
+            }
             for output in replica.persisted(batch) {
                 match output {
                     Output::SetTimer(role) => deadline = Instant::now() + timeout(role),

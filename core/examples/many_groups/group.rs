@@ -120,9 +120,12 @@ impl Group {
                     chunk.encode(&rest[..chunk.len()], &mut bytes)?;
                     io.send(to, frame(bytes, false));
                 }
-                Output::LoadSnapshot(_) => {
-                    let snapshot = journal.snapshot(self.id)?;
-                    self.count = u64::from_le_bytes(snapshot.as_slice().try_into()?);
+                Output::LoadSnapshot(snapshot) => {
+                    let state = journal.snapshot(self.id)?;
+                    if !snapshot.verify([&state]) {
+                        return Err(format!("the snapshot of group {} is damaged", self.id).into());
+                    }
+                    self.count = u64::from_le_bytes(state.as_slice().try_into()?);
                 }
                 Output::Apply { .. } => self.count += 1,
                 // These answer clients, and nobody waits here.

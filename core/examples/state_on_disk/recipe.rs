@@ -61,6 +61,20 @@ struct StateCopy {
     offset: u64,
 }
 
+impl StateCopy {
+    /// Copies about so many bytes. Returns whether the copy is complete.
+    fn step(&mut self, log: &Log, step_bytes: usize) -> Result<bool> {
+        let bytes = self.checkpoint.read(step_bytes)?;
+        if bytes.is_empty() {
+            return Ok(true);
+        }
+        log.write_snapshot(self.snapshot.position().index, self.offset, &bytes)?;
+        self.snapshot.write(&bytes);
+        self.offset += bytes.len() as u64;
+        Ok(false)
+    }
+}
+
 impl Server {
     /// Starts or restarts a node. One or more initial voters must have [imported](State::import) the same data. All other nodes
     /// begin empty.
@@ -97,7 +111,10 @@ impl Server {
     /// begun.
     fn execute(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
         while let Some(batch) = self.replica.next_batch() {
-            self.log.save(&batch)?;
+            if let Err(error) = self.log.save(&batch) {
+                self.replica.storage_failed(batch);
+                return Err(error);
+            }
             self.has_garbage |= batch.snapshot().is_some();
             let update = self.state.begin_update()?;
             for output in self.replica.persisted(batch) {
@@ -168,11 +185,7 @@ impl Server {
         } else if self.replica.wants_copy()
             && let Some(snapshot) = self.replica.begin_snapshot()
         {
-            self.copy = Some(StateCopy {
-                snapshot,
-                checkpoint: self.state.checkpoint()?,
-                offset: 0,
-            });
+            self.begin_copy(snapshot)?;
         } else if self.replica.wants_snapshot() {
             self.compact()?;
         }
@@ -208,22 +221,38 @@ impl Server {
             .any(|id| replica.snapshot_progress(id).is_some())
     }
 
+    fn begin_copy(&mut self, snapshot: NewSnapshot) -> Result<()> {
+        let checkpoint = match self.state.checkpoint() {
+            Ok(checkpoint) => checkpoint,
+            Err(error) => {
+                self.replica.abandon_snapshot(snapshot);
+                return Err(error);
+            }
+        };
+        self.copy = Some(StateCopy {
+            snapshot,
+            checkpoint,
+            offset: 0,
+        });
+        Ok(())
+    }
+
     fn continue_copy(&mut self, mut copy: StateCopy, step_bytes: usize) -> Result<()> {
         // An unfinished copy prevents compaction, and keeps this node from receiving another leader's snapshot.
         if !self.is_copy_useful() {
             self.replica.abandon_snapshot(copy.snapshot);
             return self.compact();
         }
-        let bytes = copy.checkpoint.read(step_bytes)?;
-        if bytes.is_empty() {
-            self.replica.finish_snapshot(copy.snapshot);
-            return Ok(());
+        match copy.step(&self.log, step_bytes) {
+            Ok(false) => self.copy = Some(copy),
+            Ok(true) => {
+                self.replica.finish_snapshot(copy.snapshot);
+            }
+            Err(error) => {
+                self.replica.abandon_snapshot(copy.snapshot);
+                return Err(error);
+            }
         }
-        let index = copy.snapshot.position().index;
-        self.log.write_snapshot(index, copy.offset, &bytes)?;
-        copy.snapshot.write(&bytes);
-        copy.offset += bytes.len() as u64;
-        self.copy = Some(copy);
         Ok(())
     }
 }

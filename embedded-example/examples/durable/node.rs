@@ -256,7 +256,10 @@ impl<F: NorFlash, R: Read, W: Write, A: Application> Runtime<'_, F, R, W, A> {
             && let Some(mut snapshot) = replica.begin_snapshot()
         {
             snapshot.write(&self.state);
-            self.store.write_snapshot(&self.state).await?;
+            if let Err(error) = self.store.write_snapshot(&self.state).await {
+                replica.abandon_snapshot(snapshot);
+                return Err(error);
+            }
             replica.finish_snapshot(snapshot);
         }
         Ok(())
