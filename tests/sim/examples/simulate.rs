@@ -15,7 +15,7 @@ use raftbare_sim::checker::{Verdict, Violation};
 use raftbare_sim::integration::Integration;
 use raftbare_sim::options::Options;
 use raftbare_sim::random::Random;
-use raftbare_sim::replica::{self, HeavyWorld, Manner};
+use raftbare_sim::replica::{self, HeavyWorld, Manner, varied};
 use raftbare_sim::simulation::{Counts, Simulation};
 
 /// Simulate Raft clusters with random faults, and check Raft's guarantees after every step
@@ -38,13 +38,13 @@ struct Arguments {
     #[arg(long)]
     replicas: bool,
     /// Simulate replicas with long snapshots, narrow links, slow disks and repeated restarts
-    #[arg(long, conflicts_with_all = ["replicas", "async_storage", "options"])]
+    #[arg(long, conflicts_with_all = ["replicas", "async_storage"])]
     heavy: bool,
     /// Simulate nodes with asynchronous storage and slow disks
     #[arg(long, alias = "late-disks", conflicts_with = "replicas")]
     async_storage: bool,
-    /// Add random leadership transfers and random node options
-    #[arg(long, conflicts_with = "replicas")]
+    /// Add random leadership transfers and random node options. For replicas, draw every option, and make optional calls too
+    #[arg(long)]
     options: bool,
     /// Also do what the documentation allows a runtime, but a usual one rarely does, such as late snapshots in any role
     #[arg(long)]
@@ -164,16 +164,24 @@ fn run(
     let mut heavy = HeavyWorld::of_seed(seed);
     let (mut options, nodes) = match arguments.options {
         _ if arguments.heavy => (heavy.options.clone(), None),
-        false => (Options::with_random_faults(&mut Random::new(!seed)), None),
-        true => {
+        true if !arguments.replicas => {
             let (options, nodes) = Options::with_random_faults_and_nodes(&mut Random::new(!seed));
             (options, Some(nodes))
         }
+        _ => (Options::with_random_faults(&mut Random::new(!seed)), None),
     };
     without
         .iter()
         .for_each(|trouble| assert!(options.switch_off(trouble), "clap knows the troubles"));
-    let (counts, verdict) = if arguments.heavy {
+    let (counts, verdict) = if arguments.heavy && arguments.options {
+        let manner = heavy.manner.clone();
+        let mut world = varied::world::<Box<[u8]>>(seed, options, manner, heavy.state_bytes);
+        world.set_hardware(heavy.hardware);
+        run_world(arguments, world, steps, heavy.live_within_us(), watch)
+    } else if arguments.replicas && arguments.options {
+        let world = varied::world::<Vec<u8>>(seed, options, Manner::of_seed(seed), 0);
+        run_world(arguments, world, steps, Options::LIVE_WITHIN_US, watch)
+    } else if arguments.heavy {
         heavy.options = options;
         let world = heavy.start::<Box<[u8]>>(seed, None);
         run_world(arguments, world, steps, heavy.live_within_us(), watch)

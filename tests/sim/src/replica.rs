@@ -57,6 +57,8 @@ mod proposing;
 mod settings;
 mod snapshots;
 mod transfers;
+#[doc(hidden)]
+pub mod varied;
 mod writing;
 
 pub use command::Command;

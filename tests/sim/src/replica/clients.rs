@@ -10,7 +10,7 @@ use raftbare::{LogIndex, LogPosition, Term};
 /// A violation: the property, and a description.
 pub(super) type RawViolation = (&'static str, String);
 
-const ONE_OUTCOME: &str = "A ticket gets one end, the right one";
+pub(super) const ONE_OUTCOME: &str = "A ticket gets one end, the right one";
 
 /// The number of proposals that a replica tracks for one index; see `core/src/replica/tickets.rs`.
 const TICKETS_PER_INDEX: usize = 4;
@@ -38,6 +38,15 @@ impl Clients {
             None => Ok(()),
             Some(_) => violation(format!("{ticket:?} is issued twice")),
         }
+    }
+
+    /// Returns the tickets of the pending proposals.
+    pub(super) fn tickets(&self) -> impl Iterator<Item = Ticket> {
+        self.proposals.keys().copied()
+    }
+
+    pub(super) fn forget(&mut self, ticket: Ticket) {
+        self.proposals.remove(&ticket);
     }
 
     /// Returns the number of indexes with pending proposals.

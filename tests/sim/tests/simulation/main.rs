@@ -13,4 +13,5 @@ mod replica;
 #[path = "../../../src/seeds.rs"]
 mod seeds;
 mod store;
+mod varied;
 mod your_integration;
