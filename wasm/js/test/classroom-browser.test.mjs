@@ -4,7 +4,7 @@ import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import test from "node:test";
 import { pathToFileURL } from "node:url";
-import { TIMEOUT, newContext } from "./browser.mjs";
+import { ENGINE, TIMEOUT, newContext } from "./browser.mjs";
 import { here, installed, manual } from "./tools.mjs";
 
 const example = readFileSync(join(installed, "examples/classroom.html"), "utf8");
@@ -22,11 +22,11 @@ function stepFrames() {
   };
 }
 
-async function visit(t, html, viewport) {
+async function visit(t, html, viewport, options) {
   const directory = mkdtempSync(join(here, "classroom-"));
   copyFileSync(join(installed, "dist/raftbare.js"), join(directory, "raftbare.js"));
   writeFileSync(join(directory, "page.html"), html.replace("<style>", `<script>(${stepFrames})()</script><style>`));
-  const page = await (await newContext(t, { viewport })).newPage();
+  const page = await (await newContext(t, { viewport, ...options })).newPage();
   const errors = [];
   page.on("pageerror", (error) => errors.push(String(error)));
   page.on("console", (message) => /error|warning/.test(message.type()) && errors.push(message.text()));
@@ -93,10 +93,14 @@ for (const viewport of [DESKTOP, { width: 390, height: 664 }]) {
     await watch("td.committed.matched", "x=1", 5);
     await watch("th", "commit 3, match 3", 5);
 
+    const ringTop = () =>
+      page.evaluate("Math.round(document.querySelector('svg').getBoundingClientRect().y + scrollY)");
+    const ringTopAtFirst = await ringTop();
     await useTool("partition", 2);
     await useTool("command", 2);
     await watch(".blocked", "", 4);
     await watch("g.leader", "", 2);
+    assert.equal(await ringTop(), ringTopAtFirst);
     await watch("td.uncommitted", "x=2");
     await press("#mend");
     await press("#add");
@@ -137,4 +141,26 @@ test("the page runs after each step of the guide, and ends as the example", { ti
     await watch(...result);
     assert.deepEqual(errors, []);
   }
+});
+
+const skip = ENGINE !== "chromium" && "only Chromium's driver can move a finger";
+
+test("a tap crashes a node, even beside a message, but scrolling does not", { timeout: TIMEOUT, skip }, async (t) => {
+  const { page, texts, watch } = await visit(t, example, { width: 390, height: 664 }, { hasTouch: true });
+  const session = await page.context().newCDPSession(page);
+  const touch = (type, ...touchPoints) => session.send("Input.dispatchTouchEvent", { type, touchPoints });
+  const discOf = (node) => page.locator(`[data-node="${node}"] .disc`).boundingBox();
+
+  await watch(".vote", "?", 4);
+  const candidate = await discOf(2);
+  await touch("touchStart", { x: candidate.x + 3, y: candidate.y + candidate.height / 2 });
+  await page.evaluate("passTime(100)");
+  await touch("touchEnd");
+  await page.waitForSelector("g.down", { state: "attached" });
+
+  const { x, y } = await discOf(3);
+  await touch("touchStart", { x: x + 25, y: y + 25 });
+  for (const distance of [20, 60, 100]) await touch("touchMove", { x: x + 25, y: y - distance });
+  await touch("touchEnd");
+  assert.deepEqual(await texts("g.down .name"), ["2"]);
 });
