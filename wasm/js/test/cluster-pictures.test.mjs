@@ -158,6 +158,14 @@ test("a fork keeps the observed value, and goes back to just before its beginnin
   assert.equal(cluster.time, cluster.history.end);
 });
 
+test("seekLine goes to a time beyond the next line, and the run still repeats", () => {
+  const cluster = elected();
+  const expected = cluster.snapshot();
+  cluster.seekLine(30, 900_000);
+  assert.equal(cluster.time, 900_000);
+  assert.deepEqual(cluster.runUntil(SECOND).snapshot(), expected);
+});
+
 test("a mistaken argument gets an error or a warning with the right form", (t) => {
   const warn = t.mock.method(console, "warn", () => {});
   const cluster = elected();

@@ -152,6 +152,7 @@ export class Cluster<T = undefined> extends Acts {
    * throws. Returns a function that unsubscribes. A cluster is a Svelte store.
    *
    * A listener may act. If that changes the snapshot, it is called again after it has returned, up to 1,000 times.
+   * So let it act on a condition that the act ends: a flag against recursion does not stop these calls.
    */
   readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => this.#listeners.add(listener);
 
@@ -186,7 +187,7 @@ export class Cluster<T = undefined> extends Acts {
 
   /**
    * Goes to the state after this number of lines of the {@link history}: at the time of the last one, or at a later
-   * `time`, but not beyond that of the next line.
+   * `time`. Unless you then act, the following lines are replayed at their own times.
    */
   seekLine(lines: number, time = 0): void {
     this.#change(() => this.#run.seekLine(count(lines, "lines"), coerceTime("seekLine", time)));

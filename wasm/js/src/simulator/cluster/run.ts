@@ -115,7 +115,8 @@ export class Run<T> {
   step(): Step | undefined {
     if (!this.isAtEnd) {
       const { lines } = this.state;
-      const step = this.#play(this.history.line(lines), this.history.at(lines));
+      this.state.now = this.history.at(lines); // `seekLine` can have moved the clock beyond this line
+      const step = this.#play(this.history.line(lines), this.state.now);
       this.#checkpointIfDue();
       return step;
     }
@@ -133,7 +134,7 @@ export class Run<T> {
     if (!(this.isAtEnd && isEnded(this.state))) this.state.now = Math.max(this.state.now, time);
   }
 
-  /** Goes to the state after `lines` lines, at the time of the last of them, or later, up to that of the next. */
+  /** Goes to the state after `lines` lines, at the time of the last of them, or later. */
   seekLine(lines: number, time = 0): void {
     const wanted = Math.max(0, Math.min(lines, this.history.length));
     const from = this.#checkpoints.findLast(({ state }) => state.lines <= wanted)!;
@@ -144,8 +145,7 @@ export class Run<T> {
     // The clock can be ahead of the last line, also in the checkpoint with which a fork began.
     this.state.now = this.state.lines === 0 ? 0 : this.history.at(this.state.lines - 1);
     while (this.state.lines < wanted) this.step();
-    const latest = this.isAtEnd ? Infinity : this.history.at(wanted);
-    this.state.now = Math.max(this.state.now, Math.min(time, latest));
+    this.state.now = Math.max(this.state.now, time);
   }
 
   /** Goes to a time, past or future. */
