@@ -82,7 +82,8 @@ pub struct NodeOptions {
     /// disk, and may have lost its vote too (figure 2, "persistent state"), so it is unsafe to count. An operator must
     /// remove it from the configuration; it can return under another node ID, with an empty store. A leader knows
     /// only the acknowledgements that it has received itself, so data that was lost before its election is not
-    /// detected. See [`Node::has_lost_tail`](crate::Node::has_lost_tail) and [`Event::FollowerLostTail`](crate::Event).
+    /// detected. A loss can also go unnoticed if the follower restarts while calls to it are in flight.
+    /// See [`Node::has_lost_tail`](crate::Node::has_lost_tail) and [`Event::FollowerLostTail`](crate::Event).
     #[doc(alias = "data loss")]
     pub refuses_lost_tail: bool,
     /// The node keeps working while its disk writes. Data that you have taken from the actions counts as stored only

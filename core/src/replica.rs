@@ -23,6 +23,7 @@
 //!     let ids = [1, 2, 3].map(NodeId::new);
 //!     let mut servers = vec![Server::open(Disk::new(ids[0]))?, Server::open(Disk::new(ids[1]))?];
 //!     // Once in the life of a cluster, at one node. All other nodes just start.
+//!     // The state must be empty: to begin with data, see `Replica::bootstrap`.
 //!     servers[0].replica.create_cluster(&ids);
 //!     run(&mut servers)?;
 //!
@@ -340,7 +341,7 @@
 //! - A store belongs to one node ID. Batches do not contain that ID, so store it yourself, and refuse to start under another ID.
 //!   Let only one process open a store at a time.
 //! - A lost store looks like a new one, so create a store only on an explicit command. Never reuse the node ID of a node whose
-//!   store is lost: add a new node in its place.
+//!   store is lost: [remove](Replica::remove_member) that node, and [add](Replica::add_member) a new one.
 //! - Call [`create_cluster`](Replica::create_cluster) only for a new cluster, and never at a node that joins.
 //!
 //! **Batches and outputs**

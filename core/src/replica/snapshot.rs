@@ -93,7 +93,7 @@ impl Snapshot {
     ///
     /// Call this when you load a snapshot from your store. Pass `[bytes]`, or an iterator that reads a large snapshot block by
     /// block. If the result is `false`, stop the node: the bytes are damaged, or were not all passed to [`NewSnapshot::write`].
-    /// No bytes match a [marker](Self::is_marker).
+    /// For a [marker](Self::is_marker), the result is always `false`.
     ///
     /// ```
     /// # use raftbare::{LogPosition, NodeId, replica::Snapshot};

@@ -101,8 +101,8 @@ impl<P: Payload> Replica<P> {
         self.outputs_if(is_proof)
     }
 
-    /// Returns the outputs that do not depend on the current batch (thesis §10.2.1). Call this after each input while a
-    /// batch is being stored.
+    /// Returns the outputs that do not depend on the current batch (thesis §10.2.1). Call this after each input, whether
+    /// or not a batch is being stored. Otherwise an idle leader sends a lagging follower only one call in each round trip.
     ///
     /// This needs [`asynchronous_storage`](crate::NodeOptions::asynchronous_storage) in
     /// [`ReplicaOptions::node`](super::ReplicaOptions::node); without it, all outputs wait for the batch. With
