@@ -140,11 +140,26 @@ test("a listener gets the newest snapshot, whatever earlier listeners do", () =>
   assert.deepEqual(roles, ["leader", "down"]);
 });
 
+test("a flag against recursion lets a listener act once for each call", () => {
+  const cluster = elected();
+  let isActing = false;
+  let proposals = 0;
+  cluster.subscribe(() => {
+    if (isActing) return;
+    isActing = true;
+    proposals += 1;
+    cluster.propose("x");
+    isActing = false;
+  });
+  pass(cluster, 1_000);
+  assert.equal(proposals, 2);
+});
+
 test("a listener that always acts is stopped with a warning", (t) => {
   const warn = t.mock.method(console, "warn", () => {});
   const cluster = new Cluster({ nodes: 1 });
   cluster.subscribe(({ time }) => time > 0 && cluster.runUntil(time + 1));
-  assert.equal(cluster.runUntil(1).time, 1_001);
+  assert.equal(cluster.runUntil(1).time, 501);
   assert.match(warn.mock.calls[0].arguments[0], /act only on a condition/);
 });
 

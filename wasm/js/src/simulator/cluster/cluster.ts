@@ -151,8 +151,8 @@ export class Cluster<T = undefined> extends Acts {
    * Calls `listener` with the snapshot now, and once after each call that acts or moves the time, unless that call
    * throws. Returns a function that unsubscribes. A cluster is a Svelte store.
    *
-   * A listener may act. If that changes the snapshot, it is called again after it has returned, up to 1,000 times.
-   * So let it act on a condition that the act ends: a flag against recursion does not stop these calls.
+   * A listener may act. If that changes the snapshot, the listeners are called again before the act returns, up to 500
+   * levels deep. The listener's argument is then outdated, so draw first, and end with a single act.
    */
   readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => this.#listeners.add(listener);
 

@@ -1,8 +1,8 @@
 import { warnOnce } from "../../warn.js";
 import { type ClusterSnapshot, hasNews } from "./snapshot.js";
 
-/** How often the listeners are called for one outermost call, if they keep changing the cluster. */
-const MAX_ROUNDS = 1_000;
+/** How deeply notifications may nest, if listeners keep changing the cluster. The stack has room for that. */
+const MAX_DEPTH = 500;
 
 interface Subscription {
   readonly listener: (snapshot: ClusterSnapshot) => void;
@@ -10,11 +10,18 @@ interface Subscription {
   seen: ClusterSnapshot | undefined;
 }
 
-/** The listeners of a cluster. None is notified amid an act, or while another one runs. */
+/**
+ * The listeners of a cluster. None is notified amid an act. A listener's own act notifies before it returns, because
+ * programs rely on a flag against that recursion.
+ */
 export class Listeners {
   readonly #subscriptions = new Set<Subscription>();
   readonly #snapshot: () => ClusterSnapshot;
-  #isBusy = false;
+  #isActing = false;
+  /** The number of notifications in progress. */
+  #depth = 0;
+  /** Whether the current outermost call has reached {@link MAX_DEPTH}. */
+  #hasGivenUp = false;
 
   constructor(snapshot: () => ClusterSnapshot) {
     this.#snapshot = snapshot;
@@ -23,58 +30,53 @@ export class Listeners {
   /** Calls a listener, and subscribes it unless it throws. Returns a function that unsubscribes. */
   add(listener: Subscription["listener"]): () => void {
     const subscription = { listener, seen: this.#snapshot() };
-    this.#deferDuring(() => {
-      listener(subscription.seen);
-      this.#subscriptions.add(subscription);
-    });
+    listener(subscription.seen);
+    this.#subscriptions.add(subscription);
     return () => void this.#subscriptions.delete(subscription);
   }
 
-  /** Makes a call. An outermost call notifies even of an equal snapshot, since listeners can also read the settings. */
+  /** Makes a call, and then notifies, unless the call throws or is part of another act. */
   notifyAfter<R>(call: () => R): R {
-    if (this.#isBusy) return call();
-    return this.#deferDuring(() => {
-      const result = call();
-      for (const subscription of this.#subscriptions) subscription.seen = undefined;
-      return result;
-    });
+    if (this.#isActing) return call();
+    this.#isActing = true;
+    let result: R;
+    try {
+      result = call();
+    } finally {
+      this.#isActing = false;
+    }
+    if (this.#depth === 0) this.#beginNotifying();
+    if (this.#depth === MAX_DEPTH) this.#giveUp();
+    if (!this.#hasGivenUp) this.#notify();
+    return result;
   }
 
-  #deferDuring<R>(call: () => R): R {
-    if (this.#isBusy) return call();
-    this.#isBusy = true;
-    try {
-      const result = call();
-      this.#notify();
-      return result;
-    } finally {
-      this.#isBusy = false;
-    }
+  /** An outermost call notifies even of an equal snapshot, since listeners can also read the settings. */
+  #beginNotifying(): void {
+    this.#hasGivenUp = false;
+    for (const subscription of this.#subscriptions) subscription.seen = undefined;
+  }
+
+  #giveUp(): void {
+    this.#hasGivenUp = true;
+    warnOnce("subscribe", `has given up after ${MAX_DEPTH} nested calls: let a listener act only on a condition`);
   }
 
   /** Brings all listeners up to date, and then throws the first exception of a listener. */
   #notify(): void {
     const errors: unknown[] = [];
-    const isBehind = ({ seen }: Subscription): boolean => seen === undefined || hasNews(seen, this.#snapshot());
-    for (let round = 0; [...this.#subscriptions].some(isBehind); round += 1) {
-      if (round === MAX_ROUNDS) {
-        warnOnce(
-          "subscribe",
-          `has given up after ${MAX_ROUNDS} calls in a row: let a listener act only on a condition`,
-        );
-        break;
-      }
-      for (const subscription of this.#subscriptions) {
-        if (!isBehind(subscription)) continue;
-        const { listener } = subscription;
+    this.#depth += 1;
+    for (const subscription of this.#subscriptions) {
+      const { listener, seen } = subscription;
+      try {
+        if (seen !== undefined && !hasNews(seen, this.#snapshot())) continue;
         subscription.seen = this.#snapshot();
-        try {
-          listener(subscription.seen);
-        } catch (error) {
-          errors.push(error);
-        }
+        listener(subscription.seen);
+      } catch (error) {
+        errors.push(error);
       }
     }
+    this.#depth -= 1;
     if (errors.length > 0) throw errors[0];
   }
 }
