@@ -94,6 +94,14 @@ pub trait Integration {
         }
     }
 
+    /// The first bytes of a packet have reached a running machine. Returns whether the rest arrives too, as it does by default.
+    ///
+    /// To lose a packet, return `false` here. The checker assumes that the node sees each message that
+    /// [`receive`](Self::receive) gets.
+    fn begin_receiving(&mut self, _packet: &Self::Packet) -> bool {
+        true
+    }
+
     /// A packet has arrived. Pass its message to the node and store the commands of its entries. For a snapshot, store
     /// it durably, then notify the node.
     fn receive(&mut self, packet: Self::Packet);

@@ -303,6 +303,9 @@ impl<I: Integration> Simulation<I> {
         }
         self.target_arrival(to, &packet);
         let server = &mut self.servers[Self::index_of(to)];
+        if server.node().is_some() && !server.begin_receiving(&packet) {
+            return self.after_input(to);
+        }
         match (I::content(&packet), server.node()) {
             (Content::Message(message), Some(node)) => self.traffic.note_reply(node, &message),
             (Content::Message(_), None) | (Content::Part(_), _) => {}

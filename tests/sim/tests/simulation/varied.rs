@@ -87,6 +87,14 @@ fn no_guarantee_is_broken_with_any_options_and_optional_calls() {
     assert!(calls.values().all(|&count| count >= 20), "{calls:?}");
 }
 
+/// In these runs, only the first bytes of a reply arrive. An older reply follows, and the leader rightly sends entries again.
+#[test]
+fn the_checker_ignores_a_reply_that_arrives_only_in_part() {
+    for seed in [5_390, 7_211, 7_814, 8_668, 12_143] {
+        assert_eq!(world(seed).run_and_heal(10_000), Ok(()), "seed {seed}");
+    }
+}
+
 /// Returns the path and the value of each innermost field in the output of `{:#?}`.
 fn fields(text: &str) -> Vec<(String, String)> {
     let mut path = Vec::new();

@@ -36,7 +36,7 @@ impl<P: Command> VariedServer<P> {
     }
 
     /// Reports the first bytes of this envelope.
-    pub(super) fn begin_receiving(&mut self, envelope: &[u8]) {
+    pub(super) fn report_partial_envelope(&mut self, envelope: &[u8]) {
         let from = match decode_envelope(envelope, &Limits::default()) {
             Ok((message, _)) => Some(message.from()),
             Err(_) => ChunkHeader::read(envelope).map(|header| header.from),

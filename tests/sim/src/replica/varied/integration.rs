@@ -21,14 +21,16 @@ impl<P: Command> Integration for VariedServer<P> {
         self.maybe_call();
     }
 
-    fn receive(&mut self, packet: Vec<u8>) {
-        if self.random.chance(self.call_rate) {
-            self.begin_receiving(&packet);
-            // The rest of the envelope may never arrive.
-            if self.random.chance(300) {
-                return;
-            }
+    fn begin_receiving(&mut self, packet: &Vec<u8>) -> bool {
+        if !self.random.chance(self.call_rate) {
+            return true;
         }
+        self.report_partial_envelope(packet);
+        let is_rest_lost = self.random.chance(300);
+        !is_rest_lost
+    }
+
+    fn receive(&mut self, packet: Vec<u8>) {
         self.server.receive(packet);
         self.process.has_just_given_way = false;
         self.maybe_call();
