@@ -18,6 +18,9 @@ use raftbare_sim::random::Random;
 use raftbare_sim::replica::{self, HeavyWorld, Manner, varied};
 use raftbare_sim::simulation::{Counts, Simulation};
 
+/// Erases the progress line of a terminal.
+const CLEAR_LINE: &str = "\r\x1b[K";
+
 /// Simulate Raft clusters with random faults, and check Raft's guarantees after every step
 ///
 /// Each seed is one simulation: a number of steps with faults, then all faults end, and the cluster must agree. Exit
@@ -148,9 +151,23 @@ fn work(arguments: &Arguments, progress: &Progress) {
             .elections
             .fetch_add(counts.elections, Ordering::Relaxed);
         if let (Some(broken), Ok(mut all)) = (broken, progress.broken.lock()) {
+            announce(&broken);
             all.push(broken);
         }
     }
+}
+
+/// Names a broken seed while the search continues.
+fn announce(broken: &Broken) {
+    let before = if stderr().is_terminal() {
+        CLEAR_LINE
+    } else {
+        ""
+    };
+    eprintln!(
+        "{before}seed {} is broken: {}",
+        broken.seed, broken.violation.property
+    );
 }
 
 /// Runs one world to its end. `watch` may ask for the next event before each step of trouble.
@@ -326,7 +343,7 @@ fn show(arguments: &Arguments, progress: &Progress, start: Instant, is_last: boo
         progress.broken.lock().map_or(0, |broken| broken.len()),
     );
     let (before, after) = if stderr().is_terminal() {
-        ("\r\x1b[K", "")
+        (CLEAR_LINE, "")
     } else {
         ("", "\n")
     };
