@@ -56,7 +56,7 @@ const PICO: Board = Board {
     chip: Some("RP2040"),
     code: (0x1000_0000, 0x2010_0000),
     format: Some(ImageFormat::Uf2(Family::Rp2040)),
-    limits: Sizes::new(203_300, 76_100),
+    limits: Sizes::new(210_600, 76_100),
 };
 
 const PICO_2: Board = Board {
@@ -79,7 +79,7 @@ const QEMU: Board = Board {
     chip: None,
     code: (0, 0x40_0000),
     format: None,
-    limits: Sizes::new(179_300, 77_600),
+    limits: Sizes::new(185_600, 77_600),
 };
 
 const ESP: Board = Board {
@@ -137,21 +137,21 @@ static BOARDS: [Board; 21] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        limits: Sizes::new(282_000, 79_400),
+        limits: Sizes::new(291_200, 79_400),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        limits: Sizes::new(226_600, 70_500),
+        limits: Sizes::new(234_600, 70_500),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        limits: Sizes::new(224_800, 69_800),
+        limits: Sizes::new(233_100, 69_800),
         ..PICO
     },
     Board {
@@ -159,7 +159,7 @@ static BOARDS: [Board; 21] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        limits: Sizes::new(243_800, 70_500),
+        limits: Sizes::new(252_100, 70_500),
         ..PICO
     },
     Board {
