@@ -450,3 +450,72 @@ fn a_voter_that_dies_during_its_transfer_takes_half_of_max_log_at_most() {
         );
     }
 }
+
+#[test]
+fn only_a_budget_lets_a_node_load_for_longer_than_any_outage() {
+    for budget in [0, BUDGET] {
+        let mut race = Race::with_options(10_000, |options| {
+            options.catch_up_bytes = budget;
+            options.transfer_timeouts = 10;
+        });
+        race.load_ms = 8_000;
+        race.add(LINK);
+        (0..10_000).for_each(|_| race.step());
+        assert_eq!(race.has_joined(), budget > 0);
+    }
+}
+
+#[test]
+fn a_reply_to_a_heartbeat_ends_a_transfer_whose_last_reply_was_lost() {
+    let mut race = Race::new(10_000, BUDGET);
+    race.load_ms = 1_000;
+    race.add(LINK);
+    (0..500).for_each(|_| race.step());
+    assert!(race.timed.replica(1).snapshot_progress(id(NEW)).is_some());
+    let chunks = race.timed.chunks;
+    (0..2_000).for_each(|_| race.step());
+    assert_eq!(race.timed.replica(1).snapshot_progress(id(NEW)), None);
+    assert_eq!(race.timed.chunks, chunks);
+}
+
+#[test]
+fn the_log_grows_to_its_limit_for_transfers_only_during_a_transfer() {
+    let limit = 600_000;
+    let mut race = Race::new(300_000, 0);
+    race.timed.replica(1).set_max_log_during_transfer(limit);
+    race.add(Site {
+        bytes_per_ms: 30,
+        ..LINK
+    });
+    assert!(race.peak_bytes <= USUAL_BYTES);
+    race.write(6_000);
+    assert!(
+        race.peak_bytes.abs_diff(limit) < 5_000,
+        "{}",
+        race.peak_bytes
+    );
+}
+
+#[test]
+fn a_transfer_leaves_room_in_the_log_for_all_uncommitted_entries() {
+    let mut race = Race::with_options(300_000, |options| {
+        options.max_log = options.max_uncommitted + 250;
+    });
+    race.add(Site {
+        bytes_per_ms: 30,
+        ..LINK
+    });
+    let lengths = (0..400).map(|_| {
+        race.write(10);
+        race.timed.replica(1).node().log().entries().len()
+    });
+    assert_eq!(lengths.max(), Some(249));
+}
+
+#[test]
+fn a_budget_does_not_keep_a_new_node_that_never_answers() {
+    let mut race = Race::new(100, BUDGET);
+    race.timed.replica(1).add_member(id(NEW)).unwrap();
+    race.timed.advance(6_000);
+    assert!(!race.timed.config(1).contains(id(NEW)));
+}

@@ -3,6 +3,7 @@
 use raftbare::replica::ReplicaOptions;
 use raftbare_sim::random::Random;
 use raftbare_tests::seeds::seeds_or;
+use raftbare_tests::values::id;
 
 use crate::cluster::{Cluster, Packet, options};
 use crate::timed::{Site, Timed};
@@ -99,13 +100,12 @@ fn exchange(cluster: &mut Cluster, calls: &[Packet]) -> Vec<Packet> {
     next
 }
 
-/// Until a follower has an entry of the leader's term, it acknowledges only the end of each call, even if it has more.
-#[test]
-fn repairs_below_the_match_index_prove_no_loss_of_data() {
+/// Returns a cluster in which node 2 catches up on entries of an earlier term, and the full window of calls in flight.
+fn catching_up() -> (Cluster, Vec<Packet>) {
     let mut options = options();
     options.node.refuses_lost_tail = true;
     options.max_call_entries = 1;
-    let cluster = &mut Cluster::bootstrapped(3, &options);
+    let mut cluster = Cluster::bootstrapped(3, &options);
     cluster.isolated.insert(2);
     for _ in 0..100 {
         cluster.propose(1, b"of the first term");
@@ -114,16 +114,52 @@ fn repairs_below_the_match_index_prove_no_loss_of_data() {
     cluster.isolated = [3].into();
     cluster.crash(1);
     cluster.replica(1).handle_timeout();
-    let mut window = take_calls(cluster);
+    let mut window = take_calls(&mut cluster);
     for _ in 0..8 {
-        window = exchange(cluster, &window);
+        window = exchange(&mut cluster, &window);
     }
     assert_eq!(window.len(), options.max_calls_in_flight);
+    (cluster, window)
+}
+
+#[test]
+fn a_leader_that_goes_back_begins_with_one_call() {
+    let (cluster, window) = &mut catching_up();
+    cluster.receive(2, &window[0].bytes);
+    let heartbeat = take_heartbeat(cluster);
+    assert_eq!(exchange(cluster, &heartbeat).len(), 1);
+}
+
+/// A silent follower may have restarted with higher limits.
+#[test]
+fn only_silence_ends_the_backoff_of_retransmissions() {
+    for is_silent in [false, true] {
+        let (cluster, _lost) = &mut catching_up();
+        let retransmissions = (0..20).filter(|_| {
+            let heartbeat = take_heartbeat(cluster);
+            !exchange(cluster, &heartbeat).is_empty()
+        });
+        assert_eq!(Vec::from_iter(retransmissions), [0, 2, 6, 14]);
+        for _ in 0..5 {
+            let _lost = take_heartbeat(cluster);
+            if !is_silent {
+                cluster.replica(1).handle_partial_envelope(id(2));
+            }
+        }
+        let heartbeat = take_heartbeat(cluster);
+        assert_eq!(exchange(cluster, &heartbeat).len(), usize::from(is_silent));
+    }
+}
+
+/// Until a follower has an entry of the leader's term, it acknowledges only the end of each call, even if it has more.
+#[test]
+fn repairs_below_the_match_index_prove_no_loss_of_data() {
+    let (cluster, window) = &mut catching_up();
 
     // A heartbeat overtakes the window, so the leader begins to send those entries again.
     let heartbeat = take_heartbeat(cluster);
     let mut repairs = exchange(cluster, &heartbeat);
-    repairs.extend(exchange(cluster, &window));
+    repairs.extend(exchange(cluster, window));
     let repairs = exchange(cluster, &repairs);
 
     // The next heartbeat raises the match index to the end of that window, while the repairs continue below it.
