@@ -29,6 +29,7 @@ mod outputs; // the harness: executes and checks outputs
 mod payloads;
 mod problems;
 mod proof;
+mod race; // the harness: a follower that catches up under writes
 mod reads;
 mod recovery;
 mod restarts;
