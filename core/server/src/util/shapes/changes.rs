@@ -68,9 +68,14 @@ pub(crate) fn between(old: &Shapes, new: &Shapes, root: &str) -> Vec<Change> {
                         true => (slot.offset, slot.width) == (old_slot.offset, old_slot.width),
                         false => slot.index == old_slot.index,
                     });
-                    // After a move, the unrelated parts at one position would only repeat that change.
-                    let successor =
-                        successor.filter(|slot| moved.is_none() || slot.shares_name(old_slot));
+                    // If both names at a position have moved, their unrelated parts would only repeat that change. But a name
+                    // that one side lacks can be a renaming, and accepting the move must not accept an edit within that part.
+                    let successor = successor.filter(|slot| {
+                        moved.is_none()
+                            || slot.shares_name(old_slot)
+                            || !slot.is_named_in(&old_slots)
+                            || !old_slot.is_named_in(&new_slots)
+                    });
                     pending.extend(successor.map(|slot| {
                         (
                             old_slot.part.shape,
@@ -147,6 +152,10 @@ impl Slot<'_> {
     fn shares_name(&self, other: &Self) -> bool {
         let is_shared = |name: &String| other.part.names.iter().any(|own| fold(own) == fold(name));
         self.part.names.iter().any(is_shared)
+    }
+
+    fn is_named_in(&self, others: &[Self]) -> bool {
+        others.iter().any(|other| other.shares_name(self))
     }
 
     fn covers(&self, other: &Self) -> bool {

@@ -165,6 +165,24 @@ fn a_moved_field_is_one_change() {
 }
 
 #[test]
+fn a_reused_name_hides_no_change_in_the_renamed_part() {
+    types! {
+        enum Old { Add(u32, Role) }
+        enum New<T> { AddV1(u32, T), Add(i32) }
+        struct Shifted { second: i32, third: f32 }
+    }
+    assert_eq!(changes::<Old, New<Role>>(), "AddV1,Add");
+    assert_eq!(
+        changes::<Old, New<Inserted>>(),
+        "AddV1,Add+Inserted=Guest,Admin,Member"
+    );
+    assert_eq!(
+        changes::<Pair<u32, u8>, Shifted>(),
+        "Shifted=second,third+Shifted.second=i32+Shifted.third=f32"
+    );
+}
+
+#[test]
 fn renaming_and_appending_pass() {
     types! {
         #[serde(rename_all = "UPPERCASE")]
