@@ -14,6 +14,7 @@ pub(crate) mod changes;
 mod probe;
 #[cfg(test)]
 mod tests;
+mod texts;
 
 /// A type, followed by the types within it. Each type is listed once, so a recursive type is a cycle. A newtype counts as its content.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +23,7 @@ pub(crate) struct Shapes(Vec<Shape>);
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Shape {
     kind: Kind,
-    /// Such as `User` or `u32`. Empty for a tuple, a collection and the content of a variant.
+    /// Such as `User` or `u32`. Empty for a tuple, a collection and the content of a variant. `?` for [`Request::HIDDEN`].
     name: String,
     parts: Vec<Part>,
 }

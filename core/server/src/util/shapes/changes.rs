@@ -5,7 +5,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::fmt;
 
-use super::probe::Kind;
+use super::probe::{Kind, Request};
 use super::{Part, Shape, Shapes};
 use crate::util::text::fold;
 
@@ -63,8 +63,13 @@ pub(crate) fn between(old: &Shapes, new: &Shapes, root: &str) -> Vec<Change> {
                 let old_slots = old_layout.slots(old);
                 let new_slots = new_layout.slots(new);
                 let moved = moved_name(&old_slots, &new_slots);
+                // If only one side has hidden parts, the offsets can differ without any edit.
+                let is_traced_alike = old_layout.guessed.contains(&old_index)
+                    == new_layout.guessed.contains(&new_index);
+                let may_be_regrouped =
+                    is_same_width && (is_traced_alike || old.parts.len() != new.parts.len());
                 for old_slot in &old_slots {
-                    let successor = new_slots.iter().find(|slot| match is_same_width {
+                    let successor = new_slots.iter().find(|slot| match may_be_regrouped {
                         true => (slot.offset, slot.width) == (old_slot.offset, old_slot.width),
                         false => slot.index == old_slot.index,
                     });
@@ -179,6 +184,8 @@ impl Slot<'_> {
 struct Layout<'a> {
     shapes: &'a Shapes,
     widths: HashMap<Option<usize>, usize>,
+    /// The types in `widths` whose width includes a hidden part, which counts as one value.
+    guessed: HashSet<Option<usize>>,
 }
 
 impl<'a> Layout<'a> {
@@ -186,6 +193,7 @@ impl<'a> Layout<'a> {
         Self {
             shapes,
             widths: HashMap::new(),
+            guessed: HashSet::new(),
         }
     }
 
@@ -204,6 +212,12 @@ impl<'a> Layout<'a> {
             let widths = parts.iter().map(|part| self.width(part.shape));
             let total = widths.fold(0, usize::saturating_add);
             self.widths.insert(index, total);
+            let is_guessed = |part: &Part| {
+                self.shapes.is_hidden(part.shape) || self.guessed.contains(&part.shape)
+            };
+            if parts.iter().any(is_guessed) {
+                self.guessed.insert(index);
+            }
         }
         self.widths[&index]
     }
@@ -230,7 +244,12 @@ impl<'a> Layout<'a> {
 
 impl Shapes {
     fn get(&self, index: Option<usize>) -> Option<&Shape> {
-        self.0.get(index?)
+        self.0.get(index?).filter(|_| !self.is_hidden(index))
+    }
+
+    fn is_hidden(&self, index: Option<usize>) -> bool {
+        let shape = index.and_then(|index| self.0.get(index));
+        shape.is_some_and(|shape| shape.name == Request::HIDDEN.name)
     }
 }
 

@@ -15,6 +15,7 @@ use serde::de::{
 };
 use serde::{Deserialize, Serialize, forward_to_deserialize_any};
 
+use super::texts;
 use crate::util::panics::catch_quietly;
 
 /// Bounds the stack that a decoder needs.
@@ -23,16 +24,6 @@ const MAX_DEPTH: usize = 48;
 const SAMPLE_LEVEL: usize = 4;
 /// The longest tuple or array that is traced. serde itself supports no longer ones.
 const MAX_TUPLE: usize = 32;
-/// The samples for a string, which are tried in turn: common types parse a number, a date, a time or an address from it.
-const TEXTS: [&str; 7] = [
-    "1",
-    "2000-01-01T00:00:00Z",
-    "2000-01-01T00:00:00",
-    "2000-01-01",
-    "00:00:00",
-    "a@example.com",
-    "https://example.com",
-];
 
 type Names = &'static [&'static str];
 
@@ -63,6 +54,21 @@ pub(super) enum Kind {
     Map,
 }
 
+impl Request {
+    /// Stands for the unknown request of a part that comes after a text without a sample.
+    ///
+    /// Release 0.1.8 traces such a part, and after a rollback takes this record of it for an empty struct. So it finds no field wider
+    /// in the record than in its binary. If some were wider and some narrower, it could take them for regrouped, and pair them wrongly.
+    pub(super) const HIDDEN: Self = Self {
+        visitor: "",
+        kind: Kind::Fields,
+        name: "?",
+        names: &[],
+        unnamed_parts: 0,
+        is_variant: false,
+    };
+}
+
 /// Selects a field or a variant.
 #[derive(Clone, Copy)]
 pub(super) enum Key {
@@ -85,27 +91,20 @@ impl Decoder {
     }
 
     fn run(self, path: &[usize], key: Option<Key>) -> Run {
-        let mut texts = Vec::new();
-        loop {
-            let mut run = Run {
-                key,
-                texts,
-                ..Run::default()
-            };
-            let probe = Probe {
-                run: &mut run,
-                path: Some(path),
-                depth: 0,
-                is_variant: false,
-            };
-            catch_quietly(|| self.0(probe));
-            // If the decoder has given up, it has probably rejected the last string.
-            match run.texts.last_mut() {
-                Some(text) if !run.is_over && *text + 1 < TEXTS.len() => *text += 1,
-                _ => return run,
-            }
-            texts = run.texts;
-        }
+        let mut run = Run {
+            key,
+            ..Run::default()
+        };
+        let probe = Probe {
+            run: &mut run,
+            path: Some(path),
+            depth: 0,
+            is_variant: false,
+            target: "",
+            may_be_validated: false,
+        };
+        catch_quietly(|| self.0(probe));
+        run
     }
 }
 
@@ -114,9 +113,6 @@ impl Decoder {
 struct Run {
     /// The key to present at the end of the path.
     key: Option<Key>,
-    /// An index into [`TEXTS`] for each string of the samples.
-    texts: Vec<usize>,
-    used_texts: usize,
     /// All further requests fail, in case the decoder ignores errors.
     is_over: bool,
     request: Option<Request>,
@@ -129,6 +125,10 @@ struct Probe<'a> {
     path: Option<&'a [usize]>,
     depth: usize,
     is_variant: bool,
+    /// Within a sample, the name of the type that is being decoded.
+    target: &'static str,
+    /// Whether the decoder of an enclosing type could pass a sample to the application's code.
+    may_be_validated: bool,
 }
 
 fn end<T>() -> Result<T, Error> {
@@ -146,6 +146,33 @@ impl<'a> Probe<'a> {
     fn sample(self) -> Result<Self, Error> {
         self.run.is_over |= self.path.is_some();
         self.descend()
+    }
+
+    /// Returns the sample for a text. Ends the run if a validator could get that sample.
+    fn text(self) -> Result<&'static str, Error> {
+        let probe = self.sample()?;
+        match texts::sample_for(probe.target) {
+            Some(text) if !probe.may_be_validated => Ok(text),
+            _ => {
+                probe.run.request = Some(Request::HIDDEN);
+                probe.run.is_over = true;
+                end()
+            }
+        }
+    }
+
+    fn decode<'de, S: DeserializeSeed<'de>>(mut self, seed: S) -> Result<S::Value, Error> {
+        self.target = type_name::<S::Value>();
+        seed.deserialize(self)
+    }
+
+    /// Notes that visitor `V` gets the samples of the parts.
+    fn visited_by<'de, V: Visitor<'de>>(mut self) -> Self {
+        // A value on the path is never completed, so its samples get no further than its visitor.
+        let is_passed_on = self.path.is_none()
+            && (self.may_be_validated || texts::needs_conversion::<V::Value>(self.target));
+        self.may_be_validated = is_passed_on || texts::is_hand_written::<V>();
+        self
     }
 
     /// Notes the request of visitor `V` if the path ends here. Returns the parts to present to the visitor.
@@ -215,18 +242,16 @@ impl<'de> Deserializer<'de> for Probe<'_> {
 
     // A UUID has 16 bytes.
     samples! {
-        deserialize_bool visit_bool false, deserialize_char visit_char '1',
+        deserialize_bool visit_bool false,
         deserialize_bytes visit_borrowed_bytes &[1; 16], deserialize_byte_buf visit_borrowed_bytes &[1; 16],
     }
 
+    fn deserialize_char<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.deserialize_str(visitor)
+    }
+
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        let run = self.sample()?.run;
-        if run.used_texts == run.texts.len() {
-            run.texts.push(0);
-        }
-        let text = TEXTS[run.texts[run.used_texts]];
-        run.used_texts += 1;
-        visitor.visit_borrowed_str(text)
+        visitor.visit_borrowed_str(self.text()?)
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -251,7 +276,15 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         _: &'static str,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_newtype_struct(self.descend()?)
+        let probe = self.visited_by::<V>().descend()?;
+        if probe.path.is_some() || probe.may_be_validated {
+            return visitor.visit_newtype_struct(probe);
+        }
+        // A derived visitor also accepts a sequence, and only then reveals the type of its content.
+        visitor.visit_seq(Parts {
+            probe,
+            indexes: 0..1,
+        })
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -266,7 +299,8 @@ impl<'de> Deserializer<'de> for Probe<'_> {
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(Entries(self.enter::<V>(Kind::Map, "", &[], 2)?))
+        let probe = self.visited_by::<V>();
+        visitor.visit_map(Entries(probe.enter::<V>(Kind::Map, "", &[], 2)?))
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, Error> {
@@ -280,7 +314,8 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         visitor: V,
     ) -> Result<V::Value, Error> {
         self.run.is_over |= len > MAX_TUPLE;
-        visitor.visit_seq(self.enter::<V>(Kind::Fields, name, &[], len)?)
+        let probe = self.visited_by::<V>();
+        visitor.visit_seq(probe.enter::<V>(Kind::Fields, name, &[], len)?)
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -289,7 +324,8 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         names: Names,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let fields = self.enter::<V>(Kind::Fields, name, names, 0)?;
+        let probe = self.visited_by::<V>();
+        let fields = probe.enter::<V>(Kind::Fields, name, names, 0)?;
         match fields.probe.path {
             Some(_) => visitor.visit_map(fields),
             None => visitor.visit_seq(fields),
@@ -302,7 +338,8 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         names: Names,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_enum(&mut self.enter::<V>(Kind::Enum, name, names, 0)?)
+        let probe = self.visited_by::<V>();
+        visitor.visit_enum(&mut probe.enter::<V>(Kind::Enum, name, names, 0)?)
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
@@ -324,7 +361,7 @@ impl<'de> VariantAccess<'de> for Probe<'_> {
     }
 
     fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<S::Value, Error> {
-        seed.deserialize(self)
+        self.decode(seed)
     }
 
     fn tuple_variant<V: Visitor<'de>>(mut self, len: usize, visitor: V) -> Result<V::Value, Error> {
@@ -357,8 +394,8 @@ impl Parts<'_> {
         Probe {
             run: self.probe.run,
             path: self.probe.path.and_then(|path| path.strip_prefix(&[index])),
-            depth: self.probe.depth,
             is_variant: false,
+            ..self.probe
         }
     }
 
@@ -392,7 +429,7 @@ impl<'de> SeqAccess<'de> for Parts<'_> {
         seed: S,
     ) -> Result<Option<S::Value>, Error> {
         let element = self.next_part();
-        element.map(|probe| seed.deserialize(probe)).transpose()
+        element.map(|probe| probe.decode(seed)).transpose()
     }
 }
 
@@ -408,7 +445,7 @@ impl<'de> MapAccess<'de> for Parts<'_> {
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Error> {
-        seed.deserialize(self.selected())
+        self.selected().decode(seed)
     }
 }
 
@@ -435,11 +472,11 @@ impl<'de> MapAccess<'de> for Entries<'_> {
         seed: S,
     ) -> Result<Option<S::Value>, Error> {
         let entry = self.0.indexes.next();
-        entry.map(|_| seed.deserialize(self.0.part(0))).transpose()
+        entry.map(|_| self.0.part(0).decode(seed)).transpose()
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Error> {
-        seed.deserialize(self.0.part(1))
+        self.0.part(1).decode(seed)
     }
 
     /// Reaches the value without a sample of the key.
@@ -449,7 +486,7 @@ impl<'de> MapAccess<'de> for Entries<'_> {
         value: V,
     ) -> Result<Option<(K::Value, V::Value)>, Error> {
         match self.0.indexes.next() {
-            Some(0) => key.deserialize(self.0.part(0)).and(end()),
+            Some(0) => self.0.part(0).decode(key).and(end()),
             Some(_) => self.next_value_seed(value).and(end()),
             None => Ok(None),
         }

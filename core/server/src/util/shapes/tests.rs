@@ -43,13 +43,16 @@ macro_rules! assert_reaches {
     })*};
 }
 
-/// Accepts only strings of one length, and panics at all others and at each error.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Picky<const LEN: usize>;
+// Declared after the macros, which it uses.
+mod samples;
 
-impl<'de, const LEN: usize> Deserialize<'de> for Picky<LEN> {
+/// Panics at each error.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Picky;
+
+impl<'de> Deserialize<'de> for Picky {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        assert_eq!(String::deserialize(from).unwrap().len(), LEN);
+        String::deserialize(from).unwrap();
         Ok(Self)
     }
 }
@@ -90,14 +93,13 @@ fn tuples_collections_and_variants_are_traced() {
     assert_reaches!(Vec<Option<T>>, [T; 3], Result<u8, T>, Tuples<T>, Structs<T>);
     assert_reaches!(Pair<Wrapper<u8>, Wrapper<Newtype<T>>>);
     assert_reaches!((NonZero<u8>, SystemTime, SocketAddr, CString, Vec<u8>, (), T));
-    assert_reaches!((Pair<Picky<20>, Picky<10>>, String, T));
 }
 
 #[test]
 fn what_cannot_be_traced_hides_only_the_rest_of_a_tuple() {
-    assert_reaches!(Pair<Picky<99>, T>, BTreeMap<Picky<99>, T>, (T, Picky<99>));
+    assert_reaches!(Pair<Picky, T>, BTreeMap<Picky, T>, (T, Picky));
     assert_reaches!(Pair<serde_json::Value, T>, Pair<Duration, T>);
-    assert_eq!(changes::<(Picky<99>, u32), (Picky<99>, i32)>(), "");
+    assert_eq!(changes::<(Picky, u32), (Picky, i32)>(), "");
 }
 
 #[test]
