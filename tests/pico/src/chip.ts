@@ -1,6 +1,6 @@
 import { type Logger, type Peripheral, RP2040 } from "rp2040js";
 import { Clock } from "./clock.js";
-import { restorePeripherals, type PeripheralState, savePeripherals } from "./core-reset.js";
+import { connectPinReset, restorePeripherals, type PeripheralState, savePeripherals } from "./core-reset.js";
 import { Flash } from "./flash.js";
 import { failOnWarning, trapUnsupported } from "./unsupported.js";
 import type { Random } from "./random.js";
@@ -101,6 +101,7 @@ export class Chip {
     addDormantWake(rp);
     trapUnsupported(rp);
     this.connectResets();
+    connectPinReset(rp);
     this.connectUdf();
     if (peripherals !== undefined) restorePeripherals(rp, peripherals);
     if (scratch !== undefined) this.watchdog.scratchData.set(scratch);

@@ -61,14 +61,20 @@ export function restorePeripherals(rp: RP2040, peripherals: PeripheralState): vo
     for (const gpio of rp.gpio) gpio.checkForUpdates();
   });
   onWrite(rp.peripherals[RESETS], RESET, (value) => {
+    UART_CONTROLS.forEach((address, at) => {
+      if (value & (UART0 << at)) rp.writeUint32(address, UART_OFF);
+    });
+  });
+}
+
+/** Lets the firmware release all pins through RESETS, as it does at boot, and perhaps after a crash. */
+export function connectPinReset(rp: RP2040): void {
+  onWrite(rp.peripherals[RESETS], RESET, (value) => {
     for (const gpio of rp.gpio) {
       if (value & IO_BANK0) gpio.ctrl = NO_FUNCTION;
       if (value & PADS_BANK0) gpio.padValue = DEFAULT_PAD;
       gpio.checkForUpdates();
     }
-    UART_CONTROLS.forEach((address, at) => {
-      if (value & (UART0 << at)) rp.writeUint32(address, UART_OFF);
-    });
   });
 }
 
