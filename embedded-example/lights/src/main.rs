@@ -11,7 +11,7 @@ use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use embassy_futures::join::join5;
 use embassy_rp::gpio::{Input, Level, Output, Pull};
-use embassy_time::Timer;
+use embassy_time::{Duration, with_timeout};
 use pico::Pico;
 use raftbare_embedded::service::{Config, Service};
 use raftbare_embedded::{Context, StateMachine};
@@ -50,6 +50,15 @@ async fn execute(line: &str) -> Option<Result<String, String>> {
     Some(response.map_err(|error| error.to_string()))
 }
 
+/// Waits for the next press. A contact bounces, so the button must first stay released for 50 ms.
+async fn wait_for_press(button: &mut Input<'_>) {
+    const SETTLE: Duration = Duration::from_millis(50);
+    while with_timeout(SETTLE, button.wait_for_low()).await.is_ok() {
+        button.wait_for_high().await;
+    }
+    button.wait_for_falling_edge().await;
+}
+
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
     let pico = Pico::take().await;
@@ -59,11 +68,9 @@ async fn main(_spawner: Spawner) {
     let mut button = Input::new(pico.pins.gp14, Pull::Up);
     let press = async {
         loop {
-            button.wait_for_falling_edge().await;
+            wait_for_press(&mut button).await;
             // Do not retry after an error: a write that timed out may still be applied.
             let _ = LIGHTS.write(Press).await;
-            // Debounce the button.
-            Timer::after_millis(200).await;
         }
     };
 

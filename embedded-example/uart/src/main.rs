@@ -12,8 +12,9 @@
 #![no_std]
 #![no_main]
 
+mod reset;
+
 use core::cell::RefCell;
-use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use defmt::{info, unwrap, warn};
 use defmt_rtt as _;
@@ -22,11 +23,11 @@ use embassy_executor::Spawner;
 use embassy_rp::clocks::RoscRng;
 use embassy_rp::flash::{Blocking, Flash};
 use embassy_rp::gpio::{Input, Level, Output, Pull};
-use embassy_rp::peripherals::{FLASH, UART0, UART1, WATCHDOG};
+use embassy_rp::peripherals::{FLASH, UART0, UART1};
 use embassy_rp::uart::{self, BufferedInterruptHandler, BufferedUart};
 use embassy_rp::watchdog::Watchdog;
 use embassy_rp::{binary_info, bind_interrupts, pac};
-use embassy_time::{Duration, Instant, Timer};
+use embassy_time::{Duration, Instant, Timer, with_timeout};
 use embedded_alloc::LlffHeap;
 use raftbare_embedded::service::{Config, Members, Service};
 use raftbare_embedded::store::{Layout, Store};
@@ -36,7 +37,6 @@ use static_cell::StaticCell;
 
 const FLASH_LEN: usize = 2 * 1024 * 1024;
 const WATCHDOG_PERIOD: Duration = Duration::from_secs(8);
-const DEBOUNCE: Duration = Duration::from_millis(200);
 
 /// The store begins where `memory.x` ends the program.
 const LAYOUT: Layout = Layout {
@@ -87,6 +87,7 @@ type PicoFlash = BlockingAsync<Flash<'static, FLASH, Blocking, FLASH_LEN>>;
 struct Pico {
     watchdog: RefCell<Watchdog>,
     status_led: RefCell<Output<'static>>,
+    start_reason: &'static str,
 }
 
 impl Board for Pico {
@@ -101,10 +102,15 @@ impl Board for Pico {
     fn heap_free(&self) -> usize {
         HEAP.free()
     }
+
+    fn start_reason(&self) -> &'static str {
+        self.start_reason
+    }
 }
 
 #[embassy_executor::main]
 async fn main(spawner: Spawner) {
+    let start_reason = reset::take_reason();
     // SAFETY: this runs once, before the first allocation.
     unsafe {
         embedded_alloc::init!(HEAP, 48 * 1024);
@@ -138,6 +144,7 @@ async fn main(spawner: Spawner) {
     let board = Pico {
         watchdog: RefCell::new(watchdog),
         status_led: RefCell::new(Output::new(p.PIN_25, Level::Low)),
+        start_reason,
     };
     spawner.spawn(unwrap!(node(config, uarts, store, board)));
     spawner.spawn(unwrap!(toggle(Input::new(p.PIN_14, Pull::Up))));
@@ -153,22 +160,31 @@ async fn node(config: Config, uarts: [BufferedUart; 2], store: Store<PicoFlash>,
     LIGHTS.run(config, ports, store, board).await
 }
 
+/// Waits for the next press. A contact bounces, so the button must first stay released for 50 ms.
+async fn wait_for_press(button: &mut Input<'_>) {
+    const SETTLE: Duration = Duration::from_millis(50);
+    while with_timeout(SETTLE, button.wait_for_low()).await.is_ok() {
+        button.wait_for_high().await;
+    }
+    button.wait_for_falling_edge().await;
+}
+
 #[embassy_executor::task]
 async fn toggle(mut button: Input<'static>) {
     loop {
-        button.wait_for_falling_edge().await;
+        wait_for_press(&mut button).await;
         // Do not retry: a write that timed out may still be applied.
         if let Err(error) = LIGHTS.write(()).await {
             warn!("the press may not count: {}", error);
         }
-        Timer::after(DEBOUNCE).await;
     }
 }
 
 #[embassy_executor::task]
 async fn replace(mut button: Input<'static>) {
+    info!("this firmware has no console: for `replace`, press the button at GP13 of a member");
     loop {
-        button.wait_for_falling_edge().await;
+        wait_for_press(&mut button).await;
         if let Some(id) = LIGHTS.status().members.joining.iter().next() {
             match LIGHTS.replace_node(id).await {
                 Ok(()) => info!("node {} is replaced", id),
@@ -177,7 +193,6 @@ async fn replace(mut button: Input<'static>) {
         } else {
             warn!("no blank board is heard");
         }
-        Timer::after(DEBOUNCE).await;
     }
 }
 
@@ -232,20 +247,4 @@ fn random_seed() -> u64 {
     (0..32).fold(0, |seed: u64, _| {
         (seed.rotate_left(32) ^ RoscRng.next_u64()).wrapping_mul(0x9e37_79b9_7f4a_7c15)
     })
-}
-
-/// Logs the panic, and resets the whole chip. A reset of the core alone would leave the outputs on.
-///
-/// If you have unplugged the probe since the boot, logging waits for it until the watchdog resets the chip.
-#[panic_handler]
-fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
-    static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
-    // Logging panics too if the first panic has interrupted the logger.
-    if !HAS_PANICKED.load(Relaxed) {
-        HAS_PANICKED.store(true, Relaxed);
-        raftbare_embedded::log_panic(info);
-    }
-    // SAFETY: this function does not return, so the owner of the watchdog does not run again.
-    Watchdog::new(unsafe { WATCHDOG::steal() }).trigger_reset();
-    loop {}
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Board } from "../src/board.js";
 import type { Chip } from "../src/chip.js";
 import { Cluster } from "../src/cluster.js";
+import { Button } from "./button.js";
 import { symbols } from "./elf.js";
 import { image, imageFile } from "./image.js";
 import { Rtt } from "./rtt.js";
@@ -30,8 +31,8 @@ test("the log has starts, elections, members and stops, and is silent in between
   assert.ok(two().includes("follower of {} in term {}"), `${two()}`);
 
   const before = two().length;
-  cluster.board(2).press(true);
-  cluster.run(2000);
+  new Button(cluster, cluster.board(2)).press(250);
+  cluster.run(1600);
   assert.deepEqual(two().slice(before), ["press {}: {}"]);
 
   cluster.board(3).install(image("RAFTBARE_ERASE_UF2"));

@@ -2,6 +2,9 @@ import { readFileSync } from "node:fs";
 import { Cluster } from "../src/cluster.js";
 import { type Page, pages } from "../src/uf2.js";
 
+/** The options of a test that only `cargo xtask test --long` runs. */
+export const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "slow: set RAFTBARE_LONG=1" };
+
 /** The unchanged UF2 file that a user installs: by default, the settings firmware. */
 export function image(variable = "RAFTBARE_UF2"): Page[] {
   return pages(readFileSync(imageFile(variable)));

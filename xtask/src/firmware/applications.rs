@@ -164,15 +164,20 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
     Ok((cargo, binaries))
 }
 
-/// Extracts an example from this repository, with the modules that it includes from other directories.
+/// Extracts an example from this repository, with its modules: those beside it, and those from other directories.
 fn example(source: &Path) -> Result<Program> {
     let main = fs::read_to_string(source)?;
     let path = |line: &str| {
         let path = line.strip_prefix("#[path = \"")?.strip_suffix("\"]")?;
         Some(source.parent()?.join(path))
     };
+    let sibling = |line: &str| {
+        let name = line.strip_prefix("mod ")?.strip_suffix(';')?;
+        Some(source.with_file_name(format!("{name}.rs"))).filter(|file| file.exists())
+    };
+    let module = |line| path(line).or_else(|| sibling(line));
     Ok(Program {
-        modules: main.lines().filter_map(path).collect(),
+        modules: main.lines().filter_map(module).collect(),
         main: main
             .lines()
             .filter(|line| path(line).is_none())
@@ -250,6 +255,18 @@ fn write(path: &Path, text: &str) -> Result<()> {
 mod tests {
     use super::*;
     use crate::util::readme::blocks;
+
+    #[test]
+    fn an_example_brings_each_of_its_modules_once() {
+        for (package, module) in [(UART, "reset.rs"), ("boards/pico-pump", "pump.rs")] {
+            let main = root().join(format!("embedded-example/{package}/src/main.rs"));
+            let modules = example(&main).unwrap().modules;
+            assert!(
+                matches!(&modules[..], [file] if file.ends_with(module) && file.exists()),
+                "{modules:?}"
+            );
+        }
+    }
 
     #[test]
     fn the_pages_show_the_lights_as_they_are() {

@@ -7,7 +7,7 @@ use defmt_rtt as _;
 use embassy_executor::Spawner;
 use embassy_futures::join::join;
 use embassy_rp::gpio::{Input, Pull};
-use embassy_time::{Instant, Timer};
+use embassy_time::{Duration, Instant, with_timeout};
 use pico::Pico;
 use raftbare_embedded::service::{Config, Service};
 use raftbare_embedded::{Context, StateMachine};
@@ -30,6 +30,15 @@ impl StateMachine for Presses {
 
 static PRESSES: Service<Presses> = Service::new();
 
+/// Waits for the next press. A contact bounces, so the button must first stay released for 50 ms.
+async fn wait_for_press(button: &mut Input<'_>) {
+    const SETTLE: Duration = Duration::from_millis(50);
+    while with_timeout(SETTLE, button.wait_for_low()).await.is_ok() {
+        button.wait_for_high().await;
+    }
+    button.wait_for_falling_edge().await;
+}
+
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
     let pico = Pico::take().await;
@@ -38,13 +47,11 @@ async fn main(_spawner: Spawner) {
     let mut button = Input::new(pico.pins.gp14, Pull::Up);
     let count = async {
         loop {
-            button.wait_for_falling_edge().await;
+            wait_for_press(&mut button).await;
             match PRESSES.write(()).await {
                 Ok(presses) => defmt::info!("press {}: {}", presses, PRESSES.status()),
                 Err(error) => defmt::warn!("the press may not count: {}", error),
             }
-            // Debounce the button.
-            Timer::after_millis(200).await;
         }
     };
     join(node, count).await;
