@@ -1,6 +1,6 @@
 //! The status of a node at its console.
 
-use core::fmt;
+use core::fmt::{self, Write as _};
 
 use embassy_time::Instant;
 use raftbare::Role;
@@ -10,6 +10,7 @@ use super::event_loop::EventLoop;
 use super::events::Ids;
 use crate::app::{MAX_SETTINGS, Payload};
 use crate::board::Board;
+use crate::console::MAX_ANSWER;
 use crate::exclusion::{self, is_excluded};
 use crate::identity::address;
 use crate::link::LinkState;
@@ -33,7 +34,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             frames.received, frames.sent, frames.forwarded, frames.damaged, frames.dropped
         );
         match &self.driver {
-            Err(error) => self.handler.ok(format_args!("node {id} {rest}: {error}")),
+            Err(error) => self.answer_without_store(format_args!("node {id} {rest}"), error),
             Ok(driver) => {
                 let replica = driver.replica();
                 let node = driver.replica().node();
@@ -61,6 +62,21 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                 ));
             }
         }
+    }
+
+    /// Responds with the figures and the error. If one line cannot hold both, the whole error comes first, as an event, and the
+    /// response keeps only the cause, which tools read.
+    #[inline(never)]
+    fn answer_without_store(&self, figures: fmt::Arguments<'_>, error: &impl fmt::Display) {
+        let mut line = heapless::String::<MAX_ANSWER>::new();
+        if write!(line, "ok {figures}: {error}").is_ok() {
+            return self.handler.ok(format_args!("{figures}: {error}"));
+        }
+        self.handler.console.say(format_args!("* {error}"));
+        line.clear();
+        let _ = write!(line, "{error}");
+        let (cause, _remedy) = line.split_once(':').unwrap_or((&line, ""));
+        self.handler.ok(format_args!("{figures}: {cause}"));
     }
 
     pub(super) fn say_damage(&self) {

@@ -180,14 +180,13 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             .map(Vec::len)
             .sum();
         let unused = free.saturating_add(resident * present + log);
+        let room = self.capacity.snapshot.saturating_sub(reserved);
         Usage {
             bytes,
-            max_bytes: self
-                .capacity
-                .state
-                .min(self.capacity.snapshot.saturating_sub(reserved)),
+            max_bytes: self.capacity.state.min(room),
             heap_bytes,
             max_heap_bytes: unused.saturating_sub(self.snapshot_after * ENTRY + FRAMES),
+            is_mostly_answers: room < self.capacity.state && head > bytes,
         }
     }
 

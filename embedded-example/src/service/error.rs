@@ -13,6 +13,10 @@ const OR_TOOL: &str = " or `cargo xtask firmware erase`";
 pub(super) const JSON_ATTRIBUTES: &str =
     ". Avoid serde's skip_serializing_if, flatten, tag and untagged";
 
+/// What helps if the answers of earlier writes leave no room in a snapshot.
+pub(super) const ANSWER_REMEDIES: &str =
+    "shorten the answers, enlarge the store, or let the answers expire in 24 hours of uptime";
+
 /// Ends a message about data that this firmware cannot read.
 pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
     write!(
@@ -30,7 +34,7 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 /// | `Busy` | no | try again later |
 /// | `NeedsVersion` | no | install the new firmware on all boards |
 /// | `Outdated` | no | install the new firmware on this board |
-/// | `StateTooLong` | no | remove data from the state, or shorten the answers. If that fails too, enlarge the [store](crate::store::Layout) |
+/// | `StateTooLong` | no | remove data from a large state, or enlarge the [store](crate::store::Layout). If the state is small, [old answers](super::Usage#old-answers) take the room |
 /// | `Panicked` | no | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and call `replace_node` |
@@ -88,10 +92,11 @@ impl fmt::Display for Error {
             Self::Removed => f.write_str("this node was removed from its cluster: try at a member"),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
-            Self::StateTooLong => {
-                engine::Error::Full.fmt(f)?;
-                f.write_str(". If that fails too, enlarge the store in the firmware, or shorten its answers")
-            }
+            Self::StateTooLong => write!(
+                f,
+                "the state is full, or old answers fill the snapshot. If the state is small, {ANSWER_REMEDIES} (then \
+                 restart one board if needed). If it is large, remove data from it, or enlarge the store"
+            ),
             Self::Panicked => engine::Error::Panics.fmt(f),
             Self::TimedOut => engine::Error::TimedOut.fmt(f),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),

@@ -5,6 +5,7 @@ use core::fmt;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::read_command;
 
+use super::error::ANSWER_REMEDIES;
 use super::{BackgroundError, Members};
 use crate::board::Light;
 use crate::link::{NodeSet, Wiring};
@@ -57,6 +58,7 @@ impl Status {
             max_bytes: 0,
             heap_bytes: 0,
             max_heap_bytes: 0,
+            is_mostly_answers: false,
         },
         erases: 0,
         panic: None,
@@ -148,10 +150,21 @@ impl fmt::Display for Waiting {
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
 /// checks, so give all boards the same memory. It cannot refuse growth in `wake`.
 ///
+/// # Old answers
+///
 /// Keep answers short. For deduplication, a snapshot holds the last answers of up to 32 sessions, and a board opens one after each
 /// boot or idle hour. Beside a full state of 4 KiB, the guide's layout has room for about 80 bytes of answers per session, and seven
 /// sectors for 20. The leader refuses a command whose answer has no room, unless it shortens the state or the snapshot. Then
 /// delete more bytes than the answer of the deletion has. If the log fills before a snapshot fits, you must enlarge the store.
+///
+/// Long answers can fill the snapshot of a small state too. Each of these remedies helps:
+///
+/// - **Shorten the answers.** Writes that do not grow the state work at once. The state can grow again when later sessions have
+///   displaced the old ones.
+/// - **Enlarge the store** of all boards: raise [`snapshot_sectors`](crate::store::Layout::snapshot_sectors), or with
+///   `board-common`, `_store_snapshot_len`. `spread_over` adds only a limited amount of room.
+/// - **Keep the power on for 24 hours.** The next new session then removes the expired ones. A board that has kept writing
+///   opens no session, so restart one board if writes still fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {
@@ -164,20 +177,27 @@ pub struct Usage {
     pub heap_bytes: usize,
     /// The heap that the node, a full log and your tasks leave for the state.
     pub max_heap_bytes: usize,
+    /// Whether the sessions lower `max_bytes`, and take more of a snapshot than the state.
+    pub(super) is_mostly_answers: bool,
+}
+
+const NEARLY_FULL_PERCENT: usize = 80;
+
+fn percent(used: usize, max: usize) -> usize {
+    used.saturating_mul(100).div_ceil(max.max(1))
 }
 
 impl Usage {
     /// Returns how much of the nearer limit is used.
     #[must_use]
     pub fn percent(&self) -> usize {
-        let percent = |used: usize, max: usize| used.saturating_mul(100).div_ceil(max.max(1));
         percent(self.bytes, self.max_bytes).max(percent(self.heap_bytes, self.max_heap_bytes))
     }
 
     /// Returns whether 80 % or more are used.
     #[must_use]
     pub fn is_nearly_full(&self) -> bool {
-        self.percent() >= 80
+        self.percent() >= NEARLY_FULL_PERCENT
     }
 
     /// Returns `false` if the board lacks [`heap_free`](crate::Board::heap_free), so that the state can exhaust the heap.
@@ -200,6 +220,7 @@ impl fmt::Display for Usage {
             max_bytes,
             heap_bytes,
             max_heap_bytes,
+            is_mostly_answers,
         } = self;
         write!(
             f,
@@ -207,6 +228,10 @@ impl fmt::Display for Usage {
         )?;
         if !self.has_heap_limit() {
             f.write_str(" warning: no heap limit: implement `Board::heap_free`")?;
+        }
+        if *is_mostly_answers && percent(*bytes, *max_bytes) >= NEARLY_FULL_PERCENT {
+            f.write_str(" warning: old answers fill the snapshot: ")?;
+            return f.write_str(ANSWER_REMEDIES);
         }
         match self.is_nearly_full() {
             true => write!(

@@ -1,5 +1,7 @@
 //! Short tests of services on simulated boards, with state machine, board or network types of their own.
 
+mod advice;
+mod answers;
 mod bootstrap_cases;
 #[allow(dead_code, reason = "the test `host` uses the rest")]
 #[path = "../../../embedded-example/tests/host/service/cluster.rs"]

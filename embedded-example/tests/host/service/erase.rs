@@ -1,9 +1,6 @@
-//! `format yes` at the console of a service, and the messages that advise it.
+//! `format yes` at the console of a service.
 
-use raftbare::NodeId;
-use raftbare_embedded::console::MAX_ANSWER;
-use raftbare_embedded::service::{Config, Error, Stop, VersionProblem, View};
-use raftbare_embedded::store::OpenError;
+use raftbare_embedded::service::{Config, Error, Stop, View};
 
 use super::{Bare, Cluster, Numbers, new_service};
 
@@ -70,35 +67,6 @@ fn a_power_cut_during_an_erase_leaves_the_whole_store_or_none() {
         outcomes[usize::from(read.is_ok())] += 1;
     }
     assert!(outcomes.iter().all(|&count| count > 0), "{outcomes:?}");
-}
-
-#[test]
-fn advice_to_erase_fits_a_line_and_first_asks_for_the_removal() {
-    let stops = [
-        Stop::Forgotten(15),
-        Stop::Command(u64::MAX),
-        Stop::Snapshot,
-        Stop::Retired(u32::MAX),
-        Stop::NoUpgrade {
-            stored: u32::MAX,
-            program: u32::MAX,
-        },
-        OpenError::Foreign.into(),
-        OpenError::OtherNode(NodeId::new(15)).into(),
-        OpenError::OtherLayout.into(),
-        OpenError::Damaged.into(),
-        OpenError::Snapshot.into(),
-    ];
-    let versions = [
-        VersionProblem::Outdated(u32::MAX),
-        VersionProblem::Command(u32::MAX.into()),
-    ];
-    let lines = stops.iter().map(|it| format!("* stopped: {it}"));
-    for line in lines.chain(versions.map(|it| format!("* {it}"))) {
-        let condition = line.strip_suffix("`format yes` or `cargo xtask firmware erase`");
-        assert!(condition.is_some_and(|it| it.contains("remov")), "{line}");
-        assert!(line.len() <= MAX_ANSWER, "{}: {line}", line.len());
-    }
 }
 
 #[test]

@@ -205,7 +205,12 @@ impl Boards {
 
     /// Lets a day pass, of which the boards run only the last `ms` milliseconds.
     pub(crate) fn skip_day(&mut self, ms: u64) {
-        MockDriver::get().advance(Duration::from_millis(24 * 3_600_000 - ms));
+        self.skip(24 * 3_600_000, ms);
+    }
+
+    /// Lets `total_ms` milliseconds pass, of which the boards run only the last `ms`.
+    pub(crate) fn skip(&mut self, total_ms: u64, ms: u64) {
+        MockDriver::get().advance(Duration::from_millis(total_ms - ms));
         self.run(ms);
     }
 
