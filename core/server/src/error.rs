@@ -36,8 +36,8 @@ pub enum Error {
     Invalid(String),
     /// Backpressure: too many requests are queued at this node. The command was not sent.
     Busy,
-    /// No response arrived in time. The cluster may have lost its quorum, or a [`Client`](crate::Client) may be unable to
-    /// reconnect. A write also ends this way if one attempt has no response and a node refuses the retry.
+    /// No response arrived in time. The cluster may have lost its quorum, a node may be overloaded, or a [`Client`](crate::Client)
+    /// may be unable to reconnect. A write also ends this way if one attempt has no response and a node refuses the retry.
     ///
     /// The log and `status().problems` of the nodes say what they wait for. If they are healthy, the client's `tracing` log has
     /// the reason, such as a process that is out of open files (`ulimit -n`).
@@ -86,7 +86,8 @@ impl fmt::Display for Error {
             Self::Busy => engine::Error::Busy.fmt(f),
             // The first four words are a wire format: a joining node of any release tells a timeout by them.
             Self::TimedOut => f.write_str(
-                "no answer in time: perhaps no majority of the nodes is up, and a write can still be applied later, at most once",
+                "no answer in time: perhaps no majority of the nodes is up, or a node is overloaded. A write can still be applied \
+                 later, at most once",
             ),
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Unreachable(reasons) => write!(
@@ -231,7 +232,7 @@ impl Stop {
     /// | Code | Reason |
     /// |---|---|
     /// | 0 | [`Service::shutdown`](crate::Service::shutdown) |
-    /// | 1 | the port cannot be opened, or the node cannot continue |
+    /// | 1 | the port cannot be opened, or the running node cannot continue, as when it runs out of file descriptors |
     /// | 2 | the settings are wrong, or the cluster has not granted the request to join |
     /// | 3 | the store cannot be used, or the cluster refuses a former member permanently |
     #[must_use]
@@ -318,6 +319,16 @@ impl Stop {
         Self { code: 2, ..self }
     }
 
+    /// Sets the exit code after which a supervisor restarts the process, if the process has run out of file descriptors. This is for
+    /// a node that was running: its start had enough descriptors, and a restart frees the rest.
+    pub(crate) fn with_restart_at_file_limit(self) -> Self {
+        let source = std::error::Error::source(&self).and_then(|source| source.downcast_ref());
+        match source.is_some_and(is_file_limit) {
+            true => Self { code: 1, ..self },
+            false => self,
+        }
+    }
+
     pub(crate) fn with_kind(self, kind: StopKind) -> Self {
         Self { kind, ..self }
     }
@@ -370,4 +381,15 @@ impl std::error::Error for Stop {
     fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
         Some(&*self.source.as_ref()?.0)
     }
+}
+
+/// Returns whether the process or the system has too many open files.
+pub(crate) fn is_file_limit(error: &io::Error) -> bool {
+    #[cfg(unix)]
+    let codes =
+        [rustix::io::Errno::MFILE, rustix::io::Errno::NFILE].map(rustix::io::Errno::raw_os_error);
+    // `ERROR_TOO_MANY_OPEN_FILES` of Windows.
+    #[cfg(not(unix))]
+    let codes = [4];
+    error.raw_os_error().is_some_and(|it| codes.contains(&it))
 }

@@ -437,6 +437,7 @@ fn run_until_stopped<M: StateMachine + Send>(
         )
         .advise(Action::CorrectBinary)
     });
+    let stop = stop.with_restart_at_file_limit();
     removal::remember(&node.store_dir, node.engine.replica().node(), &stop);
     if stop.is_unreadable_data() {
         TypeRecord::retract(&node.store_dir);

@@ -1,11 +1,13 @@
 //! [`DatabaseError`]: a local failure of the database, as opposed to the deterministic failure of a command.
 
 use std::fmt;
+use std::fs::File;
 use std::io::{self, ErrorKind};
 
 use raftbare_service::FormatError;
 use rusqlite::{ErrorCode, ffi};
 
+use crate::error::is_file_limit;
 use crate::storage::open::failure;
 use crate::{Action, Stop, StopKind};
 
@@ -84,8 +86,20 @@ pub(crate) fn is_local(error: &rusqlite::Error, can_spill: bool) -> bool {
     )
 }
 
+/// Returns the system's error if the process lacks the file descriptors for a connection: the database, its WAL, the WAL's index, and
+/// a temporary file. SQLite's own error does not say why it cannot open a file.
+fn file_limit_error() -> Option<io::Error> {
+    let files: io::Result<Vec<File>> = (0..4).map(|_| File::open("/")).collect();
+    files.err().filter(is_file_limit)
+}
+
 impl From<rusqlite::Error> for DatabaseError {
     fn from(error: rusqlite::Error) -> Self {
+        if error.sqlite_error_code() == Some(ErrorCode::CannotOpen)
+            && let Some(error) = file_limit_error()
+        {
+            return error.into();
+        }
         let kind = match error.sqlite_error_code() {
             Some(ErrorCode::DiskFull) => ErrorKind::StorageFull,
             Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied | ErrorCode::CannotOpen) => {

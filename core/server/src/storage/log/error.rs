@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io;
 
+use crate::error::is_file_limit;
 use crate::{Stop, StopKind};
 
 /// A failure of the store. After such an error, the node must not acknowledge anything.
@@ -119,14 +120,4 @@ impl From<io::Error> for StoreError {
         };
         Self { cause, stop }
     }
-}
-
-fn is_file_limit(error: &io::Error) -> bool {
-    #[cfg(unix)]
-    let codes =
-        [rustix::io::Errno::MFILE, rustix::io::Errno::NFILE].map(rustix::io::Errno::raw_os_error);
-    // `ERROR_TOO_MANY_OPEN_FILES` of Windows.
-    #[cfg(not(unix))]
-    let codes = [4];
-    error.raw_os_error().is_some_and(|it| codes.contains(&it))
 }
