@@ -3,7 +3,9 @@
 //! May import `cluster` and the modules before it in `lib.rs`.
 
 pub(crate) mod batcher;
+mod callback;
 pub(crate) mod channel;
+pub(crate) mod read_queue;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,13 +13,13 @@ use std::time::Duration;
 
 use raftbare::replica::NewSnapshot;
 use raftbare::{LogPosition, NodeId};
-use raftbare_service::engine::{Change, Checksum, ClientWrite, Error};
+use raftbare_service::engine::{Change, Checksum, ClientWrite};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use crate::Stop;
 use crate::cluster::discovery;
 use crate::cluster::witness_links::WitnessReport;
-use crate::erased::{AnyEngine, AnyState};
+use crate::erased::AnyEngine;
 use crate::net::handshake::Refusal;
 use crate::storage::backup;
 #[cfg(feature = "sqlite")]
@@ -25,6 +27,8 @@ use crate::storage::database::transfer::Transfer;
 use crate::storage::disk::{Report, StoreTimes};
 use crate::storage::spool::Spool;
 use crate::util::queue_limit::Permit;
+
+pub(crate) use callback::{Callback, Completion, LastStep};
 
 /// The way to the node thread.
 pub(crate) type InboxSender = channel::Sender<Input>;
@@ -191,22 +195,4 @@ pub(crate) enum Call {
     Query { is_fresh: bool },
     /// A membership change.
     Change(Change),
-}
-
-/// The completion callback of a request. It runs on the node thread, and can defer a last step to the network's runtime.
-pub(crate) type Callback =
-    Box<dyn FnOnce(Result<Completion<'_>, Error>) -> Option<LastStep> + Send>;
-
-/// Passes a response to its connection. Waking a task from outside its runtime costs a system call, so these steps are
-/// batched.
-pub(crate) type LastStep = Box<dyn FnOnce() + Send>;
-
-/// The result of a successful request.
-#[derive(Debug)]
-pub(crate) struct Completion<'a> {
-    pub(crate) state: AnyState<'a>,
-    /// The index of the last entry that was applied to `state`.
-    pub(crate) applied: u64,
-    /// The encoded answer, if the request was a command.
-    pub(crate) answer: Vec<u8>,
 }

@@ -45,6 +45,7 @@ use crate::cluster::bootstrap::Bootstrap;
 use crate::cluster::quorum::Quorum;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
+use crate::inbox::read_queue::ReadQueue;
 use crate::inbox::{Export, Input, LastStep, ReadProbe};
 use crate::machine_type::MachineType;
 use crate::net::accept::ClientLimit;
@@ -82,13 +83,15 @@ const CHECK_POLL: Duration = Duration::from_millis(5);
 ///
 /// An error ends each state at once. Dropping the node drops its pending calls, whose callers then get the reason.
 ///
-/// Each accepted call is in one place until it completes: in `pending_calls`, in `stale_reads`, or with the backend. Only
-/// `pending_calls` and `read_probes` hold requests of the engine, and never the same one.
+/// Each accepted call is in one place until it completes: in `pending_calls`, `stale_reads` or `due_reads`, or with the backend.
+/// Only `pending_calls` and `read_probes` hold requests of the engine, and never the same one.
 struct Node<M> {
     // Requests.
     /// Calls that were submitted to the engine and have no result yet.
     pending_calls: HashMap<RequestId, PendingCall>,
     stale_reads: StaleReads<PendingCall>,
+    /// Reads that run on this thread, and for which the state is recent enough.
+    due_reads: ReadQueue,
     /// The reads of readiness probes that have no result yet.
     read_probes: HashMap<RequestId, ReadProbe>,
     /// Responses of completed calls, which leave when the node next waits for an input.
@@ -185,6 +188,9 @@ impl<M: StateMachine + Send> Node<M> {
         // Writes may wait for the result of a check, and its thread sends no input.
         if self.control.witness_policy_mut().wants_check() {
             wait = wait.min(CHECK_POLL);
+        }
+        if !self.due_reads.is_empty() {
+            wait = Duration::ZERO;
         }
         let responses = std::mem::take(&mut self.last_steps);
         self.network.runtime().receive(responses, &self.inbox, wait)

@@ -81,7 +81,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// Performs a linearizable read: calls `read` with a state that contains every write acknowledged so far, on any node.
     ///
     /// `read` runs on the node's thread, so keep it short, and return only a part of the state. For slow work, use
-    /// [`query`](Self::query). With a database, `read` runs on another thread, and may be slow.
+    /// [`query`](Self::query). With a database, `read` runs on another thread, and may be slow. If the call times out or
+    /// you drop its future, `read` may never run.
     ///
     /// ```no_run
     /// # use std::collections::BTreeMap;

@@ -1,5 +1,7 @@
 //! The life cycle of a call on the node's thread: submission to the engine, and completion.
 
+use std::time::{Duration, Instant};
+
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Error, RequestId};
 
@@ -8,6 +10,9 @@ use crate::erased::AnyState;
 use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::progress;
+
+/// The time after which a turn begins no further read, so that a burst of reads does not delay the heartbeats.
+const READ_TIME: Duration = Duration::from_millis(10);
 
 /// A call that has no result yet.
 pub(super) struct PendingCall {
@@ -68,20 +73,53 @@ impl<M: StateMachine + Send> Node<M> {
         for pending in reads {
             self.complete_call(pending, result.map(|()| Vec::new()));
         }
+        match self.engine.is_rebuilding() {
+            true => self.postpone_due_reads(now_ms),
+            false => self.run_due_reads(),
+        }
     }
 
     fn complete_call(&mut self, pending: PendingCall, answer: Result<Vec<u8>, Error>) {
         let PendingCall { kind, then } = pending;
         progress::step();
-        let is_slow_read = matches!(kind, Kind::Read) && self.machine.backend.has_slow_reads;
-        if (is_slow_read || matches!(kind, Kind::Query)) && answer.is_ok() {
-            return self.backend.read(&self.engine, then);
+        match (kind, &answer) {
+            (Kind::Read, Ok(_)) if !self.machine.backend.has_slow_reads => {
+                self.due_reads.push(then)
+            }
+            (Kind::Read | Kind::Query, Ok(_)) => self.backend.read(&self.engine, then),
+            _ => self.run_callback(then, answer),
         }
+    }
+
+    /// Runs reads for up to [`READ_TIME`], and leaves the rest to later turns. A later state is right for each read, too.
+    fn run_due_reads(&mut self) {
+        if self.due_reads.is_empty() {
+            return;
+        }
+        let begun = Instant::now();
+        while let Some(read) = self.due_reads.pop() {
+            progress::step();
+            self.run_callback(read, Ok(Vec::new()));
+            if begun.elapsed() >= READ_TIME {
+                break;
+            }
+        }
+    }
+
+    /// A state that is being rebuilt has gone back in the log. So the due reads wait for the rebuild, as stale reads do.
+    fn postpone_due_reads(&mut self, now_ms: u64) {
+        for then in self.due_reads.take_all() {
+            let kind = Kind::Read;
+            self.stale_reads.push(PendingCall { kind, then }, now_ms);
+        }
+    }
+
+    fn run_callback(&mut self, then: Callback, answer: Result<Vec<u8>, Error>) {
         let completion = answer.map(|answer| Completion {
             state: AnyState::new(self.engine.machine()),
             applied: self.engine.applied(),
             answer,
         });
-        self.last_steps.extend(then(completion));
+        self.last_steps.extend(then.run(completion));
     }
 }

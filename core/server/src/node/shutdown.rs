@@ -37,7 +37,10 @@ impl<M: StateMachine + Send> Node<M> {
     pub(super) fn poll_shutdown(&mut self, now_ms: u64) -> Option<Stop> {
         self.hand_over_if_drained(now_ms);
         let departure = self.control.poll_shutdown(&mut self.engine, now_ms)?;
-        if !self.pending_calls.is_empty() || self.stale_reads.delays_shutdown() {
+        if !self.pending_calls.is_empty()
+            || !self.due_reads.is_empty()
+            || self.stale_reads.delays_shutdown()
+        {
             return None;
         }
         if departure == Departure::Clean {

@@ -27,6 +27,7 @@ use crate::cluster::peer_list::waiting;
 use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::{Receiver, channel};
+use crate::inbox::read_queue::ReadQueue;
 use crate::inbox::{InboxSender, Input};
 use crate::machine_type::MachineType;
 use crate::net::handshake::verify_peer::Identity;
@@ -202,6 +203,7 @@ fn create_node<M: StateMachine + Send>(
         .set_quarantine(config.has_quarantine);
     let node = Node {
         stale_reads: StaleReads::new(&engine, timeout_ms),
+        due_reads: ReadQueue::default(),
         engine,
         machine: config.machine,
         started: Instant::now(),

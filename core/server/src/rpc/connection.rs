@@ -8,7 +8,7 @@ use std::{fmt, io};
 
 use raftbare::NodeId;
 use raftbare_service::engine::Member;
-use tokio::io::BufReader;
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -321,13 +321,13 @@ impl Connections {
         let mut response = pin!(self.handle_request(request, Format::Postcard));
         // The keepalives end, so that a node that hangs does not hold the client forever.
         while begun.elapsed() < WATCH_TIMEOUT {
-            match timeout(WATCH_KEEPALIVE, &mut response).await {
-                Ok(response) => return Ok(response),
+            match timeout(WATCH_KEEPALIVE, unless_closed(stream, &mut response)).await {
+                Ok(result) => return result,
                 Err(_) if self.status.borrow().is_left_behind() => return Ok(Response::Failed),
                 Err(_) => write_frame(stream, &[], 0).await?,
             }
         }
-        Ok(response.await)
+        unless_closed(stream, response).await
     }
 
     /// Serves the requests of a client, one at a time. `is_old` marks a client from before 0.1.4.
@@ -345,9 +345,16 @@ impl Connections {
                 return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
                     .await;
             }
-            let response = match has_keepalives && request.is_watch() {
-                true => self.long_poll(&mut stream, request).await?,
-                false => self.handle_request(request, Format::Postcard).await,
+            let response = match request {
+                _ if has_keepalives && request.is_watch() => {
+                    self.long_poll(&mut stream, request).await?
+                }
+                Request::Read { .. } | Request::Query { .. } => {
+                    let read = pin!(self.handle_request(request, Format::Postcard));
+                    unless_closed(&mut stream, read).await?
+                }
+                // A write goes on without its client.
+                _ => self.handle_request(request, Format::Postcard).await,
             };
             let response = if is_old {
                 response.for_old_client()
@@ -368,5 +375,17 @@ impl Connections {
                 }
             }
         }
+    }
+}
+
+/// Abandons `read` if its client gives up, or tries another node. A `Client` then closes its connection, and never only half of it.
+async fn unless_closed(
+    stream: &mut BufReader<Stream>,
+    read: impl Future<Output = Response>,
+) -> io::Result<Response> {
+    tokio::select! {
+        biased;
+        response = read => Ok(response),
+        Ok([]) | Err(_) = stream.fill_buf() => Err(io::ErrorKind::UnexpectedEof.into()),
     }
 }

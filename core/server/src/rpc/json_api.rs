@@ -23,19 +23,21 @@ use crate::net::accept::loans::Loan;
 use crate::net::accept::{ClientLimit, ConnectionPermit, accept_until};
 use crate::net::handshake::accept_stream;
 use crate::net::listen::{self, Settings};
-use crate::net::stream::{CONNECT_TIMEOUT, Stream};
+use crate::net::stream::CONNECT_TIMEOUT;
 use crate::rpc::connection::Connections;
 use crate::rpc::drain::DrainGuard;
 use crate::telemetry::http::MAX_HEADER_BYTES;
 use crate::util::lock::lock;
 use crate::util::tasks::{Task, task};
 
+mod caller;
 mod failure;
 mod patience;
 mod request;
 mod routes;
 mod token;
 
+use caller::Caller;
 pub(crate) use routes::RequestLimits;
 
 /// The settings of the API.
@@ -121,7 +123,7 @@ impl Connections {
     ) -> io::Result<()> {
         let from = stream.peer_addr()?.ip();
         let stream = accept_stream(stream, self.tls.as_ref()).await;
-        let mut stream = stream.inspect_err(|error| self.log_refusal(from, error))?;
+        let caller = Caller::new(stream.inspect_err(|error| self.log_refusal(from, error))?);
         let recalled = Arc::new(Notify::new());
         let pending = Slot::Pending {
             _permit: handshake_permit,
@@ -133,7 +135,7 @@ impl Connections {
         let service = service_fn(|request| async {
             is_in_request.send_replace(true);
             let is_admitted = lock(&slot).admit(&self.clients);
-            let mut response = routes::respond(&self, request, is_admitted, limits).await;
+            let mut response = routes::respond(&self, &caller, request, is_admitted, limits).await;
             if self.drain.has_begun() {
                 response
                     .headers_mut()
@@ -143,9 +145,10 @@ impl Connections {
             Ok::<_, Infallible>(response)
         });
         let connection = http1::Builder::new()
+            // socat and `nc -N` close their sending side after the request, and then wait for the response.
             .half_close(true)
             .max_buf_size(MAX_HEADER_BYTES)
-            .serve_connection(TokioIo::new(&mut stream), service);
+            .serve_connection(TokioIo::new(&caller), service);
         let served = async {
             let mut connection = pin!(connection);
             tokio::select! {
@@ -163,7 +166,7 @@ impl Connections {
             () = patience::between_requests(changes, &self.drain) => return Err(io::ErrorKind::TimedOut.into()),
         };
         tokio::select! {
-            () = discard_input(&mut stream) => {}
+            () = discard_input(&caller) => {}
             () = patience::for_transfer(&self.drain) => {}
         }
         result
@@ -172,7 +175,7 @@ impl Connections {
 
 /// Reads until the client closes or pauses. Closing a connection with an unread body resets it, and the client could miss the
 /// refusal.
-async fn discard_input(stream: &mut Stream) {
+async fn discard_input(mut stream: &Caller) {
     let mut buffer = vec![0; 8 << 10];
     while let Ok(Ok(1..)) = timeout(patience::PAUSE, stream.read(&mut buffer)).await {}
 }

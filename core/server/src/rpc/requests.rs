@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use crate::Finding;
 use crate::cluster::problems::{exclusion, is_poison, write_refusal};
-use crate::inbox::{Call, Completion, LastStep, visit};
+use crate::inbox::{Call, Callback, Completion, LastStep, visit};
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response, When};
 use crate::rpc::connection::Connections;
@@ -130,7 +130,7 @@ impl Connections {
             return None;
         }
         let (sender, answer) = oneshot::channel();
-        let then = move |end: Result<Completion<'_>, Error>| {
+        let then = Callback::new(sender, move |end, sender| {
             let end = end.map(then);
             let last_step = move || {
                 // The client may have disconnected.
@@ -138,8 +138,8 @@ impl Connections {
                 drop(permit);
             };
             Some(Box::new(last_step) as LastStep)
-        };
-        self.calls.push((call, Box::new(then)));
+        });
+        self.calls.push((call, then));
         answer.await.ok()
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use crate::cluster::problems::{exclusion, write_refusal};
 use crate::cluster::quorum::Quorum;
-use crate::inbox::{Call, Completion, InboxSender, Input, VisitContext, visit};
+use crate::inbox::{Call, Callback, Completion, InboxSender, Input, VisitContext, visit};
 use crate::machine_type::MachineType;
 use crate::net::peers::Peers;
 use crate::rpc::connection::Connections;
@@ -189,16 +189,16 @@ impl NodeHandle {
                 _ => &self.call_limit,
             };
             let permit = limit.take(len).await;
-            let then = move |result: Result<Completion<'_>, engine::Error>| {
+            let then = Callback::new(sender, move |result, sender| {
                 // A panic in `then` must unwind the caller's task, not the node's thread.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));
                 let _ = sender.send(result.map(run));
                 drop(permit);
                 None
-            };
+            });
             is_sent = true;
             // If the node has stopped, this drops `sender`, which ends the wait.
-            let _ = self.inbox.send(Input::Call(call, Box::new(then)));
+            let _ = self.inbox.send(Input::Call(call, then));
             answer.await
         };
         let answer = timeout(self.timeout, answer).await;

@@ -10,11 +10,10 @@ use std::thread;
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::round_trip::Defect;
-use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
+use raftbare_service::engine::{Engine, Fault, Replicated};
 use tracing::error;
 
-use crate::erased::AnyState;
-use crate::inbox::{Callback, Completion, InboxSender, Input};
+use crate::inbox::{Callback, InboxSender, Input};
 use crate::protocol::encoding::read_snapshot;
 use crate::storage::log::Payload;
 use crate::storage::open::failure;
@@ -22,15 +21,14 @@ use crate::storage::spool::Spool;
 use crate::util::lock::lock;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
-use crate::{Action, Stop, StopKind};
+use crate::{Stop, StopKind};
 
 mod checksums;
 mod read_back;
+mod worker;
 
-use checksums::Checksums;
 use read_back::{ReadBack, Verdict};
-
-type Task<M> = Box<dyn FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send>;
+use worker::{Task, Worker, failed};
 
 /// The node's handle to the thread. Of the store, the thread holds only the open file of an unfinished snapshot, which a
 /// restart never reuses. So a stopping node does not wait for the thread.
@@ -52,15 +50,10 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     pub(crate) fn start(id: u64, spool_dir: Arc<Path>, inbox: InboxSender) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
         let verdict = Verdict::default();
-        let mut worker = Worker {
-            state: Some(Replicated::default()),
-            index: 0,
-            checksums: Checksums::new(),
-            read_back: ReadBack::new(verdict.clone(), spool_dir.clone()),
-            inbox,
-        };
+        let read_back = ReadBack::new(verdict.clone(), spool_dir.clone());
+        let mut worker = Worker::new(read_back, inbox);
         let work = job(move || {
-            let run = AssertUnwindSafe(|| queue.iter().try_for_each(|task| task(&mut worker)));
+            let run = AssertUnwindSafe(|| worker.serve(&queue));
             if let Err(stop) = catch_unwind(run)
                 .unwrap_or_else(|panic| Err(failed(text_of(&*panic)).with_kind(StopKind::Panic)))
             {
@@ -79,8 +72,12 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     }
 
     fn run(&self, task: impl FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send + 'static) {
+        self.send(Task::Job(Box::new(task)));
+    }
+
+    fn send(&self, task: Task<M>) {
         // If the thread has failed, it has already reported that to the node.
-        let _ = self.tasks.send(Box::new(task));
+        let _ = self.tasks.send(task);
     }
 
     pub(crate) fn new_spool(&self) -> Spool {
@@ -103,7 +100,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     fn forward(&mut self, engine: &Engine<M, Payload>) {
         if let Some(replay) = engine.replay(self.forwarded) {
             self.forwarded = replay.end();
-            self.run(|worker| worker.apply(replay));
+            self.send(Task::Apply(replay));
         }
     }
 
@@ -145,18 +142,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     /// Completes a read against the copy, once the copy has caught up with the node.
     pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Callback) {
         self.forward(engine);
-        self.run(|worker| {
-            let state = worker.state.as_ref().map(Replicated::machine);
-            let end = state.map(|state| Completion {
-                state: AnyState::new(state),
-                applied: worker.index,
-                answer: Vec::new(),
-            });
-            if let Some(last_step) = then(end.ok_or(engine::Error::Outdated)) {
-                last_step();
-            }
-            Ok(())
-        });
+        self.send(Task::Read(then));
     }
 
     /// Serializes the node's current state as a snapshot that can be decoded, in the finalized version if possible.
@@ -216,39 +202,6 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     }
 }
 
-/// The data that the copy's thread owns.
-struct Worker<M> {
-    /// The copy, or `None` if this binary cannot deserialize the last snapshot.
-    state: Option<Replicated<M>>,
-    index: u64,
-    checksums: Checksums,
-    read_back: ReadBack,
-    inbox: InboxSender,
-}
-
-impl<M: StateMachine> Worker<M> {
-    fn send_input(&self, input: Input) {
-        let _ = self.inbox.send(input);
-    }
-
-    fn apply(&mut self, replay: Replay<Payload>) -> Result<(), Stop> {
-        let state = self
-            .state
-            .as_mut()
-            .ok_or_else(|| failed("it lacks a snapshot"))?;
-        self.index = replay.end();
-        let applied = replay.run(state, |state, index| {
-            if let Some((checksum, time)) =
-                self.checksums
-                    .after_entry(state, index, &mut self.read_back)
-            {
-                let _ = self.inbox.send(Input::Checksum(checksum, time));
-            }
-        });
-        applied.map_err(|stall| failed(&format!("it cannot apply command {}", stall.index)))
-    }
-}
-
 /// Returns a snapshot that the old binary can read, if the version is not finalized and `downgrade` works.
 fn downgraded<M: StateMachine>(state: &Replicated<M>, is_for_new_cluster: bool) -> Option<Vec<u8>> {
     let reason = match catch_unwind(AssertUnwindSafe(|| state.downgraded(is_for_new_cluster))) {
@@ -277,14 +230,4 @@ fn on_new_thread<T: Send>(task: impl Fn() -> T + Sync) -> T {
             Err(_) => task(),
         },
     )
-}
-
-fn failed(reason: &str) -> Stop {
-    Stop::failed(
-        StopKind::Other,
-        format!(
-            "the state machine has failed on the second copy of the state: {reason}. Make sure that `apply` is deterministic, \
-             and that `upgrade` and serde do not panic. Then start this node again"
-        ),
-    ).with_action(Action::CorrectBinary)
 }

@@ -18,6 +18,7 @@ use super::read_gate::ReadGate;
 use super::state::Sqlite;
 use super::writer::Writer;
 use crate::erased::AnyState;
+use crate::inbox::read_queue::ReadQueue;
 use crate::inbox::{Callback, Completion};
 use crate::storage::database::{files, metadata};
 use crate::util::deadline::Deadline;
@@ -47,7 +48,7 @@ struct Shared<D> {
 }
 
 struct Queue {
-    reads: VecDeque<Callback>,
+    reads: ReadQueue,
     /// The number of threads that are waiting for a read, or starting.
     idle: usize,
 }
@@ -57,7 +58,7 @@ impl<D: Database> ReadPool<D> {
         let shared = Shared {
             path: path.to_owned(),
             queue: Mutex::new(Queue {
-                reads: VecDeque::new(),
+                reads: ReadQueue::default(),
                 idle: 0,
             }),
             wakeup: Condvar::new(),
@@ -75,7 +76,7 @@ impl<D: Database> ReadPool<D> {
     /// Queues a read. It sees the last transaction that is committed when a thread picks it up.
     pub(super) fn read(&mut self, then: Callback) {
         let mut queue = lock(&self.shared.queue);
-        queue.reads.push_back(then);
+        queue.reads.push(then);
         if queue.reads.len() > queue.idle && self.threads.len() < MAX_THREADS {
             let shared = self.shared.clone();
             // If the spawn fails, the read waits for an existing thread, or times out.
@@ -99,7 +100,7 @@ impl<D: Database> ReadPool<D> {
 
     /// Closes the pool, and returns the reads that have not started.
     pub(super) fn close(self) -> VecDeque<Callback> {
-        std::mem::take(&mut lock(&self.shared.queue).reads)
+        lock(&self.shared.queue).reads.take_all()
     }
 }
 
@@ -135,7 +136,7 @@ impl<D: Database> Shared<D> {
                 applied,
                 answer: Vec::new(),
             });
-            let last_step = then(end.ok_or(Error::Busy));
+            let last_step = then.run(end.ok_or(Error::Busy));
             Deadline::of_this_thread().clear();
             // A transaction that stays open would keep the WAL from being reused.
             state.take_if(|it| run(it, "ROLLBACK").is_err());
@@ -145,15 +146,20 @@ impl<D: Database> Shared<D> {
         }
     }
 
+    /// Waits for a read. Returns `None` once the pool is closed.
     fn next(&self) -> Option<Callback> {
-        let waits = |it: &mut Queue| it.reads.is_empty() && !self.is_closed.load(Relaxed);
-        let queue = self.wakeup.wait_while(lock(&self.queue), waits);
-        let mut queue = queue.unwrap_or_else(PoisonError::into_inner);
-        queue.idle -= 1;
-        queue
-            .reads
-            .pop_front()
-            .filter(|_| !self.is_closed.load(Relaxed))
+        let mut queue = lock(&self.queue);
+        while !self.is_closed.load(Relaxed) {
+            if let Some(read) = queue.reads.pop() {
+                queue.idle -= 1;
+                return Some(read);
+            }
+            queue = self
+                .wakeup
+                .wait(queue)
+                .unwrap_or_else(PoisonError::into_inner);
+        }
+        None
     }
 
     /// Begins a read transaction, and returns the applied index that it sees.

@@ -9,6 +9,7 @@ use raftbare_service::engine::Error;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
+use super::caller::Caller;
 use super::failure::{Failure, UNAVAILABLE};
 use super::request::{Route, read_body, token_of};
 use super::token::Token;
@@ -31,6 +32,7 @@ pub(crate) struct RequestLimits {
 
 pub(super) async fn respond(
     node: &Connections,
+    caller: &Caller,
     request: hyper::Request<Incoming>,
     is_admitted: bool,
     limits: RequestLimits,
@@ -39,7 +41,7 @@ pub(super) async fn respond(
     let result = match is_admitted {
         // A write with a token is still served, because its refusal could not say that no earlier attempt was applied.
         true if node.drain.has_begun() && !has_token => Err(Failure::stopping()),
-        true => serve(node, request, limits).await,
+        true => serve(node, caller, request, limits).await,
         false => Err(Failure::new(
             UNAVAILABLE,
             "this node has too many clients: try another node",
@@ -54,12 +56,18 @@ pub(super) async fn respond(
 
 async fn serve(
     node: &Connections,
+    caller: &Caller,
     request: hyper::Request<Incoming>,
     limits: RequestLimits,
 ) -> Result<hyper::Response<String>, Failure> {
     let route = Route::of(&request)?;
     let body = read_body(request.into_body(), node.max_frame, &node.drain).await?;
-    let result = timeout(limits.timeout, call(node, route, body, limits.max_command)).await;
+    let result = tokio::select! {
+        biased;
+        result = timeout(limits.timeout, call(node, route, body, limits.max_command)) => result,
+        // A write goes on without its caller.
+        () = caller.left(), if matches!(route, Route::Read | Route::Query) => return Err(Failure::unavailable()),
+    };
     let text = result.map_err(|_| match route {
         Route::Write(_) => Failure::undecided(),
         Route::Read | Route::Query | Route::Token => Failure::unavailable(),

@@ -1,0 +1,8 @@
+//! A node under more load than it can take: callers who leave, bursts of reads, and a lack of file descriptors.
+
+mod bursts;
+#[cfg(unix)]
+mod files;
+mod machines;
+mod queries;
+mod stalled;

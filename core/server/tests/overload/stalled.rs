@@ -1,0 +1,121 @@
+//! [`Stalled`]: a node whose queries pile up for as long as the test wants, however fast the processor is.
+
+use std::sync::Arc;
+
+use raftbare_kit::{Cluster, ports, wait};
+use raftbare_server::{Monitor, Service};
+use tokio::task::JoinHandle;
+
+use crate::machines::{BLOCKING, Counter, Query, with_trace};
+
+/// A single node, in which a blocking query occupies each thread for queries.
+pub(crate) struct Stalled<M: Counter> {
+    pub(crate) service: Arc<Service<M>>,
+    pub(crate) cluster: Cluster<M>,
+    pub(crate) json_api: String,
+    trace: String,
+    monitor: Monitor,
+}
+
+impl<M: Counter> Stalled<M> {
+    pub(crate) async fn start() -> Self {
+        let cluster = Cluster::new(1);
+        let json_api = ports::address();
+        let builder = cluster.builder(1).queries().json_api(&json_api);
+        let node = Self {
+            monitor: builder.monitor(),
+            service: Arc::new(builder.start().await.unwrap()),
+            trace: cluster.path(1).display().to_string(),
+            cluster,
+            json_api,
+        };
+        for _ in 0..M::THREADS {
+            node.enqueue(node.call(BLOCKING)).await;
+        }
+        let is_stalled = || with_trace(&node.trace, |trace| trace.begun.len() == M::THREADS);
+        wait::until("all threads are occupied", is_stalled).await;
+        node
+    }
+
+    pub(crate) fn query(&self, label: u32) -> Query {
+        (self.trace.clone(), label)
+    }
+
+    /// Returns a caller in the node's own process.
+    pub(crate) fn call(&self, label: u32) -> impl Future<Output = u64> + Send + use<M> {
+        let service = self.service.clone();
+        let query = self.query(label);
+        async move { service.query(query).await.unwrap() }
+    }
+
+    /// Starts a caller, and returns once its query waits for a thread.
+    pub(crate) async fn enqueue<T: Send + 'static>(
+        &self,
+        caller: impl Future<Output = T> + Send + 'static,
+    ) -> JoinHandle<T> {
+        let before = self.counts().await.queued;
+        let caller = tokio::spawn(caller);
+        let is_queued = async || (self.counts().await.queued > before).then_some(());
+        wait::until_some("the query is queued", is_queued).await;
+        caller
+    }
+
+    /// Starts a caller who leaves once its query is queued. Returns when the node has noticed that.
+    pub(crate) async fn abandon(
+        &self,
+        caller: impl Future<Output: Send + 'static> + Send + 'static,
+    ) {
+        let before = self.counts().await;
+        let caller = self.enqueue(caller).await;
+        caller.abort();
+        assert!(caller.await.is_err_and(|error| error.is_cancelled()));
+        // On a busy machine, a `Client` can have made several attempts.
+        wait::until_some(
+            "the node has noticed that the caller has left",
+            async || {
+                let now = self.counts().await;
+                (now.ended - before.ended == now.queued - before.queued).then_some(())
+            },
+        )
+        .await;
+    }
+
+    /// Frees one thread, so that the queued queries run one at a time.
+    pub(crate) fn resume(&self) {
+        with_trace(&self.trace, |trace| trace.released = 1);
+    }
+
+    /// Returns the labels of the queries that have begun since the start, in order.
+    pub(crate) fn begun(&self) -> Vec<u32> {
+        with_trace(&self.trace, |trace| trace.begun[M::THREADS..].to_vec())
+    }
+
+    async fn counts(&self) -> Counts {
+        wait::until_some("the node has metrics", async || {
+            let metrics = self.monitor.metrics().await;
+            let value = |name| {
+                metrics
+                    .lines()
+                    .find_map(|line| line.strip_prefix(name)?.parse().ok())
+            };
+            Some(Counts {
+                queued: value(r#"raftbare_requests_total{kind="query",result="answered"} "#)?,
+                ended: value(r#"raftbare_request_seconds_count{kind="query"} "#)?,
+            })
+        })
+        .await
+    }
+}
+
+impl<M: Counter> Drop for Stalled<M> {
+    fn drop(&mut self) {
+        with_trace(&self.trace, |trace| trace.released = M::THREADS);
+    }
+}
+
+struct Counts {
+    /// The queries that have begun to wait for a thread.
+    queued: u64,
+    /// The queries that have lost their caller, or were answered.
+    ended: u64,
+}
