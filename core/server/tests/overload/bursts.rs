@@ -48,8 +48,13 @@ async fn during_burst(act: impl AsyncFnOnce(&Service<InMemory>)) -> Vec<u64> {
 
 #[tokio::test]
 async fn replication_goes_on_during_a_burst_of_reads() {
-    let seen = during_burst(async |node| node.write(String::new()).await.unwrap()).await;
-    assert!(seen.contains(&2), "the write has waited for all reads");
+    // The reads can be confirmed in a few batches, with a write between each two.
+    let seen = during_burst(async |node| {
+        for _ in 0..5 {
+            node.write(String::new()).await.unwrap();
+        }
+    });
+    assert!(seen.await.contains(&6), "a write has waited for all reads");
 }
 
 #[tokio::test]
