@@ -130,6 +130,21 @@ test("a listener's act notifies again only if it has changed something", () => {
   assert.deepEqual(cuts, [0, 8, 0, 0]);
 });
 
+test("a panel learns of the settings, options and frozen disks that a later listener changes", () => {
+  for (const [act, isInForce] of [
+    [(cluster) => cluster.setSettings({ loss: 50 }), ({ settings }) => settings.loss === 50],
+    [(cluster) => cluster.setNodeOptions({ neverLeads: true }, 1), ({ options }) => options.has(1)],
+    [(cluster) => cluster.freezeDisk(1), ({ stuck }) => stuck.has(1)],
+  ]) {
+    const cluster = elected();
+    const shown = [];
+    cluster.subscribe(() => shown.push(isInForce(cluster.state)));
+    cluster.subscribe(({ time }) => time > SECOND && act(cluster));
+    pass(cluster, 1);
+    assert.deepEqual(shown, [false, false, true]);
+  }
+});
+
 test("a listener gets the newest snapshot, whatever earlier listeners do", () => {
   const cluster = elected();
   const roles = [];

@@ -57,7 +57,7 @@ export class Cluster<T = undefined> extends Acts {
   #run: Run<T>;
   #snapshot: ClusterSnapshot | undefined;
   #isChanged = true;
-  readonly #listeners = new Listeners(() => this.snapshot());
+  readonly #listeners = new Listeners(this);
 
   /** Creates a cluster at time 0. An {@link Observer} computes a value of yours that follows it. */
   constructor(options: Partial<ClusterOptions> = {}, observer?: Observer<T>) {
@@ -151,8 +151,9 @@ export class Cluster<T = undefined> extends Acts {
    * Calls `listener` with the snapshot now, and once after each call that acts or moves the time, unless that call
    * throws. Returns a function that unsubscribes. A cluster is a Svelte store.
    *
-   * A listener may act. If that changes the snapshot, the listeners are called again before the act returns, up to 500
-   * levels deep. The listener's argument is then outdated, so draw first, and end with a single act.
+   * A listener may act. If that changes the snapshot, a setting, an option or whether a disk is frozen, the listeners
+   * are called again before the act returns, up to 500 levels deep. The listener's argument is then outdated, so draw
+   * first, and end with a single act.
    */
   readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => this.#listeners.add(listener);
 

@@ -1,13 +1,32 @@
 import { warnOnce } from "../../warn.js";
+import { areEqual } from "./share.js";
 import { type ClusterSnapshot, hasNews } from "./snapshot.js";
+import type { ClusterState } from "./state.js";
 
 /** How deeply notifications may nest, if listeners keep changing the cluster. The stack has room for that. */
 const MAX_DEPTH = 500;
 
+interface Source {
+  readonly state: Readonly<ClusterState>;
+  snapshot(): ClusterSnapshot;
+}
+
+/** What a listener can show. */
+interface View {
+  readonly snapshot: ClusterSnapshot;
+  /** What acts can change outside the snapshot, as plain data. */
+  readonly setup: object;
+}
+
+function viewOf(source: Source): View {
+  const { settings, options, stuck } = source.state;
+  return { snapshot: source.snapshot(), setup: { settings, options: [...options], stuck: [...stuck] } };
+}
+
 interface Subscription {
   readonly listener: (snapshot: ClusterSnapshot) => void;
-  /** The last snapshot that the listener got; `undefined` if it must be called in any case. */
-  seen: ClusterSnapshot | undefined;
+  /** The view at the listener's last call; `undefined` if it must be called in any case. */
+  seen: View | undefined;
 }
 
 /**
@@ -16,21 +35,21 @@ interface Subscription {
  */
 export class Listeners {
   readonly #subscriptions = new Set<Subscription>();
-  readonly #snapshot: () => ClusterSnapshot;
+  readonly #source: Source;
   #isActing = false;
   /** The number of notifications in progress. */
   #depth = 0;
   /** Whether the current outermost call has reached {@link MAX_DEPTH}. */
   #hasGivenUp = false;
 
-  constructor(snapshot: () => ClusterSnapshot) {
-    this.#snapshot = snapshot;
+  constructor(source: Source) {
+    this.#source = source;
   }
 
   /** Calls a listener, and subscribes it unless it throws. Returns a function that unsubscribes. */
   add(listener: Subscription["listener"]): () => void {
-    const subscription = { listener, seen: this.#snapshot() };
-    listener(subscription.seen);
+    const subscription = { listener, seen: viewOf(this.#source) };
+    listener(subscription.seen.snapshot);
     this.#subscriptions.add(subscription);
     return () => void this.#subscriptions.delete(subscription);
   }
@@ -51,7 +70,7 @@ export class Listeners {
     return result;
   }
 
-  /** An outermost call notifies even of an equal snapshot, since listeners can also read the settings. */
+  /** An outermost call notifies even of an equal view, since listeners can also read the history. */
   #beginNotifying(): void {
     this.#hasGivenUp = false;
     for (const subscription of this.#subscriptions) subscription.seen = undefined;
@@ -69,9 +88,10 @@ export class Listeners {
     for (const subscription of this.#subscriptions) {
       const { listener, seen } = subscription;
       try {
-        if (seen !== undefined && !hasNews(seen, this.#snapshot())) continue;
-        subscription.seen = this.#snapshot();
-        listener(subscription.seen);
+        const view = viewOf(this.#source);
+        if (seen !== undefined && !hasNews(seen.snapshot, view.snapshot) && areEqual(seen.setup, view.setup)) continue;
+        subscription.seen = view;
+        listener(view.snapshot);
       } catch (error) {
         errors.push(error);
       }
