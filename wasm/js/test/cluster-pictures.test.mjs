@@ -118,6 +118,17 @@ test("storage can become asynchronous at each step of an election", () => {
   }
 });
 
+test("an act that cannot fail halfway does not copy the logs", (t) => {
+  const cluster = elected();
+  const clone = t.mock.method(cluster.state.world, "clone");
+  cluster.partition([1, 2], [3, 4, 5]);
+  cluster.setSettings({ loss: 50, disk: 0 });
+  cluster.setNodeOptions(STABLE);
+  cluster.propose("x = 2 * 3");
+  cluster.addMember(6);
+  assert.equal(clone.mock.callCount(), 0);
+});
+
 test("a listener's act notifies again only if it has changed something", () => {
   const cluster = elected();
   const cuts = [];

@@ -40,9 +40,8 @@ export abstract class Acts {
   /** @internal Notifies the listeners once, after all acts of `how`. */
   protected abstract asOneAct<R>(how: () => R): R;
 
-  /** Plays all of these lines, or none. */
+  /** Plays these lines as one act. The caller ensures that at most the first can be refused, and only as a whole. */
   #actAll(lines: readonly string[]): void {
-    rehearse(this.state, lines);
     this.asOneAct(() => lines.forEach((line) => this.act(line)));
   }
 
@@ -158,7 +157,9 @@ export abstract class Acts {
     const crash = entries === undefined ? `crash ${id(node)}` : `tear ${id(node)} ${count(entries, "entries")}`;
     const lines = Array.from({ length: count(actions, "actions") }, () => `take ${node} 1`);
     if (count(writes, "writes") > 0) lines.push(`write ${node} ${writes}`);
-    this.#actAll([...lines, crash]);
+    lines.push(crash);
+    rehearse(this.state, lines);
+    this.#actAll(lines);
   }
 
   /** Restarts a node from its disk, which can have lost the last entries of the log. */

@@ -162,7 +162,8 @@ export class Cluster<T = undefined> extends Acts {
     const at = checkTime(time);
     if (checkText(line, "line").trimEnd().includes("\n")) warnOnce("act", "takes one line: call it for each line");
     if (at < this.time) warnOnce("act(line, time)", `plays its line now, as ${at} has passed: first call seek(${at})`);
-    rehearse(this.state, [line]);
+    // A rehearsal copies all logs. The methods that call this one have checked their own lines.
+    if (!this.#listeners.isActing) rehearse(this.state, [line]);
     return this.#change(() => this.#run.act(line, at));
   }
 

@@ -46,6 +46,11 @@ export class Listeners {
     this.#source = source;
   }
 
+  /** Whether a call of {@link notifyAfter} has yet to finish its act. */
+  get isActing(): boolean {
+    return this.#isActing;
+  }
+
   /** Calls a listener, and subscribes it unless it throws. Returns a function that unsubscribes. */
   add(listener: Subscription["listener"]): () => void {
     const subscription = { listener, seen: viewOf(this.#source) };
