@@ -32,14 +32,11 @@ export function optionsOf({ options }: VisibleMoment, id: number): NodeOptions {
   return options.get(id) ?? {};
 }
 
-/** The running nodes among `ids` that a change switches to asynchronous storage. */
-function becomingAsynchronous({ outline }: VisibleMoment, ids: readonly number[], change: NodeOptions): number[] {
-  return change.asynchronousStorage ? ids.filter((id) => outline.get(id)?.isAsynchronous === false) : [];
-}
-
 /** Why {@link changeOptions} must not make this change now, if that is so. */
 export function optionsRefusal(moment: VisibleMoment, ids: readonly number[], change: NodeOptions): string | undefined {
-  const frozen = becomingAsynchronous(moment, ids, change).find((id) => moment.stuck.has(id));
+  if (!change.asynchronousStorage) return undefined;
+  // `setNodeOptions` would finish the pending writes even on a frozen disk.
+  const frozen = ids.find((id) => moment.outline.get(id)?.isAsynchronous === false && moment.stuck.has(id));
   if (frozen === undefined) return undefined;
   return `Node ${frozen} must finish its writes before its storage becomes asynchronous, but its disk is frozen. First press “Thaw the disk” under “Node”.`;
 }
@@ -47,9 +44,6 @@ export function optionsRefusal(moment: VisibleMoment, ids: readonly number[], ch
 /** Changes the given options of these nodes. Each node keeps its other options. */
 export function changeOptions(run: Run, ids: readonly number[], change: NodeOptions): void {
   const { moment, cluster } = run;
-  // `Node::set_options` requires that each action pending at the switch is stored before the next one is executed. An
-  // asynchronous disk would only queue the writes, and a vote could leave before it is durable.
-  for (const id of becomingAsynchronous(moment, ids, change)) run.drainActions(id);
   const merged = ids.map((id) => ({ ...optionsOf(moment, id), ...change }));
   const areAlike = new Set(merged.map((options) => JSON.stringify(options))).size === 1;
   if (areAlike && ids.length === serverIds(moment).length) cluster.setNodeOptions(merged[0]!);
