@@ -108,6 +108,8 @@ const count: number = cluster.fork().observed;
 const end: () => void = cluster.subscribe(
   ({ nodes: [first] }: ClusterSnapshot) => first?.log.at(-1)?.type === "command",
 );
+// The initial state of a store, before its cluster exists.
+export const empty: ClusterSnapshot = { time: 0, nodes: [], messages: [], cuts: [], events: [], violation: null };
 const json: NodeJson = node.toJSON();
 const texts: readonly string[] = [
   json.id,

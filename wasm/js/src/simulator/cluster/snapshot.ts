@@ -50,9 +50,9 @@ export interface ClusterSnapshot {
   readonly messages: readonly SimulatedMessage[];
   /**
    * The messages that are running into a cut link, oldest first, and at most 100. Each has `isLost` and a negative `id`,
-   * and no act takes it.
+   * and no act takes it. A cluster always sets this field; you may omit it in a snapshot of your own.
    */
-  readonly blockedMessages: readonly SimulatedMessage[];
+  readonly blockedMessages?: readonly SimulatedMessage[];
   /** The links that are cut, each in one direction. */
   readonly cuts: readonly { readonly from: number; readonly to: number }[];
   /** The newest events, up to 100. */
