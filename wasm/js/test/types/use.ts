@@ -110,6 +110,20 @@ const end: () => void = cluster.subscribe(
 );
 // The initial state of a store, before its cluster exists.
 export const empty: ClusterSnapshot = { time: 0, nodes: [], messages: [], cuts: [], events: [], violation: null };
+// A fixture for the test of a component.
+export const fixture: ClusterSnapshot["nodes"][number] = {
+  id: 1,
+  role: "down",
+  term: 0,
+  votedFor: null,
+  leader: null,
+  log: [],
+  storedIndex: 0,
+  commitIndex: 0,
+  appliedIndex: 0,
+  voters: [],
+  timer: null,
+};
 const json: NodeJson = node.toJSON();
 const texts: readonly string[] = [
   json.id,

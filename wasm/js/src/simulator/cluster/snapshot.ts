@@ -6,7 +6,10 @@ import { type SimulatedMessage, endOf, messageOf } from "./message.js";
 import { areEqual, share } from "./share.js";
 import type { ClusterState, Timer } from "./state.js";
 
-/** A node as data. */
+/**
+ * A node as data. A cluster always sets `receivedVotes`, `snapshotIndex` and `matchIndexes`; you may omit them in a node
+ * of your own.
+ */
 export interface SimulatedNode {
   readonly id: number;
   /** Present on a witness. It has no log and knows no voters; `storedIndex` is that of its one position. */
@@ -18,7 +21,7 @@ export interface SimulatedNode {
   readonly term: number;
   readonly votedFor: number | null;
   /** The nodes whose votes have reached this candidate or leader in its term, with itself. Empty on other nodes. */
-  readonly receivedVotes: readonly number[];
+  readonly receivedVotes?: readonly number[];
   /** Present on a candidate in the pre-vote phase. Its `receivedVotes` are pre-votes for the next term. */
   readonly isPreCandidate?: true;
   /** The leader that this node knows of. */
@@ -26,13 +29,13 @@ export interface SimulatedNode {
   /** The log, without the entries that a snapshot has replaced. */
   readonly log: readonly SimulatedEntry[];
   /** The index of the last entry that its snapshot has replaced; 0 without a snapshot. */
-  readonly snapshotIndex: number;
+  readonly snapshotIndex?: number;
   /** The index of the last entry on its disk. */
   readonly storedIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** On a leader, by node ID: the index up to which it knows each member's log to match its own. Empty on other nodes. */
-  readonly matchIndexes: Readonly<Record<number, number>>;
+  readonly matchIndexes?: Readonly<Record<number, number>>;
   /** The voters, with the future ones during a change. */
   readonly voters: readonly number[];
   /** The election timer or, on a leader, the heartbeat timer. */
