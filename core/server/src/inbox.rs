@@ -193,6 +193,8 @@ pub(crate) enum Call {
     StaleRead,
     /// A read of the read copy, on that copy's thread. It is linearizable if `is_fresh`.
     Query { is_fresh: bool },
+    /// A stale query that encodes the whole state. It runs even without its caller, because retries share the cached result.
+    EncodeState,
     /// A membership change.
     Change(Change),
 }

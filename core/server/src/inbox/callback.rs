@@ -21,7 +21,11 @@ pub(crate) type LastStep = Box<dyn FnOnce() + Send>;
 
 /// The completion callback of a request. It runs on the thread that has the state, and can defer a last step to the network's
 /// runtime.
-pub(crate) struct Callback(Box<dyn AnyCallback>);
+pub(crate) struct Callback {
+    typed: Box<dyn AnyCallback>,
+    /// Whether a read is worth running even after its caller has left.
+    pub(crate) outlives_caller: bool,
+}
 
 impl Callback {
     /// `respond` gets the result and `sender`. The caller waits for as long as it holds the receiver of `sender`.
@@ -31,22 +35,25 @@ impl Callback {
         + Send
         + 'static,
     ) -> Self {
-        Self(Box::new(TypedCallback { sender, respond }))
+        Self {
+            typed: Box::new(TypedCallback { sender, respond }),
+            outlives_caller: false,
+        }
     }
 
-    /// Returns whether the caller has stopped waiting.
+    /// Returns whether nobody needs the result any more.
     pub(crate) fn is_abandoned(&self) -> bool {
-        self.0.is_abandoned()
+        !self.outlives_caller && self.typed.has_caller_left()
     }
 
     pub(crate) fn run(self, result: Result<Completion<'_>, Error>) -> Option<LastStep> {
-        self.0.run(result)
+        self.typed.run(result)
     }
 }
 
 /// Erases the types of a [`TypedCallback`].
 trait AnyCallback: Send {
-    fn is_abandoned(&self) -> bool;
+    fn has_caller_left(&self) -> bool;
     fn run(self: Box<Self>, result: Result<Completion<'_>, Error>) -> Option<LastStep>;
 }
 
@@ -59,7 +66,7 @@ impl<T: Send, F> AnyCallback for TypedCallback<T, F>
 where
     F: FnOnce(Result<Completion<'_>, Error>, oneshot::Sender<T>) -> Option<LastStep> + Send,
 {
-    fn is_abandoned(&self) -> bool {
+    fn has_caller_left(&self) -> bool {
         self.sender.is_closed()
     }
 

@@ -17,7 +17,7 @@ impl ReadQueue {
         self.0.push_back(read);
     }
 
-    /// Returns the next read whose caller still waits. After `None`, the queue is empty.
+    /// Returns the next read that is not abandoned. After `None`, the queue is empty.
     pub(crate) fn pop(&mut self) -> Option<Callback> {
         let oldest = self.0.pop_front()?;
         if !oldest.is_abandoned() {

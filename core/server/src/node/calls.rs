@@ -11,8 +11,9 @@ use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::progress;
 
-/// The time after which a turn begins no further read, so that a burst of reads does not delay the heartbeats.
-const READ_TIME: Duration = Duration::from_millis(10);
+/// The time after which a turn begins no further read, so that a burst of reads causes no election. This is a quarter of the shortest
+/// election timeout. With much less, reads would starve beside slow commands, which have no such limit.
+const READ_TIME: Duration = Duration::from_millis(100);
 
 /// A call that has no result yet.
 pub(super) struct PendingCall {
@@ -37,7 +38,7 @@ impl<M: StateMachine + Send> Node<M> {
             Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
             Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
             Call::Change(change) => self.engine.change_members(change, now_ms),
-            Call::StaleRead | Call::Query { is_fresh: false } => {
+            Call::StaleRead | Call::Query { is_fresh: false } | Call::EncodeState => {
                 return self.stale_reads.push(pending, now_ms);
             }
         };

@@ -98,7 +98,7 @@ impl Connections {
         };
         let response = match self.readers.cached(format, index) {
             Some(response) => response,
-            None => self.respond(Call::Query { is_fresh: false }, encode).await,
+            None => self.respond(Call::EncodeState, encode).await,
         };
         self.readers.states.spend(transfer_cost(&response));
         response

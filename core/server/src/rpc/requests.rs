@@ -120,7 +120,7 @@ impl Connections {
     ) -> Option<Result<T, Error>> {
         let _timer = self.monitor.request_times().start(&call);
         // Queries that pile up behind a slow query must not use up the permits for writes.
-        let limit = if matches!(call, Call::Query { .. }) {
+        let limit = if matches!(call, Call::Query { .. } | Call::EncodeState) {
             &self.query_limit
         } else {
             &self.request_limit
@@ -130,7 +130,7 @@ impl Connections {
             return None;
         }
         let (sender, answer) = oneshot::channel();
-        let then = Callback::new(sender, move |end, sender| {
+        let mut then = Callback::new(sender, move |end, sender| {
             let end = end.map(then);
             let last_step = move || {
                 // The client may have disconnected.
@@ -139,6 +139,7 @@ impl Connections {
             };
             Some(Box::new(last_step) as LastStep)
         });
+        then.outlives_caller = matches!(call, Call::EncodeState);
         self.calls.push((call, then));
         answer.await.ok()
     }

@@ -232,7 +232,7 @@ impl Kind {
             Call::Write(_) | Call::ClientWrite(_) => Self::Write,
             Call::Read | Call::StaleRead => Self::Read,
             Call::Change(_) => Self::Change,
-            Call::Query { .. } => Self::Query,
+            Call::Query { .. } | Call::EncodeState => Self::Query,
         }
     }
 }

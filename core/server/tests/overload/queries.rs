@@ -6,7 +6,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::machines::{Counter, InMemory, InSqlite};
+use crate::machines::{BLOCKING, Counter, InMemory, InSqlite};
 use crate::stalled::Stalled;
 
 async fn abandoned_queries_do_not_run<M: Counter>() {
@@ -79,6 +79,23 @@ async fn no_command_overtakes_a_snapshot() {
     node.resume();
     assert_eq!(caller.await.unwrap(), 22);
     assert_eq!(node.call(3).await, 22);
+}
+
+#[tokio::test]
+async fn the_retry_of_a_read_gets_the_state_that_its_first_attempt_has_encoded() {
+    let node = Stalled::<InMemory>::start().await;
+    node.service.write(String::new()).await.unwrap();
+    // The client gives up each attempt after a few seconds.
+    let client = node.cluster.client([1]).await;
+    let has_given_up = async || (node.counts().await.ended > 0).then_some(());
+    tokio::select! {
+        result = client.read(|_| ()) => panic!("a stalled node has answered: {result:?}"),
+        () = wait::until_some("the first attempt has ended", has_given_up) => {}
+    }
+    node.enqueue(node.call(BLOCKING)).await;
+    node.resume();
+    wait::until("the node is stalled again", || node.begun() == [BLOCKING]).await;
+    assert_eq!(client.read(|state| state.0).await, Ok(1));
 }
 
 async fn send(address: &str, head: &str, body: &str) -> TcpStream {

@@ -90,7 +90,7 @@ impl<M: Counter> Stalled<M> {
         with_trace(&self.trace, |trace| trace.begun[M::THREADS..].to_vec())
     }
 
-    async fn counts(&self) -> Counts {
+    pub(crate) async fn counts(&self) -> Counts {
         wait::until_some("the node has metrics", async || {
             let metrics = self.monitor.metrics().await;
             let value = |name| {
@@ -113,9 +113,9 @@ impl<M: Counter> Drop for Stalled<M> {
     }
 }
 
-struct Counts {
+pub(crate) struct Counts {
     /// The queries that have begun to wait for a thread.
     queued: u64,
     /// The queries that have lost their caller, or were answered.
-    ended: u64,
+    pub(crate) ended: u64,
 }
