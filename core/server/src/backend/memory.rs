@@ -156,7 +156,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         let event_sender = self.event_sender.clone();
         let then = move |state: Result<_, _>| {
             let state = state.map_err(|_| "this binary cannot deserialize it".to_owned());
-            event_sender.send(state.map(|it| Transfer::Decoded(index, it)));
+            event_sender.send(state.map(|decoded| Transfer::Decoded(index, decoded)));
             Input::WakeBackend
         };
         self.copy.load(index, || Some(spool), then);
@@ -258,7 +258,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         let then = move |spool: Result<_, _>, version| {
             let _ = export
                 .sender
-                .send(spool.map(|it| Exported::Snapshot(end, it)));
+                .send(spool.map(|spooled| Exported::Snapshot(end, spooled)));
             with_engine::<M>(move |engine| engine.on_state_encoded(version))
         };
         let spool = self.copy.new_spool();

@@ -77,7 +77,9 @@ impl Retention {
     pub(super) fn step(&mut self, replica: &Replica<Payload>) {
         let node = replica.node();
         self.outrun.retain(|&id, needed| {
-            node.match_index(id).is_some_and(|it| it < *needed) && !is_silent(replica, id)
+            node.match_index(id)
+                .is_some_and(|matched| matched < *needed)
+                && !is_silent(replica, id)
         });
     }
 

@@ -64,9 +64,12 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
 fn remove_abandoned(dir: &Path) {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let paths = entries.map(|it| it.path());
-    for path in paths.filter(|it| it.extension().is_some_and(|it| it == EXTENSION)) {
+    for path in paths.filter(|path| {
+        path.extension()
+            .is_some_and(|extension| extension == EXTENSION)
+    }) {
         let changed = path.metadata().and_then(|it| it.modified());
-        if changed.is_ok_and(|it| it.elapsed().is_ok_and(|age| age > ABANDONED)) {
+        if changed.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > ABANDONED)) {
             let _ = fs::remove_file(path);
         }
     }

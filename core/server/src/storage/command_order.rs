@@ -72,7 +72,7 @@ impl CommandOrder {
             let shared = |others: &Vec<String>| {
                 names
                     .iter()
-                    .find(|name| others.iter().any(|it| fold(it) == fold(name)))
+                    .find(|name| others.iter().any(|other| fold(other) == fold(name)))
             };
             let has_stayed = new.variants.get(index).and_then(shared).is_some();
             new.variants.iter().find_map(shared).filter(|_| !has_stayed)
@@ -126,13 +126,13 @@ mod tests {
     fn admits(orders: &str) -> bool {
         let store = tempfile::tempdir().unwrap();
         orders.split(' ').all(|order| {
-            let names = |it: &str| it.split('/').map(String::from).collect();
+            let names = |variant: &str| variant.split('/').map(String::from).collect();
             let order = CommandOrder {
                 variants: order.split_terminator(',').map(names).collect(),
             };
             let record = order.check(store.path(), None);
             record
-                .map(|it| it.map(|it| it.write(store.path()).unwrap()))
+                .map(|record| record.map(|changed| changed.write(store.path()).unwrap()))
                 .is_ok()
         })
     }

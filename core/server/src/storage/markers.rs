@@ -97,7 +97,8 @@ pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> 
 pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
     let path = store.join(SERVICE);
     let cannot = |error| {
-        Stop::of_file(error).map_text(|it| format!("cannot use the file {}: {it}", path.display()))
+        Stop::of_file(error)
+            .map_text(|cause| format!("cannot use the file {}: {cause}", path.display()))
     };
     match fs::read_to_string(&path) {
         Ok(found) if found == name => Ok(()),

@@ -45,7 +45,8 @@ pub(crate) fn open(id: u64, dir: &Path) -> Opened {
 pub(super) fn create_data_dir(dir: &Path) -> Result<(), Stop> {
     data_dir::create(dir).map_err(|error| {
         let dir = dir.display();
-        Stop::of_file(error).map_text(|it| format!("cannot create the data directory {dir}: {it}"))
+        Stop::of_file(error)
+            .map_text(|cause| format!("cannot create the data directory {dir}: {cause}"))
     })
 }
 

@@ -42,7 +42,7 @@ impl KeptLog {
         };
         self.hold = defect.map(|defect| Hold {
             defect,
-            max_bytes: self.hold.map_or_else(limit, |it| it.max_bytes),
+            max_bytes: self.hold.map_or_else(limit, |hold| hold.max_bytes),
         });
     }
 

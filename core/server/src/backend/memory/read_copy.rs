@@ -109,8 +109,8 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         self.forward(engine);
         self.run(|worker| {
             let state = worker.state.as_ref();
-            if let Some((checksum, time)) =
-                state.and_then(|it| checksums::compute(it, worker.index, &mut worker.read_back))
+            if let Some((checksum, time)) = state
+                .and_then(|state| checksums::compute(state, worker.index, &mut worker.read_back))
             {
                 worker.send_input(Input::IdleChecksum(checksum, time));
             }

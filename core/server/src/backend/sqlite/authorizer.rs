@@ -134,7 +134,8 @@ pub(super) fn is_reserved(name: &str) -> bool {
 /// Decides about the actions that release 0.1.4 allows, although their results depend on the history of a node.
 fn hide_history(context: &AuthContext<'_>, is_command: bool) -> Option<Authorization> {
     use AuthAction::*;
-    let is_in = |names: &[&str], name: &str| names.iter().any(|it| it.eq_ignore_ascii_case(name));
+    let is_in =
+        |names: &[&str], name: &str| names.iter().any(|listed| listed.eq_ignore_ascii_case(name));
     match context.action {
         Read {
             table_name: name, ..

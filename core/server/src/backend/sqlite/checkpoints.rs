@@ -216,7 +216,7 @@ fn copy_most(wal: &Wal, fill: WalSize) -> Result<bool> {
         // Only a complete checkpoint truncates the file. No pause helps while a reader holds back older transactions.
         let has_shrunk = || {
             wal.excess_len()
-                .map(|it| it > MIN_EXCESS.max(wal.database_len() / 8))
+                .map(|excess| excess > MIN_EXCESS.max(wal.database_len() / 8))
         };
         return Ok(has_shrunk()?
             && wal

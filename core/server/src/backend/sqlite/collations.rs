@@ -19,8 +19,8 @@ thread_local! {
 pub(super) fn watch(connection: &Connection) -> Result<bool> {
     static HOOK: Once = Once::new();
     let count: u32 =
-        connection.query_one("SELECT count(*) FROM pragma_collation_list", [], |it| {
-            it.get(0)
+        connection.query_one("SELECT count(*) FROM pragma_collation_list", [], |row| {
+            row.get(0)
         })?;
     if count > BUILT_IN {
         HOOK.call_once(|| {

@@ -77,7 +77,9 @@ impl Dates {
                 connection.create_scalar_function(name, arity, flags, move |call| {
                     evaluate(
                         name,
-                        arguments(name, position, call, |it| this.now(name, arity, it))?,
+                        arguments(name, position, call, |argument| {
+                            this.now(name, arity, argument)
+                        })?,
                     )
                 })?;
             }

@@ -22,10 +22,10 @@ pub(super) fn check(writer: &Writer) -> rusqlite::Result<BTreeMap<String, Option
                 .query_one(&format!("SELECT {sql}"), [], |_| Ok(()))
         };
         let error = writer.authorizer.during(Mode::Command, select).err();
-        let text = error.map(|it| {
+        let text = error.map(|error| {
             format!(
                 "the default of `{column}` fails: {}",
-                authorizer::explain(&it)
+                authorizer::explain(&error)
             )
         });
         (column, text)

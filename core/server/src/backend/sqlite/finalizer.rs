@@ -48,7 +48,7 @@ impl Finalizer {
         dry_run.check_pending(|| {
             let connection = files::connect_to_read(&files.database());
             let gets_copy = is_joining || node.log().snapshot_position().index.get() > 0;
-            match connection.and_then(|it| schema::version(&it)) {
+            match connection.and_then(|connection| schema::version(&connection)) {
                 Ok(version @ 1..) => version,
                 // The copy can have run any step. If not, the rehearsal holds the step back.
                 _ if gets_copy => u32::MAX,
@@ -143,7 +143,7 @@ impl Finalizer {
     }
 
     pub(super) fn problems(&self) -> impl Iterator<Item = Problem> {
-        let mismatch = self.mismatch.map(|it| match it {
+        let mismatch = self.mismatch.map(|mismatch| match mismatch {
             Mismatch::Differs { node, .. } => (node, STEP_DIFFERS),
             Mismatch::NoHashes { node } => (node, NO_HASHES),
         });

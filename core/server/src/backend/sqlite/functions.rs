@@ -43,7 +43,7 @@ pub(super) fn register(connection: &Connection, prepare: Prepare) -> Result<()> 
 /// Returns whether `prepare` runs a pragma, which would fail on some connections, or undo the node's settings.
 pub(super) fn runs_pragma(prepare: Prepare) -> bool {
     let result = Connection::open_in_memory().and_then(|mut connection| {
-        connection.authorizer(Some(|it: AuthContext<'_>| match it.action {
+        connection.authorizer(Some(|context: AuthContext<'_>| match context.action {
             AuthAction::Pragma { .. } => Authorization::Deny,
             _ => Authorization::Allow,
         }))?;

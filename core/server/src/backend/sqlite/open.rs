@@ -95,9 +95,9 @@ impl<D: Database> OpenDatabase<D> {
             return writer.failure().is_none().then_some(());
         }
         writer.begin()?;
-        writer.attempt(|it| {
+        writer.attempt(|connection| {
             self.cursor
-                .write(it, applied, engine.replicated(), &writer.scrub)
+                .write(connection, applied, engine.replicated(), &writer.scrub)
         })?;
         writer.commit()
     }

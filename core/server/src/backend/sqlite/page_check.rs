@@ -88,7 +88,7 @@ impl Drop for PageCheck {
 
 impl Shared {
     fn run(self: &Arc<Self>) {
-        let len = || fs::metadata(&self.path).map_or(0, |it| it.len());
+        let len = || fs::metadata(&self.path).map_or(0, |metadata| metadata.len());
         while self.pause(Duration::from_secs(1 + len() / BYTES_PER_SECOND)) {
             if let Err(error) = self.round(len() <= MAX_THOROUGH_BYTES) {
                 self.record(SCHEMA, Err(error));

@@ -56,7 +56,7 @@ impl ReadGate {
     pub(super) fn has_timely_reader(&self) -> bool {
         let state = lock(&self.state);
         let mut deadlines = state.readers.iter().map(|(_, deadline)| deadline);
-        deadlines.any(|it| !it.enforce(|| ()))
+        deadlines.any(|deadline| !deadline.enforce(|| ()))
     }
 }
 

@@ -71,8 +71,8 @@ pub(super) fn run(
     forbids_cascades: bool,
 ) -> Option<Result<(), StepError>> {
     let _work = LongWork::begin();
-    run_with(writer, step, false, |it| match forbids_cascades {
-        true => it.forbid(&writer.connection),
+    run_with(writer, step, false, |cascade| match forbids_cascades {
+        true => cascade.forbid(&writer.connection),
         false => Ok(()),
     })
 }
@@ -106,7 +106,7 @@ pub(super) fn run_with(
             }
             // While it runs, a statement can be prepared again, or drop the tables of a full-text index.
             authorizer.take_dropped();
-            rest = rest.and_then(|it| after(&statement, it));
+            rest = rest.and_then(|sql| after(&statement, sql));
         }
         Ok(())
     };
@@ -122,7 +122,8 @@ pub(super) fn run_with(
             writer.attempt(|_| Err::<(), _>(DatabaseError::new(kind, NO_SPACE)));
         }
         result?;
-        catalog::deferred_key(connection)?.map_or(Ok(()), |it| Err(user_error(it)))
+        catalog::deferred_key(connection)?
+            .map_or(Ok(()), |description| Err(user_error(description)))
     })?;
     Some(result.map_err(|it| StepError::new(it, step, rest)))
 }
@@ -164,7 +165,7 @@ fn rebuild(
     result?;
     authorizer.during(Mode::Runtime, || {
         let after = dangling_references(connection)?;
-        match after.iter().find(|it| !before.contains(it)) {
+        match after.iter().find(|reference| !before.contains(reference)) {
             None => Ok(()),
             Some((child, parent)) => Err(user_error(format!(
                 "`{child}` references the missing table `{parent}`. Drop that foreign key, too, or rebuild the \

@@ -89,8 +89,8 @@ impl<D: Database> Sqlite<D> {
             // `check` has no log, and so no entry that finalizes the version.
             self.migrate(context, false);
         }
-        let result = self.run(context, |it| {
-            D::apply(it, command, context).and_then(finish)
+        let result = self.run(context, |connection| {
+            D::apply(connection, command, context).and_then(finish)
         })?;
         if result.is_err() && self.is_autocommit() {
             self.redo()?;
@@ -146,7 +146,7 @@ impl<D: Database> Sqlite<D> {
             Arc::<[u8]>::from(command),
             self.writer.authorizer.running.clone(),
         );
-        let mut attempt = || self.command(decode(command)?, context, |it| encode(&it));
+        let mut attempt = || self.command(decode(command)?, context, |answer| encode(&answer));
         let result = running.run(context.index, bytes.clone(), || match attempt()? {
             // The command has hidden the cause of a rollback, which can be a transient fault of this machine.
             Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationAborted) => {

@@ -75,7 +75,7 @@ pub(super) fn message_of(error: &Error) -> String {
 /// Returns what to do instead of a statement that the authorizer has refused.
 fn alternative(statement: &str) -> &'static str {
     let statement = statement.to_ascii_lowercase();
-    let begins = |words: &[&str]| words.iter().any(|it| statement.starts_with(it));
+    let begins = |words: &[&str]| words.iter().any(|word| statement.starts_with(word));
     if begins(&["begin", "commit", "end", "rollback"]) {
         "Remove it: the node runs all new steps in one transaction"
     } else if begins(&["pragma"]) {

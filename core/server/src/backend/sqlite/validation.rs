@@ -99,7 +99,7 @@ fn run_plain(
 ) -> Result<Connection> {
     let mut connection = schema.prepared(Connection::open_in_memory()?)?;
     // A check must touch no file. `VACUUM` attaches a database without a name.
-    connection.authorizer(Some(|it: AuthContext<'_>| match it.action {
+    connection.authorizer(Some(|context: AuthContext<'_>| match context.action {
         AuthAction::Attach { filename: "" } => Authorization::Allow,
         AuthAction::Attach { .. } | AuthAction::Unknown { .. } => Authorization::Deny,
         _ => Authorization::Allow,
@@ -144,8 +144,8 @@ pub(super) fn difference(schema: Schema, connection: &Connection) -> Result<Opti
 fn matching_steps(schema: Schema, objects: &[Object]) -> Option<usize> {
     let mut matches = Vec::new();
     // The steps before an invalid step still count.
-    let _ = run_plain(schema, |it| {
-        matches.push(catalog::difference(objects, &catalog::objects(it)?).is_none());
+    let _ = run_plain(schema, |connection| {
+        matches.push(catalog::difference(objects, &catalog::objects(connection)?).is_none());
         Ok(())
     });
     matches.iter().position(|it| *it).map(|it| it + 1)

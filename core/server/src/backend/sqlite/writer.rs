@@ -210,17 +210,18 @@ impl Writer {
 
     /// Opens the transaction, unless it is open.
     pub(super) fn begin(&self) -> Option<()> {
-        self.attempt(|it| {
+        self.attempt(|connection| {
             // After a step that has renamed something, SQLite refuses this within the transaction.
-            if it.is_autocommit() && self.can_spill.take() {
-                it.execute_batch(FOR_COMMANDS)?;
+            if connection.is_autocommit() && self.can_spill.take() {
+                connection.execute_batch(FOR_COMMANDS)?;
             }
-            if self.is_in_memory() || !it.is_autocommit() {
+            if self.is_in_memory() || !connection.is_autocommit() {
                 return Ok(());
             }
-            it.prepare_cached("BEGIN IMMEDIATE -- raftbare")?
+            connection
+                .prepare_cached("BEGIN IMMEDIATE -- raftbare")?
                 .execute([])?;
-            match data_version(it)? == self.data_version.get() {
+            match data_version(connection)? == self.data_version.get() {
                 true => Ok(()),
                 false => Err(DatabaseError::damaged("another program has changed it")),
             }
@@ -314,10 +315,10 @@ impl Writer {
         // With this commit, further rollbacks do not repeat the same commands.
         self.needs_commit.set(!self.uncommitted.borrow().is_empty());
         // Code that continues sees the last commit of this node, so its later errors differ between nodes.
-        let is_cause = |it: &rusqlite::Error| {
+        let is_cause = |error: &rusqlite::Error| {
             !has_continued
                 && matches!(
-                    it.sqlite_error_code(),
+                    error.sqlite_error_code(),
                     Some(ErrorCode::ConstraintViolation | ErrorCode::DiskFull)
                 )
         };

@@ -86,8 +86,8 @@ impl Files {
             self.ready(),
         ];
         let own = own.iter().filter_map(|it| resolve(it));
-        let mut all = own.flat_map(|own| SUFFIXES.map(|it| with_suffix(&own, it)));
-        resolve(path).is_some_and(|path| all.any(|it| it == path))
+        let mut all = own.flat_map(|own| SUFFIXES.map(|suffix| with_suffix(&own, suffix)));
+        resolve(path).is_some_and(|path| all.any(|file| file == path))
     }
 
     /// Opens or creates the database, in WAL mode.
@@ -180,9 +180,9 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
     let stamp = |path: &Path| {
         fs::metadata(path)
             .ok()
-            .map(|it| (it.len(), it.modified().ok()))
+            .map(|metadata| (metadata.len(), metadata.modified().ok()))
     };
-    let stamps = || pairs.each_ref().map(|it| stamp(&it.0));
+    let stamps = || pairs.each_ref().map(|pair| stamp(&pair.0));
     let before = stamps();
     remove(to)?;
     for (from, to) in &pairs {

@@ -114,11 +114,9 @@ pub(crate) fn verify_edits(path: &Path) -> Result<()> {
 
 fn damaged_backup(error: DatabaseError) -> DatabaseError {
     match error {
-        DatabaseError::Damaged(what) => {
-            DatabaseError::Other(what.map_text(|it| {
-                format!("it is damaged or not complete ({it}): take another backup")
-            }))
-        }
+        DatabaseError::Damaged(what) => DatabaseError::Other(what.map_text(|damage| {
+            format!("it is damaged or not complete ({damage}): take another backup")
+        })),
         other => other,
     }
 }
@@ -126,7 +124,8 @@ fn damaged_backup(error: DatabaseError) -> DatabaseError {
 /// Copies and verifies a database, and clears its membership.
 fn stage(from: &Path, to: &Path) -> Result<Restored> {
     files::copy(from, to)?;
-    let verified = files::settle(to).and_then(|it| files::verify(to, || false).map(|()| it));
+    let verified =
+        files::settle(to).and_then(|connection| files::verify(to, || false).map(|()| connection));
     let connection = verified.map_err(damaged_backup)?;
     let is_empty = !connection
         .prepare("SELECT 1 FROM sqlite_schema")?
@@ -150,8 +149,8 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
 /// Refuses a backup whose schema was edited in a way that would stop the nodes, or make them diverge.
 fn check_edits(connection: &Connection) -> Result<()> {
     let edit = catalog::forbidden_edit(connection)?;
-    edit.map_or(Ok(()), |it| {
-        Err(DatabaseError::new(StopKind::WrongData, it))
+    edit.map_or(Ok(()), |description| {
+        Err(DatabaseError::new(StopKind::WrongData, description))
     })
 }
 

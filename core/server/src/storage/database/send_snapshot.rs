@@ -78,9 +78,9 @@ impl SnapshotSender {
                 path.display()
             )),
             other => {
-                let source = other.source().and_then(|it| it.downcast_ref());
+                let source = other.source().and_then(|source| source.downcast_ref());
                 let kind = source.map_or(io::ErrorKind::Other, io::Error::kind);
-                let failed = |it: &str| format!("cannot write the backup {}: {it}", path.display());
+                let failed = |cause: &str| format!("cannot write the backup {}: {cause}", path.display());
                 io::Error::new(kind, other.cause().map_text(failed))
             }
         });

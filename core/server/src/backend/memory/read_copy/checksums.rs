@@ -89,7 +89,7 @@ pub(super) fn is_unstable<M: StateMachine>(state: &Replicated<M>) -> bool {
     let mut values = (0..clones).filter_map(|_| hash(&state.duplicate()?));
     values
         .next()
-        .is_some_and(|first| values.any(|it| it != first))
+        .is_some_and(|first| values.any(|checksum| checksum != first))
 }
 
 /// Returns the period for a checksum that takes this long. Checksums use at most 1 % of the time, or up to 10 % if the

@@ -29,9 +29,9 @@ pub(crate) fn run(
     data_dir: &Path,
     steps: u32,
 ) -> Result<(), Stop> {
-    let cannot = |it| {
+    let cannot = |stop| {
         explain(
-            &DatabaseError::Other(it),
+            &DatabaseError::Other(stop),
             &format!("import {} into {}", file.display(), data_dir.display()),
         )
     };
@@ -54,10 +54,10 @@ pub(crate) fn run(
         let staged = stage(schema, file, &files, steps);
         let _ = files::remove(&files.source());
         let staged = staged.inspect_err(|_| drop(files::remove(&files.staged())));
-        let restored = staged.map_err(|it| {
-            StoreError::new(match it {
-                DatabaseError::Damaged(what) => what.map_text(|it| {
-                    format!("{it}. Copy the file again, or repair a copy with `sqlite3`")
+        let restored = staged.map_err(|error| {
+            StoreError::new(match error {
+                DatabaseError::Damaged(what) => what.map_text(|damage| {
+                    format!("{damage}. Copy the file again, or repair a copy with `sqlite3`")
                 }),
                 other => other.cause(),
             })
@@ -156,9 +156,13 @@ fn check_rows(source: &Connection) -> Result<()> {
 #[cfg(feature = "ctl")]
 pub(crate) fn write_step(data_dir: &Path) -> Result<std::path::PathBuf> {
     let objects = catalog::objects(&files::connect_to_read(&Files::of(data_dir).database())?)?;
-    let step = String::from_iter(objects.iter().map(|it| {
-        let has_comment = it.sql.lines().last().is_some_and(|it| it.contains("--"));
-        format!("{}{};\n", it.sql, if has_comment { "\n" } else { "" })
+    let step = String::from_iter(objects.iter().map(|object| {
+        let has_comment = object
+            .sql
+            .lines()
+            .last()
+            .is_some_and(|line| line.contains("--"));
+        format!("{}{};\n", object.sql, if has_comment { "\n" } else { "" })
     }));
     let path = data_dir.join("imported-schema.sql");
     Ok(std::fs::write(&path, step).map(|()| path)?)

@@ -11,8 +11,8 @@ use crate::{Stop, StopKind};
 
 /// Copies a database with its journals, and opens the copy.
 pub(super) fn open_copy(from: &Path, to: &Path) -> Result<Connection> {
-    let from = from.canonicalize().and_then(|it| match it.is_file() {
-        true => fs::File::open(&it).map(|_| it),
+    let from = from.canonicalize().and_then(|path| match path.is_file() {
+        true => fs::File::open(&path).map(|_| path),
         false => Err(std::io::Error::other("it is not a file")),
     });
     let from = from.map_err(|it| DatabaseError::Other(Stop::of_file(it)))?;
@@ -36,8 +36,8 @@ pub(super) fn explain(error: &DatabaseError, action: &str) -> Stop {
         .map_text(|it| format!("cannot {action}: {it}"));
     match files::needs_application(&stop.to_string()) {
         false => stop,
-        true => stop.with_kind(StopKind::WrongData).map_text(|it| {
-            format!("{it}. Register it in `Database::prepare`, and use your own binary instead of `raftbare-ctl`")
+        true => stop.with_kind(StopKind::WrongData).map_text(|cause| {
+            format!("{cause}. Register it in `Database::prepare`, and use your own binary instead of `raftbare-ctl`")
         }),
     }
 }

@@ -88,7 +88,7 @@ impl Limits {
         mut on_progress: impl FnMut() + Send + 'static,
     ) -> Result<(), Interruption> {
         // One instruction can write a row of a gigabyte.
-        let pragma = |name| connection.pragma_query_value(None, name, |it| it.get::<_, u64>(0));
+        let pragma = |name| connection.pragma_query_value(None, name, |row| row.get::<_, u64>(0));
         let pages = pragma("page_count")? + self.space()? / pragma("page_size")?;
         let pages = u32::try_from(pages).unwrap_or(u32::MAX);
         connection.pragma_update(None, "max_page_count", pages)?;

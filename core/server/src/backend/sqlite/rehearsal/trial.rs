@@ -63,7 +63,9 @@ impl Trial {
             // An index on `date(x)` makes `date('now')` fail.
             let mut after = defaults::check(writer)?.into_iter();
             let has_worked = |column: &String| before.get(column) == Some(&None);
-            if let Some(error) = after.find_map(|(it, error)| error.filter(|_| has_worked(&it))) {
+            if let Some(error) =
+                after.find_map(|(column, error)| error.filter(|_| has_worked(&column)))
+            {
                 return Ok(Some(Failure { step, error }));
             }
         }

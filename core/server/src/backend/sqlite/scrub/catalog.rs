@@ -133,7 +133,11 @@ fn table(connection: &Connection, name: &str) -> Result<Source> {
         .collect();
     let index = if key.is_empty() {
         // Columns can hide the names of the rowid. If they hide all three, the scan cannot resume after its first batch.
-        let is_free = |name: &&str| !columns.iter().any(|it| it.0.eq_ignore_ascii_case(name));
+        let is_free = |name: &&str| {
+            !columns
+                .iter()
+                .any(|column| column.0.eq_ignore_ascii_case(name))
+        };
         let rowid = ["_rowid_", "rowid", "oid"].into_iter().find(is_free);
         key.extend(rowid.map(ascending));
         "NOT INDEXED".to_owned()

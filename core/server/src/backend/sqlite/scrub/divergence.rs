@@ -105,7 +105,12 @@ impl Checksums {
         }
         let tables = self.tables.iter();
         tables
-            .filter(|(name, own)| other.tables.get(*name).is_some_and(|it| it != *own))
+            .filter(|(name, own)| {
+                other
+                    .tables
+                    .get(*name)
+                    .is_some_and(|checksum| checksum != *own)
+            })
             .map(|it| it.0.as_str())
             .collect()
     }

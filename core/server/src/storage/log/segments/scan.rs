@@ -14,8 +14,9 @@ pub(super) fn next(
     segment: u32,
     previous: Option<u32>,
 ) -> Option<Record<'_>> {
-    Record::read(file, start).filter(|it| {
-        it.chain.segment == segment && previous.is_none_or(|previous| it.chain.previous == previous)
+    Record::read(file, start).filter(|record| {
+        record.chain.segment == segment
+            && previous.is_none_or(|previous| record.chain.previous == previous)
     })
 }
 

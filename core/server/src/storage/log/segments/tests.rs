@@ -162,7 +162,7 @@ fn the_kernel_charges_a_few_pages_for_a_small_write() {
     let charged = || -> Option<usize> {
         let text = std::fs::read_to_string("/proc/thread-self/io").ok()?;
         text.lines()
-            .find_map(|it| it.strip_prefix("write_bytes: ")?.parse().ok())
+            .find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
     };
     let (path, sizes) = (tempfile::tempdir().unwrap(), Sizes::default());
     let dir = DiskDirectory::open(path.path(), true).unwrap();
