@@ -89,7 +89,8 @@ impl AdminServer {
             Some(&PeerInfo {
                 id: from, store, ..
             }) => {
-                let listed = identity.with_membership(|it| it.get(from).map(|it| it.store));
+                let listed = identity
+                    .with_membership(|membership| membership.get(from).map(|member| member.store));
                 (listed != Some(store) || identity.is_removed(from))
                     .then(|| format!("node {id} does not list node {from} as a member"))
             }
@@ -242,8 +243,10 @@ impl AdminServer {
     /// Fails if a [custom](crate::custom) node still has its older format, which a membership entry would end.
     async fn check_format(&self) -> Reply<()> {
         let identity = &self.handle.peers.identity;
-        let is_old =
-            || identity.dialect.is_some() && identity.with_membership(|it| it.cluster().is_none());
+        let is_old = || {
+            identity.dialect.is_some()
+                && identity.with_membership(|membership| membership.cluster().is_none())
+        };
         let begun = Instant::now();
         while is_old() && begun.elapsed() < FORMAT_WAIT {
             sleep(FORMAT_WAIT / 100).await;

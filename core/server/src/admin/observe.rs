@@ -52,7 +52,10 @@ impl Observer {
                 }
             }
             addresses.retain(|address| {
-                !address.is_empty() && all.iter().all(|it| it.address != *address)
+                !address.is_empty()
+                    && all
+                        .iter()
+                        .all(|observation| observation.address != *address)
             });
             let mut requests = JoinSet::new();
             for address in std::mem::take(&mut addresses) {

@@ -136,7 +136,7 @@ impl Recovery {
         let removed = BTreeSet::from_iter(ids).into_iter().map(|id| Member {
             id,
             address: String::new(),
-            store: membership.get(id).map_or(0, |it| it.store),
+            store: membership.get(id).map_or(0, |member| member.store),
             standing: MemberState::Removed,
         });
         Ok(Self {

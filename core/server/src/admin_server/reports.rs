@@ -90,7 +90,9 @@ pub(super) async fn of_cluster(handle: &NodeHandle) -> Vec<MemberReport> {
     for member in status.members.iter().filter(|it| it.id != own.id).cloned() {
         let witness = member.is_witness.then(|| {
             let problem = reachability::witness_problem(&status, member.id);
-            problem.map_or(NodeReport::OK, |it| unreachable(Finding::of(it).fact))
+            problem.map_or(NodeReport::OK, |problem| {
+                unreachable(Finding::of(problem).fact)
+            })
         });
         let peers = handle.peers.clone();
         others.spawn(task(async move {

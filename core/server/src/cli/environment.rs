@@ -48,7 +48,7 @@ pub(super) fn warn_of_unknown(command: &Command) {
 
 /// Returns whether this is one of the variables that Kubernetes sets for each Service, whose name can begin with `raftbare`.
 fn is_service_link(name: &str, value: &OsStr) -> bool {
-    let has_port_number = |rest: &str| rest.starts_with(|it: char| it.is_ascii_digit());
+    let has_port_number = |rest: &str| rest.starts_with(|first: char| first.is_ascii_digit());
     name.ends_with("_SERVICE_HOST")
         || name.contains("_SERVICE_PORT")
         || name.split("_PORT_").skip(1).any(has_port_number)

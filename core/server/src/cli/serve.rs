@@ -185,8 +185,9 @@ impl Serve {
 
     fn builder<M: StateMachine + Send>(self) -> Builder<M> {
         // Templates of environment files leave unused variables empty.
-        let given =
-            |value: Option<String>| Some(value?.trim().to_owned()).filter(|it| !it.is_empty());
+        let given = |value: Option<String>| {
+            Some(value?.trim().to_owned()).filter(|trimmed| !trimmed.is_empty())
+        };
         let mut builder =
             Service::with_peers(self.data_dir, self.peers).quarantine(self.quarantine);
         if let Some(address) = given(self.address) {

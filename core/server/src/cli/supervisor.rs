@@ -62,8 +62,9 @@ where
         runtime::Builder::new_current_thread(),
         runtime::Builder::new_multi_thread(),
     ]
-    .map(|mut it| {
-        it.enable_all()
+    .map(|mut builder| {
+        builder
+            .enable_all()
             .build()
             .map_err(|error| Stop::cannot_start("a runtime", error))
     });

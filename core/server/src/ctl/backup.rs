@@ -72,8 +72,8 @@ impl Backup {
         };
         received.map_err(|error| cannot_write(file, &error))?;
         let summary = verified(&staged.0).map_err(|stop| {
-            stop.map_text(|it| {
-                format!("the node's copy cannot be used, so {shown} is not written: {it}")
+            stop.map_text(|cause| {
+                format!("the node's copy cannot be used, so {shown} is not written: {cause}")
             })
         })?;
         if let Some(old) = replaced.filter(|it| it.index > summary.index) {
@@ -209,7 +209,8 @@ pub struct Verify {
 impl Verify {
     pub(super) fn run(self, application: Application) -> Outcome {
         let shown = self.file.display();
-        let cannot = |it: Stop| it.map_text(|it| format!("cannot use the backup {shown}: {it}"));
+        let cannot =
+            |stop: Stop| stop.map_text(|cause| format!("cannot use the backup {shown}: {cause}"));
         let summary = restorable(&self.file).map_err(cannot)?;
         self.service.check(
             application.service,

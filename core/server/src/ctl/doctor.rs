@@ -196,9 +196,9 @@ impl Printer<'_> {
     /// Returns the TLS options for the machine of the node at `address`. The files of this tool can be on another machine.
     fn tls_arguments(&self, address: &str) -> Vec<String> {
         let files = self.view(address).and_then(|it| it.tls_files.as_ref());
-        let has_tls = |it: &Observation| {
-            self.view(&it.address)
-                .is_some_and(|it| it.tls_files.is_some())
+        let has_tls = |observation: &Observation| {
+            self.view(&observation.address)
+                .is_some_and(|view| view.tls_files.is_some())
         };
         let [ca, certificate, key] = match files {
             Some(it) => [&*it.ca, &it.certificate, &it.key],

@@ -81,8 +81,8 @@ impl KeyValue<'_> {
                     .views(|it| it == step.address)
                     .find(|it| Some(it.id) == step.remedy.node);
                 let others = view.map_or("OTHER_IDS".into(), |view| {
-                    let others = view.members.iter().filter(|it| it.id != view.id);
-                    Vec::from_iter(others.map(|it| it.id.to_string())).join(",")
+                    let others = view.members.iter().filter(|member| member.id != view.id);
+                    Vec::from_iter(others.map(|member| member.id.to_string())).join(",")
                 });
                 let dir = view.and_then(|it| Path::new(it.socket.as_ref()?).parent()?.to_str());
                 let dir = dir.unwrap_or("DATA_DIR");
@@ -141,7 +141,9 @@ impl KeyValue<'_> {
     fn wanted_members(&self, step: &Step) -> &[MemberView] {
         let is_wanted = |address: &str| match self.clusters {
             [] => address != step.address,
-            [first, _] => first.iter().any(|it| it == address) != first.contains(&step.address),
+            [first, _] => {
+                first.iter().any(|listed| listed == address) != first.contains(&step.address)
+            }
             _ => false,
         };
         let best = self
@@ -164,8 +166,8 @@ impl KeyValue<'_> {
     fn views(&self, select: impl Fn(&str) -> bool) -> impl Iterator<Item = &View> {
         self.observations
             .iter()
-            .filter_map(move |it| match &it.answer {
-                Answer::Server(view) if select(&it.address) => Some(view),
+            .filter_map(move |observation| match &observation.answer {
+                Answer::Server(view) if select(&observation.address) => Some(view),
                 _ => None,
             })
     }

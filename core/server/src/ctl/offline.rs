@@ -62,8 +62,9 @@ impl Restore {
         } = application;
         check_stopped(&self.data_dir).await?;
         let (shown, id) = (self.file.display(), self.id);
-        let cannot =
-            |it: Stop| it.map_text(|it| format!("cannot restore the backup {shown}: {it}"));
+        let cannot = |stop: Stop| {
+            stop.map_text(|cause| format!("cannot restore the backup {shown}: {cause}"))
+        };
         check_user(&self.data_dir)?;
         let (store, owner) = match self.layout.map(|it| it(&self.data_dir, id)) {
             Some((store, older, owner)) => {

@@ -30,7 +30,7 @@ impl ShowStatus {
         let members: Vec<MemberReport> = session.request(Request::Cluster, PATIENCE).await?;
         let health = Health::of(members.iter().map(node_health));
         let asked = session.node.id;
-        let source = leader(&members).or_else(|| members.iter().find(|it| it.id == asked));
+        let source = leader(&members).or_else(|| members.iter().find(|member| member.id == asked));
         let tolerance = fault_tolerance(source.map(|it| &it.node));
         if self.json {
             let service = session.node.service;
@@ -155,10 +155,10 @@ fn table(members: &[MemberReport]) -> String {
     ];
     let rows = members.iter().map(|it| row(it, leader));
     let rows = Vec::from_iter([header.map(String::from)].into_iter().chain(rows));
-    let width = |column: usize| rows.iter().map(|it| it[column].chars().count()).max();
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     let lines = rows.iter().map(|row| {
         let cells = row.iter().enumerate();
-        let cells = cells.map(|(column, it)| format!("{it:0$}  ", width(column).unwrap_or(0)));
+        let cells = cells.map(|(column, cell)| format!("{cell:0$}  ", width(column).unwrap_or(0)));
         format!("{}\n", String::from_iter(cells).trim_end())
     });
     lines.collect()
@@ -177,7 +177,12 @@ fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 9] {
         State::OlderVersion => "older raftbare",
         State::Unreachable => "unreachable",
     };
-    let number = |value: &Value| value.as_u64().map(|it| it.to_string()).unwrap_or_default();
+    let number = |value: &Value| {
+        value
+            .as_u64()
+            .map(|number| number.to_string())
+            .unwrap_or_default()
+    };
     let led = leader.and_then(|it| field(it, "members").as_array());
     let led = led.into_iter().flatten().find(|it| it["id"] == member.id);
     let cells = [

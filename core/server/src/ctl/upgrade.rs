@@ -68,7 +68,7 @@ impl FinalizeUpgrade {
 fn phase(members: &[MemberReport]) -> Option<&'static str> {
     let has = |member: &MemberReport, kind| {
         let findings = findings(&member.node);
-        findings.iter().any(|it| it.known_kind() == kind)
+        findings.iter().any(|finding| finding.known_kind() == kind)
     };
     if leader(members).is_some_and(|it| has(it, Kind::Rehearsing)) {
         Some("The leader rehearses the new steps on a copy of its database, and keeps serving.")

@@ -142,8 +142,10 @@ fn halt(problems: &[Finding]) -> Option<&Finding> {
 /// Returns what is wrong with TLS files. The fault tolerance shows only the effects, and no wait ends them.
 fn tls_facts(problems: &[Finding]) -> Vec<String> {
     let facts = |kind| {
-        let matching = problems.iter().filter(|it| it.known_kind() == kind);
-        Vec::from_iter(matching.map(|it| it.fact.clone()))
+        let matching = problems
+            .iter()
+            .filter(|finding| finding.known_kind() == kind);
+        Vec::from_iter(matching.map(|finding| finding.fact.clone()))
     };
     let certain = facts(Kind::CertificateInvalid);
     match certain.is_empty() {

@@ -123,8 +123,8 @@ impl<'a> Census<'a> {
     /// Returns `None` unless a server with data has given its status.
     pub(super) fn take(observations: &'a [Observation], all: &[Server<'a>]) -> Option<Self> {
         let mut servers = all.to_vec();
-        servers.retain(|it| {
-            !(it.has_data() && all.iter().any(|other| other.removed.contains(&it.id)))
+        servers.retain(|server| {
+            !(server.has_data() && all.iter().any(|other| other.removed.contains(&server.id)))
         });
         let candidates = servers
             .iter()

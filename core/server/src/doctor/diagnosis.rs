@@ -210,7 +210,7 @@ impl Diagnosis {
 
     /// Orders the steps: save data, repair in place, bring nodes back, and only then take nodes down or out.
     pub(super) fn sort(&mut self) {
-        self.steps.sort_by_key(|it| match it.remedy.action {
+        self.steps.sort_by_key(|step| match step.remedy.action {
             Action::Backup => 0,
             Action::Stop | Action::CheckDisk | Action::CheckNetwork | Action::ReduceLoad => 1,
             Action::Start | Action::MountVolume | Action::RenewCertificate | Action::Unlist => 2,

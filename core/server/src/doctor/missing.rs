@@ -213,7 +213,7 @@ fn displaced(
 /// Returns the address of a listed peer that is not a member, and has no data.
 fn vacant_address<'a>(census: &Census<'a>) -> Option<&'a String> {
     census.reference.view.peers.iter().find(|address| {
-        census.members().all(|it| it.address != **address)
+        census.members().all(|member| member.address != **address)
             && matches!(census.answer_at(address), Some(Answer::Server(it)) if !it.has_data())
     })
 }
@@ -336,7 +336,8 @@ fn last_resort(census: &Census<'_>, survivors: &[Server<'_>]) -> Option<Step> {
 pub(super) fn former_members(diagnosis: &mut Diagnosis) {
     let restore = diagnosis.steps.iter_mut().find_map(|step| {
         let mut alternatives = step.alternatives.iter();
-        let index = alternatives.position(|it| it.only_if == Some(Condition::AllLost))?;
+        let index =
+            alternatives.position(|alternative| alternative.only_if == Some(Condition::AllLost))?;
         Some((step, index))
     });
     if let Some((step, index)) = restore {
@@ -352,8 +353,8 @@ pub(super) fn cluster(
     diagnosis: &mut Diagnosis,
 ) {
     for server in servers {
-        for problem in server.problems.iter().filter(|it| {
-            ![Kind::NoLeader, Kind::Unreachable, Kind::Unknown].contains(&it.known_kind())
+        for problem in server.problems.iter().filter(|problem| {
+            ![Kind::NoLeader, Kind::Unreachable, Kind::Unknown].contains(&problem.known_kind())
         }) {
             diagnosis.reported_cause(problem, server.node(), server.quote(problem));
             if problem.remedy.action == Action::CorrectSettings

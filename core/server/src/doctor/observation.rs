@@ -158,9 +158,11 @@ impl View {
             id: id.get(),
             address: membership
                 .get(id.get())
-                .map_or("", |it| it.witness_address().unwrap_or(&it.address))
+                .map_or("", |member| {
+                    member.witness_address().unwrap_or(&member.address)
+                })
                 .to_owned(),
-            store: membership.get(id.get()).map_or(0, |it| it.store),
+            store: membership.get(id.get()).map_or(0, |member| member.store),
             is_voter: node.config().voters.contains(&id),
             is_witness: engine.replica().is_witness(id),
         });
@@ -216,12 +218,12 @@ impl View {
     }
 
     pub(crate) fn of_status(status: &Status, membership: &Membership, serves: bool) -> Self {
-        let members = status.members.iter().map(|it| MemberView {
-            id: it.id,
-            address: it.address.clone(),
-            store: membership.get(it.id).map_or(0, |it| it.store),
-            is_voter: it.is_voter,
-            is_witness: it.is_witness,
+        let members = status.members.iter().map(|member| MemberView {
+            id: member.id,
+            address: member.address.clone(),
+            store: membership.get(member.id).map_or(0, |listed| listed.store),
+            is_voter: member.is_voter,
+            is_witness: member.is_witness,
         });
         let common = Self::common(membership, &status.problems, serves);
         Self {
@@ -246,7 +248,7 @@ impl View {
                 .filter(|it| it.standing == MemberState::Removed)
                 .map(|it| it.id)
                 .collect(),
-            halted_at: shown(problems).find_map(|it| match it {
+            halted_at: shown(problems).find_map(|problem| match problem {
                 Problem::CommandPanicked { index } | Problem::CommandUnreadable { index } => {
                     Some(index)
                 }

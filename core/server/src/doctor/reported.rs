@@ -61,10 +61,14 @@ pub(super) fn problems(census: &Census<'_>, diagnosis: &mut Diagnosis) {
 fn is_symptom(census: &Census<'_>, reported: Reported<'_>) -> bool {
     let Reported { by, problem } = reported;
     let id = reported.subject();
-    let is_missing = |id| census.member(id).is_some_and(|it| census.is_missing(it));
+    let is_missing = |id| {
+        census
+            .member(id)
+            .is_some_and(|member| census.is_missing(member))
+    };
     let is_out =
         |id| is_missing(id) || census.member(id).is_none() || census.has(id, &[BLOCKED, BAD_DISK]);
-    let anywhere = |kinds| census.servers.iter().any(|it| it.reports(kinds));
+    let anywhere = |kinds| census.servers.iter().any(|server| server.reports(kinds));
     match problem.known_kind() {
         _ if is_missing(id) => true,
         Kind::Unreachable if is_only_configured(census, by, id) => false,
@@ -126,7 +130,7 @@ fn steps(census: &Census<'_>, reported: Reported<'_>) -> Vec<Option<Step>> {
     let id = reported.subject();
     let step = |action| census.step(action, id);
     let replace = || census.take_out(Action::Replace, id);
-    let backup = |it: Server<'_>| it.serves().then(|| it.step(Action::Backup));
+    let backup = |server: Server<'_>| server.serves().then(|| server.step(Action::Backup));
     let restore = || {
         census
             .other_copy(id)
@@ -169,9 +173,9 @@ fn steps(census: &Census<'_>, reported: Reported<'_>) -> Vec<Option<Step>> {
         }
         // A finalization cannot be undone, so it follows only when nothing else is wrong.
         Kind::RollbackClosing | Kind::RollbackClosed => {
-            let is_ready = census.problems().all(|it| {
+            let is_ready = census.problems().all(|other| {
                 matches!(
-                    it.problem.known_kind(),
+                    other.problem.known_kind(),
                     Kind::RollbackClosing | Kind::RollbackClosed
                 )
             });

@@ -85,7 +85,7 @@ fn is_apart(a: &View, b: &View) -> bool {
     };
     // `recover` keeps the cluster ID, and removes members that can go on without the recovered node.
     let voters = b.members.iter().filter(|it| it.is_voter);
-    let is_removed = |it: &&MemberView| a.members.iter().all(|kept| kept.id != it.id);
+    let is_removed = |member: &&MemberView| a.members.iter().all(|kept| kept.id != member.id);
     has_other_origin
         || (a.removed.contains(&b.id) && (b.serves() || is_majority(voters, is_removed)))
         || has_joined_abandoned_cluster(a, b)
@@ -105,7 +105,7 @@ fn has_joined_abandoned_cluster(a: &View, b: &View) -> bool {
 /// Returns whether `a` lists, or has removed, `b` or one of its members.
 fn knows(a: &View, b: &View) -> bool {
     let mut ids = b.members.iter().map(|it| it.id).chain([b.id]);
-    ids.any(|id| a.removed.contains(&id) || a.members.iter().any(|it| it.id == id))
+    ids.any(|id| a.removed.contains(&id) || a.members.iter().any(|member| member.id == id))
 }
 
 /// Finds running servers that are no longer members. Returns whether the asking node is one, so that its view is useless.

@@ -24,11 +24,11 @@ fn cluster(roles: &str) -> Case {
         is_voter: role != 'l',
         is_witness: role == 'w',
     }));
-    let observe = |it: &MemberView| Observation {
-        address: it.address.clone(),
+    let observe = |member: &MemberView| Observation {
+        address: member.address.clone(),
         answer: Answer::Server(View {
-            id: it.id,
-            store: it.store,
+            id: member.id,
+            store: member.store,
             cluster: Some(11),
             serves: Some(true),
             last_entry: (1, 9),
@@ -92,9 +92,9 @@ impl Case {
 }
 
 fn outline(step: &Step) -> String {
-    let mut words = Vec::from_iter(step.only_if.map(|it| match it {
+    let mut words = Vec::from_iter(step.only_if.map(|condition| match condition {
         Condition::Unwanted { cluster } => format!("Not{cluster}"),
-        _ => format!("{it:?}"),
+        _ => format!("{condition:?}"),
     }));
     words.push(format!("{:?}{}", step.remedy.action, step.address));
     words.extend(
@@ -319,7 +319,7 @@ fn the_action_of_a_newer_node_does_not_hide_its_problem() {
 #[rustfmt::skip]
 fn each_listed_peer_is_meant_to_be_a_member() {
     let alone = || cluster("ss").with(1, recovered);
-    let listing = || alone().with(1, |it| it.peers = vec!["1".into(), "2".into()]);
+    let listing = || alone().with(1, |view| view.peers = vec!["1".into(), "2".into()]);
     listing().down(2).gives("peer_absent: Decommissioned Unlist2; Needed Start2 | Refused Rejoin2");
     listing().empty(2).with(2, |it| it.id = 3).gives("not_joined: Wait");
     alone().empty(2).with(2, |it| it.id = 3).gives("not_joined: Rejoin2");
@@ -375,8 +375,8 @@ fn a_removal_that_can_finalize_an_upgrade_is_announced() {
 
 #[test]
 fn a_member_without_a_status_is_healthy_only_if_its_release_has_none() {
-    let older = || cluster("ssl").with(3, |it| it.serves = None);
-    let joining = || older().with(3, |it| it.add_missing_status("it has no state"));
+    let older = || cluster("ssl").with(3, |view| view.serves = None);
+    let joining = || older().with(3, |view| view.add_missing_status("it has no state"));
     assert_eq!(diagnose(&older().0).health, Health::Healthy);
     assert_eq!(diagnose(&joining().0).health, Health::Degraded);
     joining().gives("unknown: Wait");
@@ -387,7 +387,7 @@ fn a_member_without_a_status_is_healthy_only_if_its_release_has_none() {
 #[rustfmt::skip]
 fn a_node_that_has_joined_the_members_left_by_a_recovery_is_another_cluster() {
     let case = || {
-        let mut case = cluster("sssl").with(1, |it| drop(it.members.pop())).with(1, recovered).with(4, |it| it.serves = Some(false));
+        let mut case = cluster("sssl").with(1, |view| drop(view.members.pop())).with(1, recovered).with(4, |view| view.serves = Some(false));
         case.0.drain(1..3);
         case
     };
@@ -406,7 +406,7 @@ fn a_diverged_node_gets_the_binary_that_can_read_the_state_of_the_majority() {
 #[test]
 #[rustfmt::skip]
 fn a_withheld_snapshot_is_not_a_dead_end_after_the_loss_of_a_member() {
-    let withholding = || cluster("sss").leaderless().down(3).with(1, |it| it.last_entry = (2, 50))
+    let withholding = || cluster("sss").leaderless().down(3).with(1, |view| view.last_entry = (2, 50))
         .troubled(1, 1, ConsistencyCheck::DIVERGED).troubled(1, 1, ConsistencyCheck::WITHHOLDS);
     withholding().gives("member_silent diverged snapshot_withheld: Start3; Resync1");
     withholding().says(1, Problem::MemberTakesNothing(node(2)))

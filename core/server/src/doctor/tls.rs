@@ -75,7 +75,7 @@ pub(super) fn handshakes(
     let census = Census::take(observations, servers);
     let mut culprits = Vec::<End<'_>>::new();
     for complaint in &complaints {
-        let is_known = |end: End<'_>| culprits.iter().any(|it| it.is(end));
+        let is_known = |end: End<'_>| culprits.iter().any(|culprit| culprit.is(end));
         let is_mismatch = complaint.kind == Kind::TlsMismatch;
         if is_known(complaint.about) || (is_mismatch && is_known(complaint.by)) {
             continue;
@@ -127,10 +127,10 @@ fn renewal(end: End<'_>, census: Option<&Census<'_>>) -> Step {
 /// Returns the failures of the handshakes that the asking node has just tried.
 fn observed<'a>(asker: Server<'a>, servers: &[Server<'a>]) -> Vec<Complaint<'a>> {
     let complaint = |failed: &'a FailedHandshake| {
-        let mut members = servers.iter().flat_map(|it| &it.view.members);
-        let member = members.find(|it| it.address == failed.address);
+        let mut members = servers.iter().flat_map(|server| &server.view.members);
+        let member = members.find(|member| member.address == failed.address);
         let about = End {
-            id: member.map(|it| it.id),
+            id: member.map(|member| member.id),
             address: &failed.address,
         };
         let row = match failed.is_peers_fault {

@@ -36,7 +36,7 @@ impl Recovery {
         }
         let owner = LogStore::owner(&path).map_err(|error| {
             let stop = error.into_stop();
-            stop.map_text(|it| format!("the store in {shown} cannot be used: {it}"))
+            stop.map_text(|cause| format!("the store in {shown} cannot be used: {cause}"))
         })?;
         let id = owner.id.get();
         let (store, stored) = open_existing(id, data_dir)?;

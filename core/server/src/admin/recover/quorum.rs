@@ -13,17 +13,17 @@ impl Recovery {
         let running = self.running_servers().await;
         let is_running = |member: &&MemberView| match member.is_witness {
             true => has_witnesses,
-            false => running.iter().any(|it| it.is(member)),
+            false => running.iter().any(|server| server.is(member)),
         };
         let has_majority = |view: &View| {
-            let voters = view.members.iter().filter(|it| it.is_voter);
+            let voters = view.members.iter().filter(|member| member.is_voter);
             2 * voters.clone().filter(is_running).count() > voters.count()
         };
         // Another cluster may have taken over the addresses.
         let mut members = running.iter().filter(|view| {
             self.membership
                 .get(view.id)
-                .is_some_and(|it| it.store == view.store)
+                .is_some_and(|member| member.store == view.store)
         });
         let Some(member) = members.find(|it| it.serves() || has_majority(it)) else {
             return Ok(());
@@ -59,10 +59,12 @@ impl Recovery {
         let others = members.filter(|it| it.id != id && it.witness_address().is_none());
         let addresses = others.map(|it| it.address.clone()).collect();
         let observations = observer.observe(own, addresses).await;
-        let views = observations.into_iter().filter_map(|it| match it.answer {
-            Answer::Server(view) => Some(view),
-            _ => None,
-        });
+        let views = observations
+            .into_iter()
+            .filter_map(|observation| match observation.answer {
+                Answer::Server(view) => Some(view),
+                _ => None,
+            });
         views.filter(View::has_data).collect()
     }
 }
