@@ -190,8 +190,8 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         let index = |incarnation| {
             known
                 .as_ref()
-                .filter(|it| it.incarnation == incarnation)
-                .map_or(0, |it| it.index)
+                .filter(|state| state.incarnation == incarnation)
+                .map_or(0, |state| state.index)
         };
         let new = self
             .fetch(|incarnation| Request::Read {

@@ -242,7 +242,7 @@ async fn a_turn_follows_a_slow_input_although_more_inputs_wait() {
     for gate in [Some(gate), None] {
         let sender = sender.clone();
         let visit = Input::Visit(Box::new(move |inside| {
-            let _ = gate.map(|it| it.recv());
+            let _ = gate.map(|gate| gate.recv());
             thread::sleep(INPUT_TIME);
             sender.send(inside.busy).unwrap();
         }));

@@ -165,7 +165,7 @@ impl Settings {
             let store = data_dir.join(STORE);
             // The errors below say more about a store that is inaccessible, or that belongs to another service.
             let is_own = markers::service(&store)
-                .is_ok_and(|it| it.is_empty() || it == machine.service_name);
+                .is_ok_and(|name| name.is_empty() || name == machine.service_name);
             let new_order = match is_own {
                 true => (machine.command_order)().check(&store, accepted_order.as_deref())?,
                 false => None,

@@ -287,9 +287,11 @@ impl Failures {
     fn rules_out(&self, addresses: &[&String]) -> bool {
         let is_lasting =
             |it: &io::Error| !matches!(it.kind(), ErrorKind::TimedOut | ErrorKind::Other);
-        addresses
-            .iter()
-            .all(|it| self.0.get(*it).is_some_and(|it| is_lasting(&it.0)))
+        addresses.iter().all(|address| {
+            self.0
+                .get(*address)
+                .is_some_and(|failure| is_lasting(&failure.0))
+        })
     }
 
     /// Returns the error of a node whose version does not fit the request, if there is such a node.
@@ -302,7 +304,10 @@ impl Failures {
     /// If all of `addresses` have refused this client, returns the last address with its reason.
     fn refusal(&self, addresses: &[String]) -> Option<String> {
         let of = |address: &String| {
-            let (error, _) = self.0.get(address).filter(|it| is_refusal(&it.0))?;
+            let (error, _) = self
+                .0
+                .get(address)
+                .filter(|failure| is_refusal(&failure.0))?;
             Some(format!("{address}: {error}"))
         };
         addresses.iter().map(of).collect::<Option<Vec<_>>>()?.pop()

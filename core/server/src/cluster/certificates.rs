@@ -89,7 +89,7 @@ pub(crate) async fn log_own(tls: Option<Tls>, address: String) -> Infallible {
     let mut logged = Vec::new();
     let log = |files: OwnFiles| {
         let problems = Vec::from_iter(files.problems(0));
-        for problem in problems.iter().filter(|it| !logged.contains(*it)) {
+        for problem in problems.iter().filter(|problem| !logged.contains(*problem)) {
             warn!("{}", Finding::of(*problem));
         }
         if problems.is_empty() && !logged.is_empty() {

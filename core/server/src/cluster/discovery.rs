@@ -174,7 +174,7 @@ impl Discovery {
         let is_new = |id| {
             members
                 .iter()
-                .any(|it| it.id == id && it.first_nodes.is_some())
+                .any(|member| member.id == id && member.first_nodes.is_some())
         };
         let initial_cluster = bootstrap::is_due(own.id, &ids, is_new).then_some(members);
         Report {
@@ -196,7 +196,7 @@ impl Discovery {
     /// other clusters: two nodes that were both restored would otherwise never meet.
     async fn ask_listed(&mut self, members: &[PeerInfo]) -> Option<Problem> {
         let mut others = self.listed.clone();
-        others.retain(|address| members.iter().all(|it| it.address != *address));
+        others.retain(|address| members.iter().all(|member| member.address != *address));
         let service = self.peers.identity.details().service;
         let found = identify_all(others, &service, self.peers.tls.as_ref()).await;
         for (address, peer) in &found {
@@ -210,7 +210,8 @@ impl Discovery {
         }
         let own = self.peers.identity.info();
         let cluster = own.cluster?;
-        let is_foreign = |it: &(String, PeerInfo)| it.1.cluster.is_some_and(|it| it != cluster);
+        let is_foreign =
+            |peer: &(String, PeerInfo)| peer.1.cluster.is_some_and(|other| other != cluster);
         let foreign = found.into_iter().find(is_foreign).map(|it| it.0);
         if let Some(address) = foreign.as_ref().filter(|_| foreign != self.foreign) {
             warn!(address, "this listed peer belongs to another cluster");
@@ -322,7 +323,8 @@ async fn probe(peers: &Peers, to: u64, address: &str) -> Result<Found, Failure> 
     let dialed = peers.probe(to, address).await;
     let (welcome, details) = dialed.map_err(|error| match error.kind() {
         ErrorKind::InvalidData => Failure {
-            tls_problem: TlsFailure::of(&error).map(|it| certificates::of_failure(to, it)),
+            tls_problem: TlsFailure::of(&error)
+                .map(|failure| certificates::of_failure(to, failure)),
             ..failure(Problem::RefusedBy { node }, error.to_string())
         },
         _ => failure(Problem::Unreachable { node }, error.to_string()),

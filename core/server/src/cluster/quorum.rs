@@ -32,10 +32,10 @@ impl Quorum {
 
     /// `started` is the instant at which the engine's clock reads 0.
     pub(crate) fn publish(&self, contact: QuorumContact, started: Instant) {
-        let leadership = contact.leadership.map(|it| Leadership {
-            term: it.term,
-            since: started + Duration::from_millis(it.since_ms),
-            confirmed: started + Duration::from_millis(it.confirmed_ms),
+        let leadership = contact.leadership.map(|leadership| Leadership {
+            term: leadership.term,
+            since: started + Duration::from_millis(leadership.since_ms),
+            confirmed: started + Duration::from_millis(leadership.confirmed_ms),
         });
         send_if_new(&self.is_lost, contact.is_lost);
         send_if_new(&self.leadership, leadership);

@@ -26,13 +26,17 @@ pub(crate) async fn check_server(peers: &Peers, id: u64) -> Result<String, Strin
 
 /// Returns the problem that keeps a witness from voting, as its link has found it.
 pub(crate) fn witness_problem(status: &Status, id: u64) -> Option<Problem> {
-    status.problems.iter().copied().find(|it| match it {
-        Problem::Unreachable { node }
-        | Problem::RefusedBy { node }
-        | Problem::MemberLostData(node)
-        | Problem::WitnessForeign { witness: node } => node.get() == id,
-        _ => false,
-    })
+    status
+        .problems
+        .iter()
+        .copied()
+        .find(|problem| match problem {
+            Problem::Unreachable { node }
+            | Problem::RefusedBy { node }
+            | Problem::MemberLostData(node)
+            | Problem::WitnessForeign { witness: node } => node.get() == id,
+            _ => false,
+        })
 }
 
 /// Fails if `to` is a server that does not answer.

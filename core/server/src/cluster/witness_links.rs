@@ -88,8 +88,9 @@ impl WitnessLinks {
         replica.set_witnesses(endpoints.keys().copied().map(NodeId::new));
         let mut configured = self.configured.clone();
         // A witness can be a member under another node ID than the configured one. A second link would call it foreign.
-        configured
-            .retain(|id, at| endpoints.contains_key(id) || endpoints.values().all(|it| it != at));
+        configured.retain(|id, at| {
+            endpoints.contains_key(id) || endpoints.values().all(|endpoint| endpoint != at)
+        });
         endpoints.extend(configured);
         self.links
             .retain(|id, link| endpoints.get(id) == Some(&link.endpoint));

@@ -34,7 +34,7 @@ impl Peer {
     pub fn connect(&self, to: &Self) -> Result<(), Option<Stop>> {
         let response = encode(&to.0.check(&self.0.info()).map(|()| to.0.info()));
         let (welcome, _) = self.0.read_welcome(to.0.id(), &response).or(Err(None))?;
-        let peer = welcome.map_err(|it| it.is_final().then(|| it.to_stop()))?;
+        let peer = welcome.map_err(|refusal| refusal.is_final().then(|| refusal.to_stop()))?;
         self.0.check(&peer).or(Err(None))
     }
 

@@ -57,7 +57,7 @@ fn source_towards(peer: SocketAddr) -> Result<IpAddr, ErrorKind> {
         SocketAddr::V4(_) => IpAddr::from(Ipv4Addr::UNSPECIFIED),
         SocketAddr::V6(_) => IpAddr::from(Ipv6Addr::UNSPECIFIED),
     };
-    let source =
-        UdpSocket::bind((any, 0)).and_then(|it| it.connect(peer).and_then(|()| it.local_addr()));
+    let source = UdpSocket::bind((any, 0))
+        .and_then(|socket| socket.connect(peer).and_then(|()| socket.local_addr()));
     source.map(|it| it.ip()).map_err(|error| error.kind())
 }

@@ -86,7 +86,7 @@ pub(crate) async fn warn_if_loopback_only(address: &str, peers: &[String]) {
 }
 
 async fn shut_out_peer<'a>(address: &str, peers: &'a [String]) -> Option<&'a str> {
-    let is_loopback = |all: Vec<SocketAddr>| all.iter().all(|it| it.ip().is_loopback());
+    let is_loopback = |all: Vec<SocketAddr>| all.iter().all(|resolved| resolved.ip().is_loopback());
     let resolved = resolve(address).await.unwrap_or_default();
     if bind_addresses(address, &resolved, is_local).is_ok_and(is_loopback) {
         for peer in peers {

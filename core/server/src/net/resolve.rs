@@ -98,7 +98,7 @@ impl Cache {
             let (result, address) = (name.clone(), address.to_owned());
             let run = move || {
                 let found = look_up(&address);
-                result.send_modify(|it| it.finish(found));
+                result.send_modify(|entry| entry.finish(found));
             };
             if let Err(error) = thread::Builder::new().name("raft-dns".into()).spawn(run) {
                 name.send_modify(|it| it.finish(Err(error)));

@@ -55,7 +55,7 @@ impl Surveyor {
     /// Asks all listed peers, and then their leader if it is not listed.
     pub(crate) async fn round(&self) -> Findings {
         let mut findings = self.ask_all(self.peers.clone()).await;
-        let states = findings.values().filter_map(|it| match it {
+        let states = findings.values().filter_map(|found| match found {
             Found::Stored(_, state) => Some(state),
             _ => None,
         });

@@ -61,7 +61,7 @@ impl ConnectivityChecker {
         let check = move || CheckResult {
             is_connected: match user_check {
                 Some(check) => check(),
-                None => peer.is_none_or(|it| carrier.is_up(&it)),
+                None => peer.is_none_or(|address| carrier.is_up(&address)),
             },
             carrier,
         };

@@ -22,7 +22,10 @@ const MARKER_PREFIX: &str = "panicked-";
 /// Identifies the running binary by its size and modification time.
 static BINARY: LazyLock<String> = LazyLock::new(|| {
     let file = env::current_exe().and_then(fs::metadata).ok();
-    format!("{:?}", file.map(|it| (it.len(), it.modified().ok())))
+    format!(
+        "{:?}",
+        file.map(|metadata| (metadata.len(), metadata.modified().ok()))
+    )
 });
 
 /// The suffix of a marker whose command no process of this node has applied.

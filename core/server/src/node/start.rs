@@ -325,7 +325,7 @@ fn start_recording(
             .max(network.join.as_ref().map_or(1, |_| 5));
         let cannot = |error| {
             let stop = Stop::of_file(error);
-            stop.map_text(|it| format!("cannot record to {}: {it}", file.display()))
+            stop.map_text(|cause| format!("cannot record to {}: {cause}", file.display()))
                 .with_usage_code()
         };
         recording

@@ -135,7 +135,8 @@ impl WitnessTask {
     /// Returns the witness's store ID according to the membership, or 0, which no witness has.
     fn store(&self) -> u64 {
         let identity = &self.node.identity;
-        identity.with_membership(|it| it.get(self.id).map_or(0, |it| it.store))
+        identity
+            .with_membership(|membership| membership.get(self.id).map_or(0, |member| member.store))
     }
 
     /// Handles the witness's answer to a ping: checks its identity, and reports its health to the node.
@@ -148,7 +149,7 @@ impl WitnessTask {
         self.last_heard = Instant::now();
         let (id, witness) = (self.id, NodeId::new(self.id));
         let (verdict, state, cluster) = self.node.identity.with_membership(|membership| {
-            let state = membership.get(id).map(|it| it.standing);
+            let state = membership.get(id).map(|member| member.standing);
             (
                 Verdict::of(id, card.record, membership),
                 state,

@@ -91,7 +91,7 @@ pub(crate) fn read_request<M: StateMachine>(
     let Envelope { id, ask, parts } = read.map_err(|error| {
         // The client must learn which request was invalid.
         let envelope = serde_json::from_str::<EnvelopeId>(text);
-        let id = envelope.map_or(0, |it| it.id);
+        let id = envelope.map_or(0, |envelope| envelope.id);
         (
             id,
             format!("this cluster does not know such a command: {error}"),

@@ -187,7 +187,7 @@ impl Connections {
             // removed nodes, so leave those out.
             let status = self.status.borrow();
             own.nodes
-                .retain(|id, _| status.members.iter().any(|it| it.id == *id));
+                .retain(|id, _| status.members.iter().any(|member| member.id == *id));
         }
         write_value(&mut stream, &(&welcome, own), MAX_HANDSHAKE).await?;
         match (welcome, hello) {

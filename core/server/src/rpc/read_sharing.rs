@@ -41,8 +41,9 @@ impl ReadSharing {
     /// Returns the cached response, if its state has at least this index or it is a recent failure.
     pub(crate) fn cached(&self, format: Format, at_least: u64) -> Option<Response> {
         let encoded = lock(&self.encoded[format as usize]);
-        let is_usable = |it: &&Encoded| {
-            it.index >= at_least || (it.bytes.is_err() && it.at.elapsed() < Self::FAILURE_TTL)
+        let is_usable = |cached: &&Encoded| {
+            cached.index >= at_least
+                || (cached.bytes.is_err() && cached.at.elapsed() < Self::FAILURE_TTL)
         };
         encoded.as_ref().filter(is_usable).map(Encoded::response)
     }

@@ -61,8 +61,10 @@ impl Connections {
                 session,
                 first_unacked,
             } => {
-                visit(&self.inbox, move |it| {
-                    it.engine.acknowledge(session, first_unacked, it.now_ms);
+                visit(&self.inbox, move |context| {
+                    context
+                        .engine
+                        .acknowledge(session, first_unacked, context.now_ms);
                 })
                 .await;
                 Response::NotModified

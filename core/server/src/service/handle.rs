@@ -154,8 +154,8 @@ impl NodeHandle {
         let status = self.status.borrow();
         let waits = |it: &Problem| matches!(it, Problem::WitnessAhead { .. });
         let problem = exclusion(&status).or_else(|| status.problems.iter().copied().find(waits));
-        problem.map_or(Error::TimedOut, |it| {
-            Error::Excluded(Finding::of(it).to_string())
+        problem.map_or(Error::TimedOut, |problem| {
+            Error::Excluded(Finding::of(problem).to_string())
         })
     }
 
@@ -207,8 +207,8 @@ impl NodeHandle {
             Ok(Ok(Err(error @ engine::Error::Outdated))) => {
                 // The status tells an old binary from a changed command.
                 let problem = exclusion(&self.status.borrow());
-                Err(problem.map_or(error.into(), |it| {
-                    Error::Excluded(Finding::of(it).to_string())
+                Err(problem.map_or(error.into(), |problem| {
+                    Error::Excluded(Finding::of(problem).to_string())
                 }))
             }
             Ok(Ok(result)) => result?.map_err(|panic| resume_unwind(panic)),

@@ -132,8 +132,8 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                 self.pace.ready().await;
                 let (mut status, index) = (self.handle.status.clone(), self.index);
                 // If the node has stopped or is excluded, the call below returns the error.
-                let has_news = |it: &Status| {
-                    it.applied > index || exclusion(it).is_some() || it.is_left_behind()
+                let has_news = |status: &Status| {
+                    status.applied > index || exclusion(status).is_some() || status.is_left_behind()
                 };
                 let can_miss_changes = tokio::select! {
                     biased;

@@ -102,9 +102,9 @@ fn write_raft<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text) {
 }
 
 fn write_reachable_voters(status: &Status, diagnostics: &Diagnostics, text: &mut Text) {
-    let is_reachable = |it: &Member| match it.is_witness {
-        true => witness_problem(status, it.id).is_none(),
-        false => it.id == status.id || diagnostics.hears(NodeId::new(it.id)),
+    let is_reachable = |member: &Member| match member.is_witness {
+        true => witness_problem(status, member.id).is_none(),
+        false => member.id == status.id || diagnostics.hears(NodeId::new(member.id)),
     };
     let voters = status
         .members
@@ -117,7 +117,7 @@ fn write_reachable_voters(status: &Status, diagnostics: &Diagnostics, text: &mut
 fn write_critical_members(status: &Status, text: &mut Text) {
     let critical = status.fault_tolerance.critical_members.as_ref();
     let samples = status.members.iter().map(|Member { id, .. }| {
-        let value = critical.map_or(-1, |it| i8::from(it.contains(id)));
+        let value = critical.map_or(-1, |ids| i8::from(ids.contains(id)));
         (format!("member=\"{id}\""), value)
     });
     let help = "1 if the loss of the member would stop the service now, 0 if not, -1 if unknown.";

@@ -51,14 +51,16 @@ impl Watchdog {
                 if trouble.is_some() {
                     let command = running.current().filter(|_| trouble == Some(HUNG));
                     // The node may have resumed and published since the check above.
-                    status.send_if_modified(|it| {
+                    status.send_if_modified(|status| {
                         !own.has_turned.load(Relaxed)
-                            && (it.set_blockage(trouble)
-                                | it.set_long_command(command.map(|it| it.0)))
+                            && (status.set_blockage(trouble)
+                                | status.set_long_command(command.map(|running| running.0)))
                     });
                 }
             }
-            status.send_if_modified(|it| it.set_blockage(None) | it.set_long_command(None));
+            status.send_if_modified(|status| {
+                status.set_blockage(None) | status.set_long_command(None)
+            });
         };
         let thread = thread::Builder::new().name(format!("raft-watch-{id}"));
         let thread = Some(thread.spawn(job(run))?);

@@ -26,8 +26,8 @@ pub(crate) fn within<T>(
     read: impl FnOnce() -> T,
 ) -> Result<T, String> {
     let begin = |end| {
-        CURRENT.with(|it| {
-            let mut state = lock(&it.0);
+        CURRENT.with(|deadline| {
+            let mut state = lock(&deadline.0);
             state.end = end;
             std::mem::take(&mut state.is_interrupted)
         })

@@ -57,7 +57,7 @@ fn memory_under(root: &Path) -> u64 {
 fn field(text: &str, name: &str) -> Option<u64> {
     text.lines().find_map(|line| {
         let mut words = line.split_whitespace();
-        words.next().filter(|it| *it == name)?;
+        words.next().filter(|word| *word == name)?;
         words.next()?.parse().ok()
     })
 }

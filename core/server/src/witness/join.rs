@@ -109,7 +109,9 @@ impl Joiner<'_> {
                 }
                 Err(refusal.to_stop())
             }
-            result => Ok(result.and_then(|it| it.map_err(|it| io::Error::other(it.to_stop())))),
+            result => Ok(result.and_then(|response| {
+                response.map_err(|refusal| io::Error::other(refusal.to_stop()))
+            })),
         }
     }
 

@@ -63,7 +63,7 @@ impl Voter {
         let (files, record) = Files::open(data_dir).map_err(|error| {
             let dir = data_dir.display();
             Stop::of_file(error)
-                .map_text(|it| format!("the data directory {dir} cannot be used: {it}"))
+                .map_text(|cause| format!("the data directory {dir} cannot be used: {cause}"))
         })?;
         let mut state = State {
             engine: Engine::restart(record),
@@ -192,7 +192,7 @@ impl Voter {
 
     /// Fails if the witness can never be a member again. Otherwise the servers would wait for it without knowing why.
     fn check_displaced(&self) -> Result<(), Stop> {
-        let displaced = self.with(|it| Ok(it.join_id.filter(|_| it.is_displaced)))?;
+        let displaced = self.with(|state| Ok(state.join_id.filter(|_| state.is_displaced)))?;
         displaced.map_or(Ok(()), |id| {
             let text = format!("witness {id} was removed from the cluster");
             Err(Stop::store(StopKind::Removed, text).advise(Action::Rejoin))
@@ -205,7 +205,7 @@ impl Voter {
         work(state.as_mut().map_err(|it| it.clone())?).map_err(|error| {
             let advice = "Check the disk, then restart the machine and the witness";
             let stop = Stop::of_file(error)
-                .map_text(|it| format!("cannot store the record: {it}. {advice}"));
+                .map_text(|cause| format!("cannot store the record: {cause}. {advice}"));
             *state = Err(stop.clone());
             stop
         })
@@ -246,10 +246,10 @@ impl State {
 
     fn record_start(&mut self) {
         if let Some((node, record)) = self.engine.node().zip(self.engine.record()) {
-            self.recording.record(|it| {
-                it.set_alone(record.alone);
-                it.record_witness_start(node);
-                it.flush();
+            self.recording.record(|recorder| {
+                recorder.set_alone(record.alone);
+                recorder.record_witness_start(node);
+                recorder.flush();
             });
         }
     }
@@ -266,13 +266,13 @@ impl State {
         let reply = reply
             .iter()
             .find_map(|&byte| reader.push(byte)?.open(store, server.get()));
-        self.recording.record(|it| {
-            it.set_alone(record.alone);
-            it.record_receive(node, &call);
+        self.recording.record(|recorder| {
+            recorder.set_alone(record.alone);
+            recorder.record_receive(node, &call);
             if let Some(Frame::Reply(reply)) = &reply {
-                it.record_send(server, reply);
+                recorder.record_send(server, reply);
             }
-            it.flush();
+            recorder.flush();
         });
         Some(())
     }
@@ -296,9 +296,9 @@ mod tests {
             let offer = Frame::Offer(Seat { cluster, id, store });
             near.send(&offer.encode(0, 0)).await.unwrap();
             let frame = far.receive().await.unwrap();
-            voter.with(|it| it.handle_frame(frame, 0)).unwrap();
-            let id = voter.record().unwrap().map(|it| it.seat.id);
-            (id, voter.check_displaced().err().map(|it| it.kind()))
+            voter.with(|state| state.handle_frame(frame, 0)).unwrap();
+            let id = voter.record().unwrap().map(|record| record.seat.id);
+            (id, voter.check_displaced().err().map(|stop| stop.kind()))
         };
         assert_eq!(offer(3).await, (None, None));
         assert_eq!(offer(4).await, (Some(4), None));

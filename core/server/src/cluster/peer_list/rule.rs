@@ -53,7 +53,7 @@ pub(crate) fn without_store(
     }
     let ids_from = |first: u64| {
         let ids = (first..=u64::MAX).chain(1..);
-        ids.filter(|it| !witnesses.contains(it))
+        ids.filter(|id| !witnesses.contains(id))
     };
     if let Some((address, _, state)) = leader {
         let id = ids_from(state.free_id).next().unwrap_or(state.free_id);
@@ -87,7 +87,8 @@ pub(crate) fn without_store(
         });
     }
     let ids = Vec::from_iter(members.iter().map(|it| it.id));
-    let is_due = |it: &Member| it.store == own.store && bootstrap::is_due(it.id, &ids, |_| true);
+    let is_due =
+        |member: &Member| member.store == own.store && bootstrap::is_due(member.id, &ids, |_| true);
     match members.iter().any(is_due) {
         true => Ok(EmptyStep::Bootstrap(members)),
         false => Err(Wait::new(BOOTSTRAPPING, "all peers are empty")),
@@ -114,7 +115,7 @@ pub(crate) fn with_store(
     // All listed peers have responded, and none has data. So a member that is not among them has lost its store.
     let is_present = |member: &&Member| {
         let mut peers = findings.values().filter_map(Found::info);
-        peers.any(|it| it.store == member.store)
+        peers.any(|peer| peer.store == member.store)
     };
     let can_succeed = match state.log {
         LogState::Empty => stored(&findings).any(|it| it.2.log != LogState::Empty),
@@ -175,7 +176,7 @@ fn are_foreign((_, a, of_a): Stored<'_>, (_, b, of_b): Stored<'_>) -> bool {
         return a != b;
     }
     // A node may not know its cluster ID until the first commit since its start, but it knows the members in its log.
-    let is_shared = |member: &Member| of_b.members.iter().any(|it| it.store == member.store);
+    let is_shared = |member: &Member| of_b.members.iter().any(|other| other.store == member.store);
     !(of_a.members.is_empty() || of_b.members.is_empty() || of_a.members.iter().any(is_shared))
 }
 
@@ -286,7 +287,8 @@ mod tests {
         let step = |members| {
             let other = Found::Stored(info(3), state(LogState::Written, members));
             let findings = at_others([Found::Stored(info(2), leader.clone()), other]);
-            without_store((&info(1), &empty(&[1, 2, 3])), &[9], findings).map_err(|it| it.trouble)
+            without_store((&info(1), &empty(&[1, 2, 3])), &[9], findings)
+                .map_err(|wait| wait.trouble)
         };
         assert_eq!(step(&[2, 3]), Ok(EmptyStep::Join(info(2).address, 10)));
         assert_eq!(step(&[3, 5]), Err(TWO_CLUSTERS));

@@ -27,8 +27,8 @@ pub(crate) fn kind_of(problem: Problem) -> Kind {
 
 /// Returns the problems to display, without those whose advice would be wrong beside another problem.
 pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
-    let has = |kind| all.iter().any(|it| kind_of(*it) == kind);
-    all.iter().copied().filter(move |it| match it {
+    let has = |kind| all.iter().any(|problem| kind_of(*problem) == kind);
+    all.iter().copied().filter(move |problem| match problem {
         // A failed step is also a `CommandPanicked`, on which applications match, but a step cannot be skipped.
         Problem::CommandPanicked { .. } => !has(Kind::StepFailed),
         // A node whose new binary is faulty does not ask for that binary on other nodes.

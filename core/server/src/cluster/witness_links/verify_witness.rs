@@ -54,7 +54,11 @@ pub(crate) fn is_of_cluster(seat: Seat, membership: &Membership) -> bool {
 impl Verdict {
     /// Classifies the record of the witness that responds at the endpoint of node `id`.
     pub(crate) fn of(id: u64, record: Option<Record>, membership: &Membership) -> Self {
-        let is_listed = |seat: Seat| membership.get(seat.id).filter(|it| it.store == seat.store);
+        let is_listed = |seat: Seat| {
+            membership
+                .get(seat.id)
+                .filter(|member| member.store == seat.store)
+        };
         let Some(record @ Record { seat, has_left, .. }) = record else {
             return membership.get(id).map_or(Self::Free, |_| Self::Erased);
         };

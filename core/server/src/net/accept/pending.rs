@@ -116,12 +116,14 @@ impl PendingHandshakes {
     /// Closes the connection that is furthest past its deadline, if any is.
     fn evict_stalled(&mut self, now: Instant) {
         let is_overloaded = now < self.overloaded_until;
-        let deadline =
-            |it: &Pending| match (is_overloaded, it.has_first_byte.load(Ordering::Relaxed)) {
-                (false, _) => it.since + STALL_TIMEOUT,
-                (true, false) => it.since + OVERLOAD_FIRST_BYTE_TIMEOUT,
-                (true, true) => it.since + OVERLOAD_HANDSHAKE_TIMEOUT,
-            };
+        let deadline = |pending: &Pending| match (
+            is_overloaded,
+            pending.has_first_byte.load(Ordering::Relaxed),
+        ) {
+            (false, _) => pending.since + STALL_TIMEOUT,
+            (true, false) => pending.since + OVERLOAD_FIRST_BYTE_TIMEOUT,
+            (true, true) => pending.since + OVERLOAD_HANDSHAKE_TIMEOUT,
+        };
         let pending = self
             .pending
             .iter()

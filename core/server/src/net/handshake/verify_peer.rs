@@ -136,12 +136,20 @@ impl Identity {
     /// Returns whether this very store was a member, and was removed.
     pub(crate) fn was_member(&self, peer: &PeerInfo) -> bool {
         self.is_removed(peer.id)
-            && self.with_membership(|it| it.get(peer.id).is_some_and(|it| it.store == peer.store))
+            && self.with_membership(|membership| {
+                membership
+                    .get(peer.id)
+                    .is_some_and(|member| member.store == peer.store)
+            })
     }
 
     /// Returns whether this node's membership lists this node's store. That is never so after a loss of data.
     fn is_listed(&self) -> bool {
-        self.with_membership(|it| it.get(self.id).is_some_and(|it| it.store == self.store))
+        self.with_membership(|membership| {
+            membership
+                .get(self.id)
+                .is_some_and(|member| member.store == self.store)
+        })
     }
 
     /// Returns whether there is evidence that this is the ID of this node's cluster.

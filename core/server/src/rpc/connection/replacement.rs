@@ -57,7 +57,7 @@ impl Connections {
         let view = self.raft_view().await?;
         let (members, free_id) = self.identity.with_membership(|membership| {
             let members = membership.members().iter();
-            let active = members.filter(|it| it.standing != MemberState::Removed);
+            let active = members.filter(|member| member.standing != MemberState::Removed);
             let free_id = free_id(membership, &view.configured);
             (active.cloned().collect(), free_id)
         });
@@ -95,8 +95,8 @@ impl Connections {
         }
         let is_taken = |address| {
             let peer = found.get(address);
-            peer.is_some_and(|it| {
-                it.store == new.store || servers.iter().any(|server| server.is(it))
+            peer.is_some_and(|peer| {
+                peer.store == new.store || servers.iter().any(|server| server.is(peer))
             })
         };
         for server in &servers {
@@ -167,13 +167,21 @@ impl Connections {
         let mut ids = BTreeSet::from_iter(self.leader_view().await?.configured);
         ids.extend(self.identity.member_addresses().into_keys());
         let server = |id| {
-            let member = self.identity.with_membership(|it| it.get(id).cloned());
-            let is_other = member.as_ref().map_or(id != new.id, |it| {
-                it.store != new.store && it.witness_address().is_none()
+            let member = self
+                .identity
+                .with_membership(|membership| membership.get(id).cloned());
+            let is_other = member.as_ref().map_or(id != new.id, |member| {
+                member.store != new.store && member.witness_address().is_none()
             });
-            let store = member.as_ref().map(|it| it.store);
-            let addresses = [member.map(|it| it.address), self.peers.links.address(id)];
-            let addresses = addresses.into_iter().flatten().filter(|it| !it.is_empty());
+            let store = member.as_ref().map(|member| member.store);
+            let addresses = [
+                member.map(|member| member.address),
+                self.peers.links.address(id),
+            ];
+            let addresses = addresses
+                .into_iter()
+                .flatten()
+                .filter(|address| !address.is_empty());
             is_other.then(|| Server {
                 id,
                 store,
@@ -192,7 +200,7 @@ impl Connections {
         let view = |VisitContext { engine, .. }: VisitContext<'_>| {
             let (replica, node) = (engine.replica(), engine.replica().node());
             let (last, applied) = (node.log().last_position(), LogIndex::new(engine.applied()));
-            let silent = replica.problems().filter_map(|it| match it {
+            let silent = replica.problems().filter_map(|problem| match problem {
                 Problem::MemberSilent(id) => Some(id.get()),
                 _ => None,
             });
@@ -218,6 +226,6 @@ fn free_id(membership: &Membership, configured: &[u64]) -> u64 {
     let known = membership.members().iter().map(|it| it.id);
     let used = BTreeSet::from_iter(known.chain(configured.iter().copied()));
     let next = used.last().map_or(Some(1), |it| it.checked_add(1));
-    next.or_else(|| (1..).find(|it| !used.contains(it)))
+    next.or_else(|| (1..).find(|id| !used.contains(id)))
         .unwrap_or(0)
 }

@@ -51,8 +51,10 @@ impl Token {
             // Each attempt has its own session. Otherwise a delayed attempt could open the session again after its expiry.
             let session = RandomState::new().hash_one(());
             sessions.push(session);
-            visit(&node.inbox, move |it| {
-                it.engine.acknowledge(session, OPENING_SEQ, it.now_ms);
+            visit(&node.inbox, move |context| {
+                context
+                    .engine
+                    .acknowledge(session, OPENING_SEQ, context.now_ms);
             })
             .await?;
             let has_new_leader =
@@ -79,8 +81,8 @@ impl Token {
             return Err(Failure::new(UNKNOWABLE, reason));
         }
         // The leader acknowledges old answers when they take too much memory. A retry would then get no response.
-        let is_dropped = visit(&node.inbox, move |it| {
-            it.engine.is_overtaken(self.session, WRITE_SEQ)
+        let is_dropped = visit(&node.inbox, move |context| {
+            context.engine.is_overtaken(self.session, WRITE_SEQ)
         });
         match is_dropped.await {
             None => Err(Failure::unavailable()),
@@ -115,8 +117,8 @@ async fn first_open(node: &Connections, sessions: &[u64]) -> Option<u64> {
     loop {
         let applied = node.status.borrow().applied;
         let sessions = sessions.to_vec();
-        let open = visit(&node.inbox, move |it| {
-            let is_open = |session: &u64| it.engine.is_overtaken(*session, OPENING_SEQ - 1);
+        let open = visit(&node.inbox, move |context| {
+            let is_open = |session: &u64| context.engine.is_overtaken(*session, OPENING_SEQ - 1);
             sessions.into_iter().find(is_open)
         });
         if let Some(session) = open.await? {

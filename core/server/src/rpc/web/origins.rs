@@ -51,7 +51,7 @@ impl Origins {
         let check = |request: &Request, response| {
             // Clients other than browsers send no origin.
             let origin = request.headers().get("origin");
-            match origin.filter(|it| !it.to_str().is_ok_and(|it| self.allows(it))) {
+            match origin.filter(|header| !header.to_str().is_ok_and(|origin| self.allows(origin))) {
                 Some(origin) => {
                     let reason =
                         format!("to let this page in, name its origin in `web`: {origin:?}");

@@ -98,8 +98,8 @@ impl NodeHandle {
             self.on_network(async move { check_transfer(&peers, to).await })
                 .await?;
         }
-        let transfer = move |it: VisitContext<'_>| {
-            let (replica, to) = (it.engine.replica_mut(), NodeId::new(to));
+        let transfer = move |context: VisitContext<'_>| {
+            let (replica, to) = (context.engine.replica_mut(), NodeId::new(to));
             match replica.node().leader_id() == Some(to) {
                 true => Ok(()),
                 false => replica

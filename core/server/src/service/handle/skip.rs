@@ -34,8 +34,8 @@ impl NodeHandle {
             Problem::CommandPanicked { index },
             Problem::CommandUnreadable { index },
         ];
-        self.wait_for(|it| {
-            it.applied >= index && !halts.iter().any(|halt| it.problems.contains(halt))
+        self.wait_for(|status| {
+            status.applied >= index && !halts.iter().any(|halt| status.problems.contains(halt))
         })
         .await
     }
@@ -44,9 +44,9 @@ impl NodeHandle {
         // A node that is blocked can get to the request long after this call has ended.
         let call = Arc::new(());
         let (caller, inbox) = (Arc::downgrade(&call), self.inbox.clone());
-        let skip = move |it: VisitContext<'_>| {
-            check_skip(&it, index)?;
-            let is_requested = caller.strong_count() > 0 && it.engine.request_skip(index);
+        let skip = move |context: VisitContext<'_>| {
+            check_skip(&context, index)?;
+            let is_requested = caller.strong_count() > 0 && context.engine.request_skip(index);
             is_requested
                 .then(|| SkipRequest { inbox, index })
                 .ok_or_else(|| not_skippable(index))

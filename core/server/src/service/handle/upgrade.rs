@@ -71,11 +71,11 @@ impl NodeHandle {
     }
 
     async fn renew_order(&self) -> Result<Order, Error> {
-        let renew = |it: VisitContext<'_>| {
-            let is_done = it.engine.finalize_upgrade(it.now_ms);
+        let renew = |context: VisitContext<'_>| {
+            let is_done = context.engine.finalize_upgrade(context.now_ms);
             Ok(is_done.map(|is_done| match is_done {
                 true => Order::Done,
-                false if it.engine.is_checking_steps() => Order::Working,
+                false if context.engine.is_checking_steps() => Order::Working,
                 false => Order::Waiting,
             }))
         };
