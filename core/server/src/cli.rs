@@ -22,7 +22,8 @@
 //! return; any other is cancelled. Then a leader hands over, and the node closes its store. After a second signal, or 20 seconds
 //! in all, the process exits with 1 and loses no acknowledged write. SIGHUP is ignored.
 //!
-//! A node also stops if the cluster needs it, or if no other server takes over. It then logs a warning, and still exits with 0.
+//! The node obeys the signal even if the cluster cannot serve without it, or if no other server takes over the leadership. It
+//! then logs a warning, and still exits with 0.
 //!
 //! # Logs
 //!

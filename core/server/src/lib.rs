@@ -48,8 +48,8 @@
 //! - A node accepts as many connections as the limit on open files (`ulimit -n`) less 250, but at least 16. It raises a soft
 //!   limit below 1,024 to that value, and `cli` raises it to the hard limit. A client that is idle for a minute is disconnected,
 //!   and reconnects on demand.
-//! - A response is cached until the client has it. Clients that were silent for a request's timeout share 4 MiB, and a retry
-//!   whose response is gone times out.
+//! - The response to a write is cached for retries until the client has it. For clients that have been silent for longer than a
+//!   request's timeout, the cache keeps 4 MiB in all. A retry whose response was evicted times out.
 
 #![deny(missing_docs)]
 

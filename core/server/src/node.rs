@@ -1,5 +1,8 @@
 //! [`Node`]: the thread that owns the engine and the state, and the startup of a node's other threads.
 //!
+//! The *engine* is Raft with the state machine, without I/O. The thread passes it the inputs that have arrived, and then runs a
+//! *turn*: it fires timers, sends messages, starts I/O jobs and completes calls.
+//!
 //! | File | Job |
 //! |---|---|
 //! | `launch`, `start` | start the thread; open the store and create the node on it |

@@ -1,6 +1,7 @@
 //! Collects the [observations](Observation) for the doctor.
 //!
-//! It avoids the handshake of a link, which could make a node of another cluster shut down.
+//! It uses only the handshakes of a witness and of an admin connection. The handshake of a Raft link would tell a node of
+//! another cluster that this cluster expects a member at its address, which can stop that node: see `cluster::bootstrap`.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;

@@ -1,4 +1,5 @@
-//! Selects the backend of a state machine. This is the only place in the server that reads its hooks.
+//! Selects the backend of a state machine. This is the only place in the server that reads `StateMachine::HOOKS`, which says
+//! whether the state is a database.
 
 use std::any::Any;
 

@@ -1,7 +1,8 @@
 //! [`Bootstrap`]: keeps a node with an empty data directory from starting a second cluster unnoticed.
 //!
-//! The [bootstrap rule](raftbare_service::bootstrap) cannot protect a node that bootstraps alone. But the members of its
-//! real cluster keep connecting to its address under its node ID. Each such handshake is a *claim*.
+//! The [bootstrap rule](raftbare_service::bootstrap) relies on asking the other initial nodes. A node that is configured as the
+//! only initial node has nobody to ask, so after losing its data, it would start a new cluster. But the members that have
+//! joined its old cluster keep connecting to its address, and expect its node ID there. Each such handshake is a *claim*.
 //!
 //! The members make claims if a majority of them is up, or if one has a snapshot.
 //!

@@ -3,7 +3,8 @@
 //! Open connections outlive a certificate, so nothing else would notice its end before the next restart. These checks only
 //! report: a node whose files fail them keeps running.
 //!
-//! The text of a trouble is never freed, so no text here may change while the files stay the same.
+//! `status::detailed_trouble` keeps each distinct text of a problem for the life of the process. So no text here may change
+//! while the files stay the same: a countdown would leak memory.
 //!
 //! The problem `certificate_expiring` appears in the last tenth of the lifetime of a certificate or its CA, at most 30 days
 //! before the end. With `certificate_invalid`, a node keeps running, but its peers and clients refuse it, and it hands the

@@ -1,10 +1,13 @@
-//! The table of problems. The status, the log, the metrics and the doctor take each label, fact and remedy from here.
+//! The table of problems. Each has a *label*, such as `tls_mismatch`, a *fact* that says what is wrong, and a *remedy*. The
+//! status, the log, the metrics and the doctor all take them from here.
 //!
 //! Labels appear in JSON and in metrics. Alerts and scripts depend on them, so a released label never changes. Facts can.
 //!
-//! A remedy must be safe whatever the other nodes hold. If the right step depends on them, the remedy is `DOCTOR`.
+//! A remedy must be safe whatever the other nodes hold. If the right step depends on them, the remedy is `DOCTOR`: run
+//! `raftbare-ctl doctor`.
 //!
-//! A [`Kind`] has one [`Row`] for each way in which it arises. The row begins with its source:
+//! A *trouble* is a problem of one node that is identified by its text, and has no variant of its own in [`Problem`]. A
+//! [`Kind`] has one [`Row`] for each way in which it arises. The row begins with its source:
 //!
 //! | Source | The row describes | Its fact |
 //! |---|---|---|
@@ -12,7 +15,7 @@
 //! | `trouble(PATH)` | a [`Trouble`] of another crate | completes a sentence that begins with "node 3" |
 //! | `define(NAME)` | the trouble `NAME`, which the row defines | completes that sentence, too |
 //! | `detailed(NAME)` | the troubles made from the row `NAME` at run time | completes that sentence, with details in braces |
-//! | `named(NAME)` | what the user of the row `NAME` has found | is a sentence, with details in braces |
+//! | `named(NAME)` | a finding that other code, such as the doctor, builds from the row `NAME` | is a sentence, with details in braces |
 
 #[cfg(test)]
 mod page;

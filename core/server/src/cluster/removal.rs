@@ -1,7 +1,8 @@
 //! Keeps a node out once it has learned of its removal.
 //!
-//! `recover` removes members without an entry in their logs. If they forgot that, they could form the old cluster again while
-//! the recovered node is down, and acknowledge writes that end with their next contact.
+//! `recover` removes members without an entry in their logs. So a node that learns of its removal writes a marker file.
+//! Otherwise the removed members could restart, and form the old cluster again while the recovered node is down. They would
+//! stop at their next contact with that node, whose cluster lacks the writes that they have acknowledged meanwhile.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! `finalize-upgrade`: ends the hold of an upgrade.
+//! `finalize-upgrade`: finalizes an upgrade that `hold_upgrades` has kept open for a rollback.
 
 use std::io::{Write as _, stderr};
 use std::time::{Duration, Instant};

@@ -1,7 +1,8 @@
 //! [`Duplicates`]: finds two running processes with copies of one store, as when the old machine boots after a move.
 //!
-//! Two addresses for one node ID prove nothing: the node may have moved, or have two names. The proof is two incarnations that
-//! each answer in two successive rounds of handshakes, so that both were running between the rounds.
+//! Two addresses for one node ID prove nothing: the node may have moved, or have two names. So the check compares
+//! *incarnations*: the random numbers that nodes choose at each start. If the same two incarnations answer in two successive
+//! rounds of handshakes, both processes were running between the rounds.
 //!
 //! Neither process is refused, because nothing here shows which of them has the newer data.
 

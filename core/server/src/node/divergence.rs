@@ -1,4 +1,5 @@
-//! The node's part in the consistency check: the stored verdict, checksums when writes end, and resyncs.
+//! The node's part in the consistency check: it stores whether its state has diverged, asks for a last checksum when writes
+//! pause, and runs a *resync*, which replaces its state with a copy of another member's.
 
 use std::path::{Path, PathBuf};
 use std::task::Poll;

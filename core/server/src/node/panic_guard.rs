@@ -1,8 +1,9 @@
 //! [`guard`]: catches a panic of the state machine, or leaves a marker for the next start if the panic aborts the process.
 //!
 //! The marker is the file `panicked-INDEX` in the store. It identifies the binary, so that a corrected binary retries the
-//! command. It also says whether no earlier process can have applied the command, which is the evidence for an automatic
-//! skip.
+//! command. If neither this process nor an earlier process of this node can have applied the command, the marker says so. The
+//! cluster needs that evidence to skip the command automatically, because a command that was applied may have been
+//! acknowledged.
 
 use std::cell::{Cell, OnceCell};
 use std::panic::{self, AssertUnwindSafe};

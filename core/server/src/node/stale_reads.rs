@@ -1,7 +1,8 @@
-//! [`StaleReads`]: holds stale reads back while the state is only a step on the way to the node's data.
+//! [`StaleReads`]: holds stale reads back while the node replays its log, at a start or to rebuild its state.
 //!
-//! A node starts with the `Default` state, and cannot replay its log until a leader tells it what is committed. An empty list of
-//! permissions is worse than an error, so stale reads wait for that replay. A snapshot or a database with data is served at once.
+//! A node starts with the `Default` state, and cannot replay its log until a leader tells it what is committed. A read of that
+//! state would mislead: an empty list of permissions, for example, is worse than an error. So stale reads wait for the replay.
+//! They do not wait at a start that has loaded data from a snapshot or a database.
 
 use std::collections::VecDeque;
 use std::io::ErrorKind;

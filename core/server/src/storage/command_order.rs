@@ -1,9 +1,11 @@
 //! [`CommandOrder`]: the variants of the command type with which a log was written.
 //!
-//! The log identifies a variant only by its index. So the store's file `commands` has the names of each variant, as a JSON array of
-//! arrays. A name that is gone counts as renamed, and a name at another index as moved.
+//! The log identifies a variant only by its index. So the store's file `commands` has the names of each variant, as a JSON
+//! array of arrays. At a start, the node compares them with the binary's names. A name that is gone counts as renamed, which is
+//! allowed. A name at another index would misread the log, so the start fails, unless `accept_command_order` allows the change.
 //!
-//! [`type_record`](super::type_record) checks the types within. This record is separate because release 0.1.7 keeps it too.
+//! [`type_record`](super::type_record) checks the types within the variants. `commands` is a separate file because release
+//! 0.1.7 reads and writes it too.
 
 use std::io::ErrorKind;
 use std::path::Path;

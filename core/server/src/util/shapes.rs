@@ -1,4 +1,5 @@
-//! [`Shapes`]: the names and numbers within a type, as its `Deserialize` implementation reveals them.
+//! [`Shapes`]: the field names, variant names and numeric types within a type, as its `Deserialize` implementation reveals
+//! them. A node compares them with those of the previous binary, to notice an edit that would misread stored data.
 //!
 //! serde-reflection cannot do this for a type that we do not know: its caller must name each nested enum, and supply a sample of
 //! each type that validates its input.

@@ -1,4 +1,5 @@
-//! What `raftbare-ctl recover` finds out by itself, where [`recover`](super::recover) takes the caller's word.
+//! For `raftbare-ctl recover`: reads the node ID and the other members from the store, and checks that no other server responds
+//! with its data. A caller of [`recover`](super::recover) passes those IDs, and must make that check itself.
 
 use std::fs;
 use std::io::ErrorKind;

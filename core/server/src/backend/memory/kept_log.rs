@@ -1,4 +1,5 @@
-//! [`KeptLog`]: while a snapshot of the state could not be decoded, the log is the only durable copy, and must stay.
+//! [`KeptLog`]: suspends snapshots while this binary cannot decode the state that it encodes. A restart could not load such a
+//! snapshot, so the log is the only durable copy of the writes, and must not be compacted.
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;

@@ -1,8 +1,10 @@
 //! [`CatchUp`]: takes a member from a copy of a database to the leader's snapshot, however long that copy has taken.
 //!
-//! The leader's snapshot is only a marker, and moves on while the member copies and checks a database. So the donor also sends
-//! each entry that it applies from the beginning of the copy on. These entries wait in a [`Backlog`] on the member's disk. Once
-//! the copy is installed, the member applies them until it has reached the newest marker. Raft supplies the rest.
+//! The leader's snapshot has no data: it is only a *marker* with a log position. The member gets the data by copying the
+//! database of another member, the *donor*. During the copy and its check, the leader takes newer snapshots, so the copy alone
+//! could always be too old. Therefore the donor also sends each entry that it applies from the beginning of the copy on. These
+//! entries wait in a [`Backlog`] on the member's disk. Once the copy is installed, the member applies them until it has reached
+//! the newest marker. Raft supplies the rest.
 //!
 //! # Why no acknowledged write depends on a join
 //!

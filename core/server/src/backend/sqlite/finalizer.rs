@@ -1,10 +1,13 @@
-//! [`Finalizer`]: decides whether the pending steps of the schema can run.
+//! [`Finalizer`]: decides whether the pending migration steps can run. A step is *pending* if the binary's `SCHEMA` has it, and
+//! the database has not run it. The leader *finalizes* steps with a log entry, at which all nodes run them.
 //!
-//! One log entry finalizes all steps that the members share, and each node runs them in one transaction. So neither a crash nor
-//! a leader change can leave a cluster between two releases, and its version is always that of some member's binary. Only a new
-//! cluster, which has no earlier release, runs the steps before a step that is held back.
+//! One entry finalizes all steps that every member's binary has, and each node runs them in one transaction. So neither a crash
+//! nor a leader change can leave the schema halfway between two releases of the application: it is always that of some member's
+//! binary.
 //!
-//! All nodes run the checks, and any node can hold the steps back. Only the leader finalizes them.
+//! Each node compares the steps with those of its peers, and [rehearses](super::rehearsal) them. If one step fails these checks
+//! on any node, all pending steps are held back. The exception is a new cluster, which has no earlier schema to stay at: it
+//! runs the steps that precede the failing step.
 
 use raftbare::NodeId;
 use raftbare_service::engine::{Finalization, Mismatch, StepCheck};

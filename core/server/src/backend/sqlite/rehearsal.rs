@@ -1,24 +1,30 @@
-//! [`Rehearsal`]: tries the pending steps on all rows of a node before they are finalized.
+//! [`Rehearsal`]: tries the pending migration steps on a node's real rows, before the leader [finalizes](super::finalizer) the
+//! steps and all nodes must run them.
 //!
 //! A small database is tried *in place*: on the node's thread, in a transaction that is rolled back. A large database is tried
 //! on a copy, on another thread, while commands continue.
 //!
-//! The leader makes a *last check* when it has drained its commands. That is a trial in place if the steps are quick. Otherwise
-//! the leader relies on a *recent* rehearsal: all members have been ready ever since it ended. For a held upgrade, that means
-//! during the same call of `finalize-upgrade`. The steps can still fail on a row that was written since that rehearsal began.
+//! Rows can change after a rehearsal. So just before it finalizes, when it has applied its whole log, the leader makes a *last
+//! check*. If the database is small, or the steps took at most 100 ms on the copy, it tries them again in place. Otherwise it
+//! relies on its rehearsal on the copy, but repeats that rehearsal in these cases:
 //!
-//! While the cluster writes, a node repeats a failed rehearsal.
+//! - The rehearsal is not *recent*: at some time since it ended, this node did not lead, or a member was not ready to finalize.
+//!   With `hold_upgrades`, a rehearsal is recent only if it ended during the current call of `finalize-upgrade`.
+//! - A table that was empty in the copy has rows now. The steps were tried on no row of that table.
+//! - A step drops a table that no row of the copy referenced, and now a row references that table through a foreign key.
+//!
+//! Without a last trial in place, the steps can still fail on a row that was written after the copy.
+//!
+//! Commands can repair the rows on which a step fails. So a node repeats a failed rehearsal if it has applied entries since.
 //!
 //! | Database | Rehearsal | Pause before a repetition, at least 1 s |
 //! |---|---|---|
 //! | up to 8 MiB | in a transaction that is rolled back. Requests wait meanwhile | 20 times its duration |
 //! | larger | on a copy in the data directory, while the node serves and reports `rehearsing`. That takes as long as `VACUUM INTO` and the steps, and needs space for the copy and for what the steps write. The WAL grows during the copy | 4 times its duration |
 //!
-//! A rehearsal leaves half of the free space unused, or 1 GiB if that is less. If the rest does not suffice, the node tries
-//! the steps in place for 200 ms. It holds slower steps back until there is space, and repeats that trial meanwhile.
-//!
-//! Steps count as quick if they took at most 100 ms. The leader rehearses once more if an empty table has gained rows since its
-//! copy, or a dropped table its first reference.
+//! A rehearsal leaves half of the free space unused, or 1 GiB if that is less. If the remaining space is too small, the node
+//! tries the steps in place for up to 200 ms. If they take longer, it holds them back, and keeps retrying until they finish in
+//! that time or there is space for a copy.
 
 mod limits;
 mod on_copy;
@@ -196,13 +202,13 @@ impl Rehearsal {
         if let Some(last) = self.finished.take_if(|it| it.verdict.is_ok()) {
             return self.last_check(live, last);
         }
-        // A copy is preferred, because no deadline ends a single instruction, such as the one that drops a table.
+        // A copy is preferred, because a deadline cannot interrupt a single SQLite instruction, and dropping a table is one.
         let lacks_space =
             self.check_space(bytes).is_err() || self.objection() == Some(&Objection::NoSpace);
         lacks_space.then(|| self.try_quickly(live))?
     }
 
-    /// Extends a rehearsal that has passed to the present rows. Returns `None` if they need a rehearsal on a copy.
+    /// Checks whether a passed rehearsal still holds for the present rows. Returns `None` if they need a new rehearsal on a copy.
     fn last_check(&self, live: &Writer, last: Finished) -> Option<Outcome> {
         let pass = last.verdict.ok()?;
         if pass.duration <= QUICK {

@@ -1,19 +1,19 @@
 //! [`Scrub`]: rolling checksums for the consistency check of a database that is too large to read at once.
 //!
-//! They cover every answer. After the first command in each second of cluster time, they also cover the schema, and a slice
-//! of each of the next few tables. So all nodes read the same rows at the same index. Once two checksums diverge, they stay
-//! different.
+//! The checksums cover the answer to every command. After the first command in each second of cluster time, they also cover the
+//! schema, and a *slice* (the next rows of a scan) of each table whose turn it is. So all nodes read the same rows at the same
+//! index. Once two checksums diverge, they stay different.
 //!
 //! The slices of a table depend on no other table's rows. So a large table delays no other, and only the checksums of
 //! divergent tables differ. Members compare the results, so the limits and the hashed bytes are a wire format.
 //!
 //! Each second, the nodes read the next 1,024 rows or 128 KiB of eight tables, which take turns. So a pass takes proportionally
 //! longer with more than eight tables. Each table is read from both ends in turn, so inserts that outrun one scan hide no older
-//! rows. When writes end, the nodes compare all responses and the next eight slices once more. The other rows wait for the next
+//! rows. When writes end, the nodes compare all answers and the next eight slices once more. The other rows wait for the next
 //! writes.
 //!
-//! An alarm survives restarts, and names `sqlite_schema` if the definitions differ. If it names no table after all have had a
-//! turn, only responses differ.
+//! The report of a divergence survives restarts. It names the tables that differ, or `sqlite_schema` if their definitions
+//! differ. If it names no table after all tables have had a turn, only the answers to commands differ.
 //!
 //! - For FTS5 and R-Tree, the check compares the entries, not their layout. Of a frequent FTS5 term, it reads at most the first
 //!   1,024 occurrences. For FTS3 and FTS4, it compares only the documents.

@@ -1,7 +1,8 @@
 //! Checks the steps of a schema on an empty database, and compares the result with a file.
 //!
-//! The steps that an imported file replaces were written for another tool, and no node runs them. They need only be valid in
-//! *plain* SQLite, without the rules for steps.
+//! An imported file already has the result of the first steps. Those steps were written for another migration tool, and no node
+//! runs them on its database. So they need only be valid in *plain* SQLite, without the restrictions that keep other steps
+//! deterministic.
 
 use rusqlite::fallible_iterator::FallibleIterator as _;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};

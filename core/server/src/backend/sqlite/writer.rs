@@ -1,7 +1,8 @@
 //! [`Writer`]: the connection that applies commands. Many commands share a transaction, each in its own savepoint.
 //!
-//! Nodes end their transactions and restart at different commands, so no result may depend on either. Until the log
-//! [upgrades](Writer::upgrade) the database, commands get exactly the results of release 0.1.4.
+//! Nodes end their transactions and restart at different commands, so no result may depend on either. Nor may a result depend
+//! on the node's release: commands get exactly the results of release 0.1.4, until a log entry [switches](Writer::upgrade) all
+//! nodes to the newer behavior.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! [`Loans`]: the client permits of connections that have sent nothing yet. A client that needs a permit can recall one.
+//! [`Loans`]: keeps silent HTTP connections from using up the limit on clients. Each client connection needs a permit, but a
+//! connection that has sent nothing yet only borrows it. At the limit, a new client can take the oldest borrowed permit.
 
 #![cfg_attr(
     not(feature = "http"),

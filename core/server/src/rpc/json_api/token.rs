@@ -1,7 +1,8 @@
 //! [`Token`]: lets a caller retry one write at any node.
 //!
-//! A token names a session that is open before the caller gets the token. Its write cannot open that session again, so a token
-//! that has expired, was made up, or comes from another cluster applies nothing.
+//! The node opens a session, which deduplicates the write, and only then gives the caller a token with that session's ID. A
+//! write with a token never opens a session itself, so a token that has expired, was made up, or comes from another cluster
+//! applies nothing.
 
 use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};

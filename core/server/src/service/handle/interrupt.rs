@@ -1,8 +1,9 @@
 //! Skips a database command that is still running.
 //!
-//! An interrupt is not a result: the node rolls back, and halts before the command as after a panic. Only a log entry skips the
-//! command, and that entry is requested when every server has promised not to complete it. The request for that promise
-//! uses the admin protocol, because the threads of the other nodes are blocked too.
+//! An interrupt reaches each node at a different point, so it must not become the command's result. The node rolls the command
+//! back, and halts apply as after a panic. Only a log entry skips the command. This node requests that entry when every server
+//! has promised not to complete the command, or, if the operator repeats the call, every server that responds. The request for
+//! a promise uses the admin protocol, because the threads of the other nodes are blocked too.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,6 @@
-//! Ends the hold of an upgrade.
+//! Finalizes an upgrade that `hold_upgrades` has kept open for a rollback.
+//!
+//! The *order* is this node's request that the leader finalize the upgrade. It expires, so the node renews it while it waits.
 
 use std::time::{Duration, Instant};
 
@@ -17,11 +19,13 @@ use crate::{Action, Error, Finding};
 
 const POLL: Duration = Duration::from_millis(20);
 
-/// The state of an order that has met no obstacle.
+/// How far the cluster is with the request to finalize. If an [`Obstacle`] prevents the upgrade, the result is an error instead.
 enum Order {
+    /// The upgrade is finalized.
     Done,
     /// The leader rehearses the steps, or a node runs them. That time grows with the data, so no timeout applies.
     Working,
+    /// No node is known to work on the steps. The call fails if this lasts for its whole timeout.
     Waiting,
 }
 
@@ -86,7 +90,8 @@ impl NodeHandle {
         }
     }
 
-    /// Looks for a server that runs the steps, or has just done so. Such a server sends no reports, but still has a status.
+    /// Looks for a server that runs the steps, or has just done so. The steps block that server's node thread, so this node's
+    /// engine hears nothing from it. Its admin server still responds with the status.
     async fn ask_peers(&self) -> Order {
         let own = self.status();
         for member in own

@@ -1,4 +1,5 @@
-//! [`Object`]: the tables, indexes, views and triggers of a database, and the rules for a schema that no step has created.
+//! [`Object`]: the tables, indexes, views and triggers of a database, and the checks of a schema that comes from an imported
+//! file or an edited backup, instead of from migration steps.
 
 use std::collections::BTreeMap;
 use std::fmt;

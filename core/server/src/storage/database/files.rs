@@ -8,9 +8,10 @@
 //! | `state.new-rehearsal` | a copy on which the pending migration steps are tried |
 //! | `state.ready` | a complete copy that is about to replace the database |
 //!
-//! A sealed database has the write version 3 in its header, so SQLite opens it read-only. Files that are created, imported
-//! or vacuumed have `auto_vacuum = INCREMENTAL`, and members can differ in that setting. An imported file has the applied
-//! index 1, and the texts in `raftbare_schema` are NULL until a binary has compared the file with its steps.
+//! A clean shutdown *seals* the database: the file then needs no WAL, and has the write version 3 in its header, so SQLite
+//! opens it read-only. Files that are created, imported or vacuumed have `auto_vacuum = INCREMENTAL`, and members can differ in
+//! that setting. An imported file has the applied index 1, and the texts in `raftbare_schema` are NULL until a binary has
+//! compared the file with its steps.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom, Write as _};

@@ -1,8 +1,12 @@
 //! [`SnapshotSender`]: reads a copy of a live database, for a peer or a backup.
 //!
 //! While checkpoints are suspended, no later commit reaches the database file, and the WAL only grows. So the copy consists of
-//! raw bytes, read at the speed of the disk. It has the state at its beginning: the file, and the WAL as far as it reached then.
-//! That WAL replaces each page that another process can checkpoint meanwhile. Usually a last checkpoint makes it unnecessary.
+//! raw bytes, read at the speed of the disk. The copy has the state of the moment at which it began: the database file, and the
+//! WAL up to its length at that moment.
+//!
+//! Another process can still checkpoint that part of the WAL, and so change pages of the file while they are read. That is
+//! harmless, because the copied WAL overwrites those pages at the receiver. Usually a checkpoint just before the copy has moved
+//! all commits into the file, and no WAL is sent.
 
 use std::error::Error as _;
 use std::fs;

@@ -10,7 +10,7 @@
 //! | `address` | the listed address with which a node with a peer list last started |
 //! | `removed` | empty: the node has learned of a removal that its log lacks, and does not start |
 //! | `diverged` | the index, in decimal, at which the state differed from the majority |
-//! | `copied` | empty: the state is a copy that does not count towards a majority yet |
+//! | `copied` | empty: the state was copied from a member, so its checksum does not count towards a majority in the consistency check yet |
 //! | `panicked-INDEX` | a marker that this command has crashed the process |
 //! | `commands`, `types` | the types with which the log and the snapshot were written |
 //! | `panicked-0` | not a panic: a marker that `types` is up to date |
@@ -18,10 +18,10 @@
 //!
 //! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.
 //!
-//! If it is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices the
-//! missing directory within two seconds, and reports it. While the voters that still have a store are not a majority, commands
-//! fail with `Error::Excluded`. A witness counts only if the leader has its store. Reads, backups and membership changes
-//! continue.
+//! If it is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices the missing
+//! directory within two seconds, and reports it. While the voters that still have a store are not a majority, commands fail
+//! with `Error::Excluded`. A witness has no data, so it counts towards that majority only while the leader's own store exists.
+//! Reads, backups and membership changes continue.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,6 +1,7 @@
-//! [`between`]: finds the names that have moved, and the numbers whose encoding in postcard has changed.
+//! [`between`]: compares two versions of a type. It finds the fields and variants that have changed their position, and the
+//! numeric types whose encoding in postcard has changed.
 //!
-//! Every other difference passes. The rules are symmetric, so the rollback of an edit that has passed passes too.
+//! Every other difference is allowed. The rules are symmetric: if an edit is allowed, so is its rollback.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::fmt;

@@ -1,7 +1,9 @@
-//! [`Decoder`]: leads a `Deserialize` implementation to one place within its type, and notes what it requests there.
+//! [`Decoder`]: finds the type of one nested *part* (a field, a variant or an element). It runs a `Deserialize` implementation
+//! on a fake deserializer, steers it to that part, and notes which `deserialize_*` method it calls there.
 //!
-//! A *path* has the index of a part for each level. A struct is presented as a map with only the wanted field, so a field that
-//! cannot be traced hides no other. Only a tuple needs *samples*: made-up values for the elements before the wanted one.
+//! A *path* selects the part, with one index for each level of nesting. A struct is presented as a map with only the wanted
+//! field, so a field that cannot be traced hides no other. Only a tuple needs *samples*: made-up values for the elements before
+//! the wanted one.
 
 use std::any::type_name;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};

@@ -1,7 +1,9 @@
-//! Decides by type names where a made-up text is harmless. An application's validator must get none: it may log the text, store it,
-//! or panic while it holds a lock.
+//! To reach an element of a tuple, the probe must make up values for the elements before it. This module decides, by type
+//! names, where a made-up text is harmless. No such text may reach the application's validation code: it may log the text,
+//! store it, or panic while it holds a lock.
 //!
-//! Rust does not promise the form of a type name. An unfamiliar path counts as the application's, which only costs a check.
+//! Rust does not promise the form of a type name. An unfamiliar name counts as a type of the application. At worst, the later
+//! elements of that tuple then go unchecked.
 
 use std::any::type_name;
 use std::collections::BTreeSet;

@@ -1,8 +1,9 @@
 //! [`Checksums`]: computes checksums of the state for the consistency check, at the same indexes as the other nodes, without
 //! coordination.
 //!
-//! A checksum is taken after the first entry in each period of the cluster time. Periods are powers of two, so nodes of
-//! different speeds all compute the checksums of the slowest node.
+//! A checksum is taken after the first entry in each period of the *cluster time*, which is the time in the log's entries. Each
+//! node chooses its period by how long a checksum takes it. Periods are powers of two, so wherever a slow node's period begins,
+//! a faster node's period begins too, and the two nodes have a checksum to compare.
 
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,8 @@
 //! Turns an ordinary SQLite file into the database of a new cluster.
 //!
-//! `raftbare-ctl` does not know the application's steps. So the import stores the steps that the file replaces without their
-//! texts, and the first binary that knows them [adopts](validation::adopt) the file.
+//! The file already has the schema that the application's first migration steps create, so these steps count as done.
+//! `raftbare-ctl` does not know their SQL, and records them without it. The first application binary that opens the file
+//! [checks the schema and adds the SQL](validation::adopt).
 
 use std::path::Path;
 

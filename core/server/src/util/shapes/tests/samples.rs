@@ -1,4 +1,5 @@
-//! Which elements of a tuple get a sample, and what becomes of the elements after the others.
+//! Tests which elements of a tuple get a sample (a made-up value), and how the elements are compared that cannot be traced
+//! because an earlier element gets none.
 
 use std::borrow::Cow;
 use std::cell::Cell;
