@@ -1,16 +1,17 @@
-//! `LogEntries` of the crates that have it, with a thousand terms in it.
+//! Compares the speed of the type `LogEntries` in the three [`CRATES`], on a log with a thousand terms.
 
 use std::hint::black_box;
 
 use crate::times::{Player, Row, compare};
 
-/// Terms in the log, and entries of each.
+/// The number of terms in the log.
 const TERMS: u64 = 1_000;
 const ENTRIES_PER_TERM: u64 = 10;
 
-/// An operation: its name, how many units one call of it is, and the call for each crate.
+/// Describes a row of the results. The code that it measures is the closure at the same index in `operations!`.
 struct Operation {
     name: &'static str,
+    /// How many lookups, entries, clones or terms one call of the closure handles. Times are reported per unit.
     units: u64,
 }
 
@@ -30,7 +31,7 @@ const fn operation(name: &'static str, units: u64) -> Operation {
 /// The crates, in the order of the columns; the first is the reference.
 pub const CRATES: [&str; 3] = ["raftbare 0.2.2", "noraft 0.7.1", "this crate"];
 
-/// All operations on a crate, in their order.
+/// Returns a closure for each of the [`OPERATIONS`], in their order, on the `LogEntries` of `$krate`.
 macro_rules! operations {
     ($krate:ident) => {{
         use $krate::{LogEntries, LogEntry, LogIndex, LogPosition, Term};
@@ -45,7 +46,7 @@ macro_rules! operations {
         });
         let log = LogEntries::from_iter(start, all);
         let last = TERMS * ENTRIES_PER_TERM;
-        // A step that shares no factor with the length visits everything in an order without a pattern.
+        // The stride shares no factor with the log's length, so the indexes are distinct, and scattered over the log.
         let any = (0..TERMS).map(move |step| LogIndex::new(step * 7_919 % last));
         let any: Vec<LogIndex> = any.collect();
         let [a, b, c, d, e] = std::array::from_fn(|_| log.clone());
@@ -99,7 +100,7 @@ pub fn measure() -> Vec<Row> {
     rows.collect()
 }
 
-/// Repeats a call.
+/// Turns one crate's closure into the form that [`compare`] times: a [`Player`] runs it a given number of times.
 fn repeated(mut call: Box<dyn FnMut()>) -> Player<'static> {
     Box::new(move |rounds| (0..rounds).for_each(|_| call()))
 }

@@ -10,7 +10,7 @@ const TURNS: usize = 15;
 /// How long a turn of the slowest takes at least.
 const TURN: Duration = Duration::from_millis(10);
 
-/// Does the same work as the other players, this number of times.
+/// One crate's side of a comparison: a closure that does the measured work as many times as its argument says.
 pub type Player<'a> = Box<dyn FnMut(u32) + 'a>;
 
 /// How fast the crates are at one kind of work.

@@ -1,8 +1,8 @@
 //! Target `schedule`: the bytes say what happens next to a cluster of three, with a fourth node to spare.
 //!
-//! Every three bytes are one event: its kind, and two arguments. So a changed byte changes one event, and a gap removes
-//! whole events. The first byte selects the options of the nodes and their disks. After the last byte all faults end,
-//! and the cluster must agree.
+//! Every three bytes are one event: its kind, and two arguments. So a changed byte changes one event, and deleting three bytes
+//! removes one. The first byte also selects the options of the nodes and their disks. After the last byte all faults end, and
+//! the cluster must agree.
 
 use raftbare::{ClusterConfig, Node, NodeId, NodeOptions, StableLeadership};
 use raftbare_sim::async_storage::AsyncStorageServer;
@@ -18,26 +18,34 @@ mod world;
 
 use world::World;
 
-/// Plays the events that the bytes stand for, then heals the cluster.
+// The setups that turn on further options. The other five of the eight setups turn on none.
+const ASYNCHRONOUS_STORAGE: u8 = 3;
+const STABLE_LEADERSHIP: u8 = 7;
+/// Both of the above, and a `campaign_delay` on one node.
+const ALL_OPTIONS: u8 = 4;
+
+/// Plays the events that the bytes stand for, then heals the cluster. Calls `tell` with the name of each situation that the
+/// run has reached, such as `"crash"`, so that a test can check what its inputs cover.
 ///
 /// # Panics
 ///
-/// If a guarantee of Raft is broken, by the simulator's checker, or the healed cluster does not agree.
+/// If the simulator's checker finds that a guarantee of Raft is broken, or the healed cluster does not agree.
 pub fn run(bytes: &[u8], tell: Tell<'_>) {
     let mut options = NodeOptions::default();
-    // In worlds whose disks keep what they store, nobody is ever refused.
+    // These disks never lose an acknowledged entry, so this option must never refuse a follower.
     options.refuses_lost_tail = true;
     options.events = true;
     options.transfer_timeouts = 2;
-    // The upper bits of the first byte mean nothing else.
-    let kind = bytes.first().map_or(0, |byte| byte / 32);
-    options.asynchronous_storage = matches!(kind, 3 | 4);
-    if let 4 | 7 = kind {
+    // An event's kind takes only five bits, so the upper three bits of the first byte are free to select the options.
+    let setup = bytes.first().map_or(0, |byte| byte / 32);
+    let has_all_options = setup == ALL_OPTIONS;
+    options.asynchronous_storage = setup == ASYNCHRONOUS_STORAGE || has_all_options;
+    if setup == STABLE_LEADERSHIP || has_all_options {
         options.stable_leadership = Some(StableLeadership::default());
     }
     if options.asynchronous_storage {
         let new = |id, options| AsyncStorageServer::new(id, bytes[0].into(), options, None);
-        play_all(World::new(options, kind == 4, new), bytes, tell);
+        play_all(World::new(options, has_all_options, new), bytes, tell);
     } else {
         let new = |id, _| Server::new(id, None);
         play_all(World::new(options, false, new), bytes, tell);
@@ -62,28 +70,28 @@ fn play_all<S: Integration<Packet = Box<Payload>>>(
     world.tell(tell);
 }
 
-/// One event: to a packet, to a server, or to a leader if there is one. Most are followed by all that the server
-/// must do; the others leave that for later.
+/// Plays one event. `first` selects the packet, the server or the leader to which it happens. The server usually executes the
+/// resulting actions at once. If `second` is high, most kinds of event leave the actions queued for a later event.
 fn play<S: Integration<Packet = Box<Payload>>>(
     world: &mut World<S>,
-    what: u8,
+    kind: u8,
     first: u8,
     second: u8,
 ) -> Verdict {
     let server = world::id(first);
     let leader = world.leader(first).unwrap_or(server);
-    let waits = second >= 192;
-    match what {
-        0..=12 => return world.deliver(first, waits),
+    let defers = second >= 192;
+    match kind {
+        0..=12 => return world.deliver(first, defers),
         13 => world.repeat(first),
         14 => world.lose(first),
         15 => world.cut(first, second),
-        16..=17 => return world.ask(server, waits, Node::handle_election_timeout),
-        18 => return world.ask(leader, waits, Node::handle_election_timeout),
-        19..=21 => return world.propose(leader, 1 + second % 4, waits),
-        22 => return world.read(leader, waits),
+        16..=17 => return world.ask(server, defers, Node::handle_election_timeout),
+        18 => return world.ask(leader, defers, Node::handle_election_timeout),
+        19..=21 => return world.propose(leader, 1 + second % 4, defers),
+        22 => return world.read(leader, defers),
         23 => {
-            return world.ask(leader, waits, |node| {
+            return world.ask(leader, defers, |node| {
                 node.heartbeat();
             });
         }
@@ -91,13 +99,13 @@ fn play<S: Integration<Packet = Box<Payload>>>(
         26 => return world.take(server, usize::MAX),
         27 => return world.crash(server, second),
         28..=29 if world.is_down(server) => return world.restart(server),
-        // A server that runs need not be started: an operator has another wish.
+        // A running server needs no restart, so these kinds begin or abort a leadership transfer instead.
         28..=29 => match second % 8 {
             0..=4 => return world.transfer(leader, Some(world::id(second / 8))),
             5 => return world.transfer(leader, None),
             _ => {}
         },
-        30 => return world.take_snapshot(server, waits),
+        30 => return world.take_snapshot(server, defers),
         _ => {
             return world.ask(leader, false, |node| {
                 let next = next_config(node.config(), second);
@@ -108,7 +116,7 @@ fn play<S: Integration<Packet = Box<Payload>>>(
     Ok(())
 }
 
-/// The configuration that the bits ask for: four of voters, four of others.
+/// Returns the next configuration. The low four bits select its voters, and the high four bits its learners.
 fn next_config(config: &ClusterConfig, bits: u8) -> ClusterConfig {
     let chosen = |bits: u8| {
         let ids = 1..=world::SERVERS;

@@ -11,7 +11,8 @@ use raftbare_server::{Problem, Witness};
 use crate::numbers::{Cluster, prepared, push, running};
 use crate::witnesses::{HOST, start_server, with_witness, witness_in};
 
-/// Waits until the status and the metrics of all running nodes name these members, for this reason.
+/// Waits until the status and the metrics of all running nodes name these members as critical (the cluster would not survive
+/// the loss of one), for this reason. `None` means that the nodes cannot tell.
 pub(crate) async fn await_critical(cluster: &Cluster, critical: Option<&[u64]>, reason: &str) {
     for node in cluster.nodes.values() {
         until_ok(reason, async || {
@@ -30,7 +31,8 @@ pub(crate) async fn await_critical(cluster: &Cluster, critical: Option<&[u64]>, 
     }
 }
 
-async fn await_safe(cluster: &Cluster) {
+/// Waits until all running nodes say that the cluster would survive the loss of any one member.
+pub(crate) async fn await_safe(cluster: &Cluster) {
     await_critical(cluster, Some(&[]), "any one member can fail").await;
 }
 
