@@ -130,6 +130,32 @@ fn a_leader_that_goes_back_begins_with_one_call() {
     assert_eq!(exchange(cluster, &heartbeat).len(), 1);
 }
 
+/// Returns a cluster in which node 2 is up to date, and four broadcasts to it. More commands wait than fit into the window.
+fn replicating() -> (Cluster, Vec<Packet>) {
+    let mut options = options();
+    options.max_call_entries = 1;
+    options.max_calls_in_flight = 4;
+    let mut cluster = Cluster::bootstrapped(3, &options);
+    let mut window = Vec::new();
+    for _ in 0..20 {
+        cluster.propose(1, b"command");
+        window.extend(take_calls(&mut cluster));
+    }
+    window.truncate(options.max_calls_in_flight);
+    (cluster, window)
+}
+
+#[test]
+fn a_lost_broadcast_closes_the_window_only_once() {
+    let (cluster, window) = &mut replicating();
+    let mut repairs = exchange(cluster, &window[1..]);
+    assert_eq!(repairs.len(), 3, "each rejection makes room for a repair");
+
+    // Another loss closes it again.
+    repairs.remove(0);
+    assert_eq!(exchange(cluster, &repairs[..1]).len(), 0);
+}
+
 /// A silent follower may have restarted with higher limits.
 #[test]
 fn only_silence_ends_the_backoff_of_retransmissions() {

@@ -36,6 +36,8 @@ struct Flow {
     sent_index: Option<LogIndex>,
     /// The sequence numbers of the unanswered calls with entries, oldest first.
     in_flight: heapless::Deque<MessageSeqNo, 16>,
+    /// How many of those were sent before the node last went back. The window has already closed for their loss.
+    superseded: u8,
     /// Number of consecutive broadcasts whose entries were withheld, modulo [`Flows::PROBE_EVERY`].
     withheld: u8,
     /// Limits `in_flight` further while the follower catches up.
@@ -220,12 +222,13 @@ impl Flows {
             }
             flow.silent_timeouts = 0;
             // After a lost call, the follower rejects all later ones. The node goes back only at the reply to its last repair,
-            // so rejections must not make room for further repairs.
+            // so until then, rejections must not make room for further repairs.
             let is_rejection = flow.replied_index == index;
             flow.replied_index = index;
             while flow.in_flight.front().is_some_and(|&call| call <= seqno) {
-                flow.in_flight.pop_front();
-                match is_rejection {
+                let is_new_loss = is_rejection && flow.superseded == 0;
+                flow.remove_oldest_call();
+                match is_new_loss {
                     true => flow.window.record_loss(),
                     false => flow.window.record_acknowledged(1),
                 }
@@ -286,6 +289,7 @@ impl Flow {
             id,
             sent_index,
             in_flight: heapless::Deque::new(),
+            superseded: 0,
             withheld: 0,
             window: Window::default(),
             replied_index: LogIndex::ZERO,
@@ -319,6 +323,7 @@ impl Flow {
         let after = entries.prev_position().index;
         if self.sent_index.is_none_or(|sent| sent > after) {
             self.window.record_loss();
+            self.superseded = u8::try_from(self.in_flight.len()).unwrap_or(0);
         }
         if len == 0 {
             self.last_repair = LastRepair::Probe;
@@ -347,11 +352,17 @@ impl Flow {
         self.withheld = 0;
         if len > 0 {
             if self.in_flight.is_full() {
-                self.in_flight.pop_front();
+                self.remove_oldest_call();
             }
             // There is room now.
             let _ = self.in_flight.push_back(seqno);
         }
+    }
+
+    #[inline]
+    fn remove_oldest_call(&mut self) {
+        self.in_flight.pop_front();
+        self.superseded = self.superseded.saturating_sub(1);
     }
 }
 
