@@ -266,7 +266,7 @@ impl ControlPlane {
         let is_sound = |&node: &NodeId| {
             let trouble = ConsistencyCheck::DIVERGED;
             let diverged = Problem::Troubled { node, trouble };
-            check.verdicts(own).all(|it| it != diverged)
+            check.verdicts(own).all(|problem| problem != diverged)
         };
         let successors = self.tolerance.accepted_servers(own, now_ms);
         let successors = successors.filter(is_sound);

@@ -121,9 +121,9 @@ mod tests {
             &|it| Tree::List(vec![Tree::Leaf, it, Tree::Leaf]),
             &|it| Tree::Map([("key".into(), it)].into()),
             &|it| Tree::Tuple(-1, it.into()),
-            &|it| Tree::Struct {
+            &|tree| Tree::Struct {
                 at,
-                next: it.into(),
+                next: tree.into(),
             },
         ];
         for wrap in kinds {

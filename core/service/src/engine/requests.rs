@@ -407,7 +407,7 @@ impl Requests {
         self.confirmed.retain(|(index, reads)| {
             let is_ready = *index <= applied;
             if is_ready {
-                responses.extend(reads.iter().map(|it| (it.id, Ok(Vec::new()))));
+                responses.extend(reads.iter().map(|read| (read.id, Ok(Vec::new()))));
             }
             !is_ready
         });
@@ -424,10 +424,10 @@ impl Requests {
             .chain(self.read_batch.iter_mut().map(|it| &mut it.reads))
             .chain([&mut self.new_reads])
         {
-            reads.retain(|it| {
-                let keep = now_ms < it.deadline_ms;
+            reads.retain(|read| {
+                let keep = now_ms < read.deadline_ms;
                 if !keep {
-                    responses.push((it.id, Err(Error::TimedOut)));
+                    responses.push((read.id, Err(Error::TimedOut)));
                 }
                 keep
             });
@@ -437,7 +437,7 @@ impl Requests {
     /// Returns the earliest request deadline. Each list is sorted by deadline.
     #[inline]
     fn first_timeout(&self) -> u64 {
-        let first = |reads: &[Read]| reads.first().map_or(u64::MAX, |it| it.deadline_ms);
+        let first = |reads: &[Read]| reads.first().map_or(u64::MAX, |read| read.deadline_ms);
         let write_ms = self.writes.first().map_or(u64::MAX, |it| it.deadline_ms);
         let mut timeout_ms = write_ms.min(first(&self.new_reads));
         if let Some(batch) = &self.read_batch {

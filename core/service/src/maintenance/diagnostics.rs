@@ -322,8 +322,8 @@ impl Diagnostics {
             .silence_ms(former, ELECTION_MS, self.stall_log.now_ms)?;
         // If the former leader has already reported a much longer silence of the others, its outgoing link works, and
         // some packets were only late.
-        let is_proof = |it: TermEnd| {
-            (it.term, it.cause) == (term, Cause::NoMajority) && silence_ms < it.duration_ms / 2
+        let is_proof = |end: TermEnd| {
+            (end.term, end.cause) == (term, Cause::NoMajority) && silence_ms < end.duration_ms / 2
         };
         let mut reports = self.peers.reports(self.stall_log.now_ms);
         let was_heard = reports.any(|it| it.0 == former && it.1.term_end.is_some_and(is_proof));

@@ -172,8 +172,10 @@ impl ToleranceTracker {
         now_ms: u64,
     ) -> impl Iterator<Item = NodeId> {
         let reports = self.fresh_reports(own.get(), now_ms);
-        let accepted = reports.filter(|(_, it)| {
-            it.admission == Admission::Accepted && it.applied.is_some() && !it.lacks_store
+        let accepted = reports.filter(|(_, report)| {
+            report.admission == Admission::Accepted
+                && report.applied.is_some()
+                && !report.lacks_store
         });
         accepted.map(|(id, _)| NodeId::new(id))
     }
@@ -245,7 +247,10 @@ impl ToleranceTracker {
         }
         let due = self.sample_commit(node.commit_index().get(), lag_ms, now_ms);
         let lags = |&id: &NodeId| {
-            node.has_lost_tail(id) || node.match_index(id).is_none_or(|it| it.get() < due)
+            node.has_lost_tail(id)
+                || node
+                    .match_index(id)
+                    .is_none_or(|matched| matched.get() < due)
         };
         let mut lagging: BTreeSet<_> = replica.servers().filter(lags).map(NodeId::get).collect();
         if node.durable_index().get() < due {

@@ -155,8 +155,9 @@ impl ConsistencyCheck {
             }
         }
         let names_itself = from == Some(replica.node().id());
-        let is_donor =
-            |id| (names_itself && has_diverged) || self.trusted_peers(replica).any(|it| it == id);
+        let is_donor = |id| {
+            (names_itself && has_diverged) || self.trusted_peers(replica).any(|peer| peer == id)
+        };
         if !from.is_none_or(is_donor) {
             return Err(ResyncError::BadDonor);
         }
@@ -176,7 +177,9 @@ impl ConsistencyCheck {
             .max();
         let equal_peers = self.trusted_peers(replica).filter(|id| {
             let member = self.members.get(id);
-            member.is_some_and(|it| it.comparison.is_equal_since(newest_mismatch) && !it.is_copy)
+            member.is_some_and(|member| {
+                member.comparison.is_equal_since(newest_mismatch) && !member.is_copy
+            })
         });
         let own =
             voting_servers(replica).filter(|id| *id == replica.node().id() && !self.own.is_copy);
@@ -334,14 +337,17 @@ impl ConsistencyCheck {
         applied: u64,
     ) -> Option<NodeId> {
         self.trusted_peers(engine.replica())
-            .filter(|id| from.is_none_or(|it| it == *id))
+            .filter(|id| from.is_none_or(|donor| donor == *id))
             .filter(|id| engine.reports.past(applied).any(|(peer, _)| peer == *id))
             .max_by_key(|id| {
                 let is_readable = engine
                     .reports
                     .of(*id)
-                    .is_some_and(|it| it.exported_version() <= engine.own_version());
-                (is_readable, self.members.get(id).map(|it| it.verdict.at))
+                    .is_some_and(|report| report.exported_version() <= engine.own_version());
+                (
+                    is_readable,
+                    self.members.get(id).map(|member| member.verdict.at),
+                )
             })
     }
 }

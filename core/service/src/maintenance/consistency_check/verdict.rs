@@ -88,10 +88,15 @@ impl ConsistencyCheck {
                     self.members.get(&id)
                 }
             })
-            .filter(|server| !server.is_some_and(|it| it.verdict.has_diverged()))
+            .filter(|server| !server.is_some_and(|known| known.verdict.has_diverged()))
             .collect();
         let values: Vec<Option<u32>> = trusted.iter().map(|it| (*it)?.checksums.at(at)).collect();
-        let count = |value| values.iter().filter(|it| **it == Some(value)).count();
+        let count = |value| {
+            values
+                .iter()
+                .filter(|checksum| **checksum == Some(value))
+                .count()
+        };
         let known_values = || values.iter().flatten().copied();
         let Some(common) = known_values().max_by_key(|it| count(*it)) else {
             return;

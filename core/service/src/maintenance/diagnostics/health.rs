@@ -106,8 +106,12 @@ impl Health {
         now_ms: u64,
     ) {
         let (node, before) = (replica.node(), core::mem::take(&mut self.lost));
-        let sends =
-            |id: NodeId| id == node.id() || reports.iter().any(|it| it.1.hears.contains(&id.get()));
+        let sends = |id: NodeId| {
+            id == node.id()
+                || reports
+                    .iter()
+                    .any(|report| report.1.hears.contains(&id.get()))
+        };
         for &from in node.config().voters.iter().filter(|id| sends(**id)) {
             for &(to, report) in reports {
                 if from != to && !report.hears.contains(&from.get()) {
@@ -129,7 +133,10 @@ impl Health {
         let last = node.log().last_position().index;
         // Another problem already explains why these followers accept no entries.
         let is_excused = |id| {
-            node.has_lost_tail(id) || replica.problems().any(|it| it == Problem::MemberSilent(id))
+            node.has_lost_tail(id)
+                || replica
+                    .problems()
+                    .any(|problem| problem == Problem::MemberSilent(id))
         };
         for id in running {
             let Some(has) = node

@@ -72,7 +72,7 @@ impl History {
     }
 
     fn drop_oldest(&mut self) {
-        let is_counted = |it: &Row| it.announced.is_some_and(|it| it.cause.is_some());
+        let is_counted = |row: &Row| row.announced.is_some_and(|change| change.cause.is_some());
         if let Some(row) = self.rows.pop_front()
             && row.change.term > self.first_term
             && !is_counted(&row)
@@ -90,9 +90,9 @@ impl History {
 
     /// Returns a change that is new or has just received its cause, and counts that cause.
     pub(super) fn announce(&mut self, now_ms: u64) -> Option<LeaderChange> {
-        let row = self.rows.iter_mut().find(|it| {
-            let is_due = it.change.cause.is_some() || now_ms >= it.due_ms;
-            is_due && it.change.term > self.first_term && it.announced != Some(it.change)
+        let row = self.rows.iter_mut().find(|row| {
+            let is_due = row.change.cause.is_some() || now_ms >= row.due_ms;
+            is_due && row.change.term > self.first_term && row.announced != Some(row.change)
         })?;
         let change = *row.announced.insert(row.change);
         change.cause.into_iter().for_each(|it| self.add(it));

@@ -87,11 +87,11 @@ impl Peers {
         leader: Option<NodeId>,
         now_ms: u64,
     ) -> impl Iterator<Item = NodeId> {
-        self.0.iter().filter_map(move |(&id, it)| {
-            let report_ms = it.report.as_ref()?.0;
+        self.0.iter().filter_map(move |(&id, peer)| {
+            let report_ms = peer.report.as_ref()?.0;
             let last_ms = match leader == Some(id) {
-                true => it.heard_ms,
-                false => report_ms.max(it.part_ms.unwrap_or(0)),
+                true => peer.heard_ms,
+                false => report_ms.max(peer.part_ms.unwrap_or(0)),
             };
             (now_ms.saturating_sub(last_ms) <= Self::FRESH_MS).then_some(id)
         })
@@ -119,16 +119,16 @@ impl Peers {
 
     /// Returns the valid health reports, with their senders.
     pub(super) fn reports(&self, now_ms: u64) -> impl Iterator<Item = (NodeId, &HealthReport)> {
-        self.0.iter().filter_map(move |(id, it)| {
-            let (at_ms, report) = it.report.as_ref()?;
+        self.0.iter().filter_map(move |(id, peer)| {
+            let (at_ms, report) = peer.report.as_ref()?;
             (now_ms.saturating_sub(*at_ms) <= Self::FRESH_MS).then_some((*id, report))
         })
     }
 
     /// Forgets the nodes that are silent and not members.
     pub(super) fn prune(&mut self, node: &Node, now_ms: u64) {
-        self.0.retain(|id, it| {
-            node.config().contains(*id) || now_ms.saturating_sub(it.heard_ms) <= Self::FRESH_MS
+        self.0.retain(|id, peer| {
+            node.config().contains(*id) || now_ms.saturating_sub(peer.heard_ms) <= Self::FRESH_MS
         });
     }
 }

@@ -67,7 +67,7 @@ impl Servers {
         let majority_index = |voters: &BTreeSet<NodeId>| {
             let indexes = || voters.iter().filter_map(index_of);
             indexes()
-                .filter(|index| indexes().filter(|it| it >= index).count() > voters.len() / 2)
+                .filter(|index| indexes().filter(|other| other >= index).count() > voters.len() / 2)
                 .max()
         };
         let config = node.config();

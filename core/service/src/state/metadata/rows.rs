@@ -35,9 +35,9 @@ impl Metadata {
     pub(crate) fn rows(&self, since_ms: u64) -> Result<MetadataRows, FormatError> {
         let mut decisions = Vec::new();
         format::write(&(self.time_ms, &self.decisions), &mut decisions)?;
-        let row = |it: &Session| {
-            let (id, used_ms, mut answers) = (it.id, it.used_ms, Vec::new());
-            format::write(&(it.first_unacked, &it.responses), &mut answers)?;
+        let row = |session: &Session| {
+            let (id, used_ms, mut answers) = (session.id, session.used_ms, Vec::new());
+            format::write(&(session.first_unacked, &session.responses), &mut answers)?;
             Ok(SessionRow {
                 id,
                 used_ms,
