@@ -1,8 +1,9 @@
 //! Witnesses: voters without the data, so that two servers survive the loss of either one.
 //!
-//! A [`Witness`] keeps its term, its vote and the position of one log entry. It never leads. A leader decides with
-//! [`Witnesses`] what its witnesses learn. [`Replica::set_witnesses`](crate::replica::Replica::set_witnesses) does that for
-//! you.
+//! A [`Witness`] keeps its term, its vote and the *position* (term and index) of one log entry. It never leads. A *server* is a
+//! member with the data. In place of entries, a leader sends a witness an empty `AppendEntriesCall` with a position, and uses
+//! [`Witnesses`] to decide which position and when. [`Replica::set_witnesses`](crate::replica::Replica::set_witnesses) does
+//! that for you.
 //!
 //! ```
 //! use raftbare::witness::{Record, Witness, Witnesses};
@@ -45,28 +46,35 @@
 //!
 //! # A leader that goes on alone
 //!
-//! A position for each write would make writes wait for the store of the witness, and wear out a flash. So after a few
-//! positions, a leader with no other server that keeps up asks to go on alone. The witness stores this *grant* once. When a
-//! server is back, a plain position ends the grant.
+//! While the other server is down, each commit needs the witness. If the witness stored a position for each write, writes would
+//! wait for its storage, and wear out a flash. So when no other server keeps up, the leader sends a few positions, and then
+//! requests a *grant*: permission to commit entries beyond the position that the witness has stored. The witness stores the
+//! grant once. When another server keeps up again, the leader ends the grant with a *plain* call: a position without that
+//! request.
 //!
-//! Under a grant, the witness counts for an entry when it has answered a call that was sent with that entry on the leader's
-//! disk. The witness stores nothing for these calls, and up to four are in flight. A reply also covers all earlier calls, so
-//! the next call or heartbeat makes up for a lost one.
+//! Under a grant, a commit still takes a round trip. The leader first writes the entry to its own disk, and then sends the
+//! witness a call without a position. The witness stores nothing, and replies. The leader counts that reply as the witness's
+//! acknowledgement of the entry. Up to four of these calls are in flight. A reply also covers all earlier calls, so the next
+//! call or heartbeat makes up for a lost message.
 //!
 //! Raft alone would be safe without these replies. They fence the leader when an operator recovers the cluster on another
 //! server: once the witness has stopped answering, the leader commits no entry that is proposed afterwards, however long it
 //! was paused.
 //!
-//! | Message | Form |
-//! |---|---|
-//! | "let me go on alone from here" | a call whose commit index is beyond its position |
-//! | "you may" | a reply with the leader's term, and the highest index that exists |
-//! | "I have stopped here" | a plain call with the end of the leader's disk, which is at least the first position |
+//! Grants need no new kind of message:
 //!
-//! Meanwhile the witness does not know where the leader's log ends. So it votes for two kinds of candidates only, and both
-//! have every entry for which it was counted: that leader itself, and a server with an entry of a later term (§5.4.3). Calls can
-//! arrive in any order. Each request has a higher position than all calls before it, so no late call can end its grant. The source
-//! file `witness/row.rs` has the leader's states and invariants.
+//! | Meaning | Message |
+//! |---|---|
+//! | the leader requests a grant | a call whose commit index is beyond its position |
+//! | the witness confirms the grant | a reply with the leader's term, and the highest possible index |
+//! | the leader ends the grant | a plain call with the last position on the leader's disk, which is at least that of the request |
+//!
+//! Under a grant, the witness does not know where the leader's log ends. So it votes only for that leader, or for a server with
+//! an entry of a later term. Both have every entry that was committed under the grant (§5.4.3).
+//!
+//! Calls can arrive in any order. But a request for a grant has a higher position than all earlier calls, and the witness
+//! ignores positions below the one that it has stored. So a delayed call cannot end a newer grant. The source file
+//! `witness/row.rs` has the leader's states and invariants.
 //!
 //! # What it costs
 //!
@@ -75,13 +83,15 @@
 //!
 //! # Rules that keep a witness out of the way
 //!
-//! | Rule | Otherwise |
+//! A witness refuses its vote to a server whose log ends before the stored position, so it should learn as little as possible.
+//!
+//! | Rule | Without the rule |
 //! |---|---|
 //! | A witness learns no uncommitted position while a majority of servers keeps up | it could be ahead of the server that must take over |
 //! | A witness learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
 //! | One position is in flight, and heartbeats only repeat it | a slow link or store would build a queue |
 //! | A leader goes on alone only while no other server keeps up | that server could not take over |
-//! | While a leader is being removed, a witness learns only positions that a remaining server has | it could elect none of them |
+//! | While a leader is being removed, a witness learns only positions that a remaining server has | it could refuse its vote to all remaining servers |
 //! | A witness gets every heartbeat | it would help a server that is cut off to replace the leader |
 
 mod leading;
