@@ -11,8 +11,8 @@ use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::progress;
 
-/// The time after which a turn begins no further read, so that a burst of reads causes no election. This is a quarter of the shortest
-/// election timeout. With much less, reads would starve beside slow commands, which have no such limit.
+/// The time after which a turn begins no further read, so that a burst of reads causes no election. This is a quarter of a follower's
+/// shortest election timeout. With much less, reads would starve beside slow commands, which have no such limit.
 const READ_TIME: Duration = Duration::from_millis(100);
 
 /// A call that has no result yet.
