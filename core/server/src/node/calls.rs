@@ -85,7 +85,7 @@ impl<M: StateMachine + Send> Node<M> {
         progress::step();
         match (kind, &answer) {
             (Kind::Read, Ok(_)) if !self.machine.backend.has_slow_reads => {
-                self.due_reads.push(then)
+                self.due_reads.push(then);
             }
             (Kind::Read | Kind::Query, Ok(_)) => self.backend.read(&self.engine, then),
             _ => self.run_callback(then, answer),

@@ -95,7 +95,9 @@ async fn the_retry_of_a_read_gets_the_state_that_its_first_attempt_has_encoded()
     node.enqueue(node.call(BLOCKING)).await;
     node.resume();
     wait::until("the node is stalled again", || node.begun() == [BLOCKING]).await;
-    assert_eq!(client.read(|state| state.0).await, Ok(1));
+    // The blocking query gives up after `TIMEOUT`.
+    let retry = timeout(wait::TIMEOUT / 2, client.read(|state| state.0));
+    assert_eq!(retry.await, Ok(Ok(1)));
 }
 
 async fn send(address: &str, head: &str, body: &str) -> TcpStream {

@@ -58,7 +58,7 @@ impl Caller {
                 sleep(Duration::from_millis(pause_ms)).await;
             }
         }
-        pending().await
+        pending::<()>().await;
     }
 }
 
