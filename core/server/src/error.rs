@@ -86,8 +86,8 @@ impl fmt::Display for Error {
             Self::Busy => engine::Error::Busy.fmt(f),
             // The first four words are a wire format: a joining node of any release tells a timeout by them.
             Self::TimedOut => f.write_str(
-                "no answer in time: perhaps no majority of the nodes is up, or a node is overloaded. A write can still be applied \
-                 later, at most once",
+                "no answer in time: perhaps no majority of the nodes is up or a node is overloaded, and a write can still be \
+                 applied later, at most once",
             ),
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Unreachable(reasons) => write!(
