@@ -108,7 +108,7 @@ fn healed_worlds_elect_commit_and_become_equal() {
 #[test]
 fn a_proposal_covered_by_a_snapshot_has_an_unknown_outcome() {
     let mut unknown = 0;
-    for seed in seeds_or(0..200) {
+    for seed in seeds_or(0..320) {
         let mut options = Options::calm(5, 5);
         options.fault_every_us = 600_000;
         options.client_every_us = 5_000;
