@@ -273,30 +273,30 @@ impl Failures {
         let (error, timeouts) = match self.0.remove(&address) {
             // The call's deadline interrupts the last attempt. That timeout says less than the earlier refusal.
             Some((old, timeouts)) if is_timeout && is_refusal(&old) => (old, timeouts),
-            old => (error, old.map_or(0, |it| it.1)),
+            old => (error, old.map_or(0, |(_, timeouts)| timeouts)),
         };
         self.0
             .insert(address, (error, timeouts + u32::from(is_timeout)));
     }
 
     fn idle_timeout(&self, address: &str) -> Duration {
-        IDLE_TIMEOUT * self.0.get(address).map_or(1, |it| it.1 + 1)
+        IDLE_TIMEOUT * self.0.get(address).map_or(1, |(_, timeouts)| timeouts + 1)
     }
 
     /// Returns whether all of `addresses` have failed, and none is merely slow or busy.
     fn rules_out(&self, addresses: &[&String]) -> bool {
         let is_lasting =
-            |it: &io::Error| !matches!(it.kind(), ErrorKind::TimedOut | ErrorKind::Other);
+            |error: &io::Error| !matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::Other);
         addresses.iter().all(|address| {
             self.0
                 .get(*address)
-                .is_some_and(|failure| is_lasting(&failure.0))
+                .is_some_and(|(error, _)| is_lasting(error))
         })
     }
 
     /// Returns the error of a node whose version does not fit the request, if there is such a node.
     fn version_mismatch(&self) -> Option<Error> {
-        let mut errors = self.0.values().map(|it| &it.0);
+        let mut errors = self.0.values().map(|(error, _)| error);
         let error = errors.find(|it| it.kind() == ErrorKind::Unsupported)?;
         Some(Error::Invalid(error.to_string()))
     }
@@ -304,10 +304,7 @@ impl Failures {
     /// If all of `addresses` have refused this client, returns the last address with its reason.
     fn refusal(&self, addresses: &[String]) -> Option<String> {
         let of = |address: &String| {
-            let (error, _) = self
-                .0
-                .get(address)
-                .filter(|failure| is_refusal(&failure.0))?;
+            let (error, _) = self.0.get(address).filter(|(error, _)| is_refusal(error))?;
             Some(format!("{address}: {error}"))
         };
         addresses.iter().map(of).collect::<Option<Vec<_>>>()?.pop()

@@ -211,8 +211,11 @@ impl Discovery {
         let own = self.peers.identity.info();
         let cluster = own.cluster?;
         let is_foreign =
-            |peer: &(String, PeerInfo)| peer.1.cluster.is_some_and(|other| other != cluster);
-        let foreign = found.into_iter().find(is_foreign).map(|it| it.0);
+            |(_, peer): &(String, PeerInfo)| peer.cluster.is_some_and(|other| other != cluster);
+        let foreign = found
+            .into_iter()
+            .find(is_foreign)
+            .map(|(address, _)| address);
         if let Some(address) = foreign.as_ref().filter(|_| foreign != self.foreign) {
             warn!(address, "this listed peer belongs to another cluster");
         }

@@ -90,8 +90,8 @@ pub(crate) async fn find_own(
 
 fn choose(peers: &[(String, Location)], remembered: Option<&str>) -> Result<String, Unknown> {
     let at = |location| {
-        let matching = peers.iter().filter(|peer| peer.1 == location);
-        Vec::from_iter(matching.map(|peer| peer.0.as_str()))
+        let matching = peers.iter().filter(|(_, found)| *found == location);
+        Vec::from_iter(matching.map(|(address, _)| address.as_str()))
     };
     let (local, mut unresolved) = (at(Location::Local), at(Location::Unresolved));
     if let Some(own) = remembered.filter(|it| local.contains(it)) {
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn the_own_address_is_never_guessed() {
         let own = |peers: &[(&str, Location)], remembered| {
-            let peers = Vec::from_iter(peers.iter().map(|peer| (peer.0.to_owned(), peer.1)));
+            let peers = Vec::from_iter(peers.iter().map(|&(address, at)| (address.to_owned(), at)));
             match choose(&peers, remembered) {
                 Ok(own) => own,
                 Err(Unknown::NotYet(_)) => "wait".into(),

@@ -54,7 +54,7 @@ impl Watchdog {
                     status.send_if_modified(|status| {
                         !own.has_turned.load(Relaxed)
                             && (status.set_blockage(trouble)
-                                | status.set_long_command(command.map(|running| running.0)))
+                                | status.set_long_command(command.map(|(index, _)| index)))
                     });
                 }
             }

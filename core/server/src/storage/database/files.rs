@@ -183,7 +183,7 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
             .ok()
             .map(|metadata| (metadata.len(), metadata.modified().ok()))
     };
-    let stamps = || pairs.each_ref().map(|pair| stamp(&pair.0));
+    let stamps = || pairs.each_ref().map(|(from, _)| stamp(from));
     let before = stamps();
     remove(to)?;
     for (from, to) in &pairs {

@@ -56,31 +56,35 @@ impl Health {
         peers: &Peers,
     ) -> HealthReport {
         let (node, now_ms) = (replica.node(), stall_log.now_ms);
-        let is_member = |it: &(NodeId, _)| node.config().contains(it.0);
+        let is_member = |&(id, _): &(NodeId, _)| node.config().contains(id);
         let mut all: Vec<_> = peers.reports(now_ms).filter(is_member).collect();
-        self.track_lag(replica, all.iter().map(|it| it.0), now_ms);
-        let lagging = self.lag_targets.iter().filter(|it| it.1.lags);
+        self.track_lag(replica, all.iter().map(|&(id, _)| id), now_ms);
+        let lagging = self.lag_targets.iter().filter(|(_, target)| target.lags);
         let own = HealthReport {
             troubles: troubles_in(stall_log),
             hears: peers
                 .heard(node.leader_id(), now_ms)
                 .map(NodeId::get)
                 .collect(),
-            lagging: lagging.map(|it| it.0.get()).collect(),
+            lagging: lagging.map(|(id, _)| id.get()).collect(),
             ..HealthReport::default()
         };
         all.push((node.id(), &own));
-        let voters = all.iter().filter(|it| node.config().voters.contains(&it.0));
+        let voters = all
+            .iter()
+            .filter(|(id, _)| node.config().voters.contains(id));
         self.track_links(&voters.copied().collect::<Vec<_>>(), replica, now_ms);
 
         let concerns = |id| id == node.id() || node.role().is_leader();
-        let leader = all.iter().find(|it| Some(it.0) == node.leader_id());
+        let leader = all.iter().find(|(id, _)| Some(*id) == node.leader_id());
         self.problems.clear();
-        for &(node, report) in all.iter().filter(|it| concerns(it.0)) {
+        for &(node, report) in all.iter().filter(|(id, _)| concerns(*id)) {
             let bits = TROUBLES.into_iter().enumerate();
-            let found = bits.filter(|it| report.troubles >> it.0 & 1 == 1);
-            let lag = leader.filter(|it| it.1.lagging.contains(&node.get()));
-            let troubles = found.map(|it| it.1).chain(lag.map(|_| Trouble::LAGGING));
+            let found = bits.filter(|(bit, _)| report.troubles >> bit & 1 == 1);
+            let lag = leader.filter(|(_, leader)| leader.lagging.contains(&node.get()));
+            let troubles = found
+                .map(|(_, trouble)| trouble)
+                .chain(lag.map(|_| Trouble::LAGGING));
             self.problems
                 .extend(troubles.map(|trouble| Problem::Troubled { node, trouble }));
         }
@@ -110,7 +114,7 @@ impl Health {
             id == node.id()
                 || reports
                     .iter()
-                    .any(|report| report.1.hears.contains(&id.get()))
+                    .any(|(_, report)| report.hears.contains(&id.get()))
         };
         for &from in node.config().voters.iter().filter(|id| sends(**id)) {
             for &(to, report) in reports {

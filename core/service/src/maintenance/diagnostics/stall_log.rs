@@ -79,7 +79,7 @@ impl StallLog {
         let (last_ms, before) = core::mem::replace(&mut self.last, (now_ms, times));
         let gap_ms = now_ms.saturating_sub(last_ms);
         self.batch = batch_ms.map(|began_ms| {
-            let same = self.batch.filter(|batch| batch.0 == began_ms);
+            let same = self.batch.filter(|&(known_ms, _)| known_ms == began_ms);
             same.unwrap_or((began_ms, self.now_ms))
         });
         if gap_ms <= 2 * Self::STEP_MS {

@@ -122,7 +122,8 @@ fn table(connection: &Connection, name: &str) -> Result<Source> {
     // A virtual generated column stores nothing, and its expression can fail.
     let sql = "SELECT name, hidden != 2 FROM pragma_table_xinfo(?)";
     let columns: Vec<(String, bool)> = all(connection, sql, [name])?;
-    let stored = columns.iter().filter(|it| it.1).map(|it| quote(&it.0));
+    let stored = columns.iter().filter(|(_, is_stored)| *is_stored);
+    let stored = stored.map(|(column, _)| quote(column));
     let sql = "SELECT name, coll, desc FROM pragma_index_xinfo(?) WHERE key";
     let key = all::<(String, String, bool)>(connection, sql, [name])?.into_iter();
     let mut key: Vec<_> = key
@@ -136,7 +137,7 @@ fn table(connection: &Connection, name: &str) -> Result<Source> {
         let is_free = |name: &&str| {
             !columns
                 .iter()
-                .any(|column| column.0.eq_ignore_ascii_case(name))
+                .any(|(column, _)| column.eq_ignore_ascii_case(name))
         };
         let rowid = ["_rowid_", "rowid", "oid"].into_iter().find(is_free);
         key.extend(rowid.map(ascending));
@@ -167,7 +168,7 @@ fn ascending(column: &str) -> KeyColumn {
 fn virtual_tables(connection: &Connection) -> Result<BTreeSet<String>> {
     let sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
     let names = all::<(String,)>(connection, sql, [])?;
-    Ok(names.into_iter().map(|it| it.0).collect())
+    Ok(names.into_iter().map(|(name,)| name).collect())
 }
 
 fn has_shadows(tables: &[String], name: &str, suffixes: &[&str]) -> bool {
