@@ -54,7 +54,7 @@ impl fmt::Display for BackgroundError {
         match self {
             Self::Presence(error) => write!(f, "cannot update the presence: {error}"),
             Self::SnapshotTooLong => f.write_str(
-                "cannot compact the log: the snapshot is too long. Remove data from the state, or if that fails, enlarge the store",
+                "cannot compact the log: the snapshot is too long. Remove data from a large state, or enlarge the store",
             ),
             Self::StateUnreadable => {
                 f.write_str("cannot compact the log, so writes will stop: the state cannot be decoded")?;
