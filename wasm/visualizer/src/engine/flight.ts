@@ -8,9 +8,9 @@ export function arrivalOfLost(sentAt: number, lostAt: number): number {
   return sentAt + Math.round((lostAt - sentAt) / LOST_AT);
 }
 
-/** Returns the progress of a message, from 0 to 1. */
+/** Returns the progress of a message, from 0 to 1. A held message waits where it was held. */
 export function progress(flight: Flight, now: number): number {
   const length = flight.arrivesAt - flight.sentAt;
   if (length <= 0) return 1;
-  return Math.min(1, Math.max(0, (now - flight.sentAt) / length));
+  return Math.min(1, Math.max(0, ((flight.heldAt ?? now) - flight.sentAt) / length));
 }

@@ -18,8 +18,6 @@ import { clientState } from "./client.js";
 import { ids, layout, rowOf, showsProgress } from "./scene.js";
 
 const HEART = "M 0 8 C -13 -1 -8 -11 0 -4 C 8 -11 13 -1 0 8 Z";
-/** A held message waits no farther than this share of its way. */
-const HELD_AT = 0.7;
 /** More messages would only cover each other. */
 const MAX_SHOWN = 60;
 
@@ -120,7 +118,7 @@ function tripOfFlight(flight: Flight): Trip {
   return {
     ...exchangeOf(from, to, isResponse(payload)),
     callerId: isResponse(payload) ? to : from,
-    share: Math.min(isHeld ? HELD_AT : 1, progress(flight, now)),
+    share: progress(flight, now),
     word: word && isHeld ? `‖ ${word}` : word,
   };
 }
