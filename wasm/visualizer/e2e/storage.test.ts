@@ -79,7 +79,7 @@ test("a crash keeps only the chosen part of a pending write", () =>
     await freezeButton(page).click();
     await page.getByRole("button", { name: "×10" }).click();
     await stepUntil(page, async () => (await pendingWrites(page)) === "entries 3 to 12 (x = 7 to x = 16)");
-    await page.getByLabel(/stored by then/).selectOption({ label: "5 of 10 entries" });
+    await page.getByLabel(/stored by then/).selectOption({ label: "5 of entries 3 to 12" });
     await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect((await rolesByNode(page))[follower]).toBe("down");
     expect(await eventLogText(page)).toContain(

@@ -97,7 +97,7 @@ describe("asynchronous storage", () => {
     const crashPoints = crashPointsOfWrites(server(run, follower));
     expect(crashPoints).toEqual([
       { label: "none of the pending writes", point: {} },
-      { label: "2 of 4 entries", point: { writes: 0, entries: 2 } },
+      { label: `2 of entries ${before + 1n} to ${before + 4n}`, point: { writes: 0, entries: 2 } },
       { label: "all of it, not reported", point: { writes: 1 } },
     ]);
     const stored = crashPoints.map(({ point }) => {

@@ -3,6 +3,7 @@ import { writeText } from "./storage.js";
 
 /** A point at which a crash is possible, and the contents of the disk then. */
 export interface CrashChoice {
+  /** Tells the points of one node apart. */
   readonly label: string;
   readonly point: CrashPoint;
 }
@@ -15,7 +16,7 @@ export function crashPointsOfWrites({ writes }: ServerState): CrashChoice[] {
   writes.forEach((write, at) => {
     const count = write.type === "entries" ? Number(write.entries.length) : 0;
     const half = Math.floor(count / 2);
-    if (half > 0) choices.push({ label: `${half} of ${count} entries`, point: { writes: at, entries: half } });
+    if (half > 0) choices.push({ label: `${half} of ${writeText(write)}`, point: { writes: at, entries: half } });
     const label = at === writes.length - 1 ? "all of it, not reported" : `up to ${writeText(write)}`;
     choices.push({ label, point: { writes: at + 1 } });
   });

@@ -15,18 +15,22 @@ import { currentConfig } from "../model/membership.js";
 import { Menu } from "./menu.js";
 import { act, startCluster, isPlaying, refuse, selectionSignal, timeline, view } from "./store.js";
 
-/** The roles that the user has chosen, and where in which run. They do not apply to its past, or to other branches. */
-const choice = selectionSignal<{ readonly roles: Roles; readonly run: Timeline; readonly lines: number } | undefined>(
+/** The roles that the user has chosen since the last proposal. They apply at any time, and in any branch. */
+const draft = selectionSignal<Roles>(new Map());
+
+/** The roles that the user has proposed, and where in which run. They do not apply to its past, or to other branches. */
+const proposal = selectionSignal<{ readonly roles: Roles; readonly run: Timeline; readonly lines: number } | undefined>(
   undefined,
 );
 
 function chosenRoles(): Roles {
-  const chosen = choice.value;
-  return chosen?.run === timeline.value && chosen.lines <= view.value.lines ? chosen.roles : new Map();
+  const last = proposal.value;
+  const proposed = last?.run === timeline.value && last.lines <= view.value.lines ? last.roles : [];
+  return new Map([...proposed, ...draft.value]);
 }
 
-function choose(roles: Roles): void {
-  choice.value = { roles, run: timeline.value, lines: view.value.lines };
+function choose(id: number, role: MemberRole): void {
+  draft.value = new Map(draft.value).set(id, role);
 }
 
 /** Proposes the next change towards these roles. */
@@ -42,7 +46,8 @@ function propose(config: ClusterConfig, roles: Roles): void {
   const chosen = chosenRoles();
   act(({ cluster }) => cluster.proposeConfig(Number(leader.id), nextConfig(config, roles)));
   // The choice stays, also on a new branch: it can need a second change, and a proposal can be lost with its leader.
-  choose(chosen);
+  proposal.value = { roles: chosen, run: timeline.value, lines: view.value.lines };
+  draft.value = new Map();
 }
 
 function startChosenCluster(kind: string): void {
@@ -78,7 +83,7 @@ export function ClusterPanel() {
         {[...roles].map(([id, role]) => (
           <label key={id}>
             {id}{" "}
-            <Menu value={role} onChoose={(value) => choose(new Map(chosen).set(id, value as MemberRole))}>
+            <Menu value={role} onChoose={(value) => choose(id, value as MemberRole)}>
               <option value="voter">voter</option>
               <option value="non-voter">non-voter</option>
               <option value="none">not a member</option>

@@ -1,7 +1,6 @@
 import type { Action, LogPosition, ServerState } from "raftbare/simulator";
 import { formatAction, formatPosition } from "raftbare/simulator";
 import { signal } from "@preact/signals";
-import { useState } from "preact/hooks";
 import { commandsText, type Span, spanOfAction, withCommand } from "../engine/commands.js";
 import type { ExecutedAction } from "../engine/moment.js";
 import { refusedBy, isStoring } from "../model/storage.js";
@@ -11,9 +10,11 @@ import { actionWords, roleName, seconds } from "../model/words.js";
 import { crashOrRestart, fireTimer, propose, takeSnapshot } from "./user-actions.js";
 import { SimulationControls } from "./read-only.js";
 import { PendingWrites, FreezeDisk } from "./storage.js";
-import { act, chosenNode, isPlaying, recording, selectedNode, view } from "./store.js";
+import { act, chosenNode, isPlaying, recording, selectedNode, selectionSignal, view } from "./store.js";
 import { WitnessPanel } from "./witness.js";
 
+/** The node and the label of the chosen point of a crash. Its position shifts as the node works. */
+const chosenCrashKey = selectionSignal("");
 const showsNotation = signal(false);
 
 function entryText(position: LogPosition): string {
@@ -97,10 +98,13 @@ function crashesOf(server: ServerState, isAsynchronous: boolean): readonly Crash
 
 function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous: boolean }) {
   const choices = crashesOf(server, isAsynchronous);
-  const [choice, setChoice] = useState<CrashChoice>();
+  const keys = choices.map(({ label }) => `${server.id} ${label}`);
   // The choice holds as long as the pending work still offers that point.
-  const chosen = choices.find((offered) => JSON.stringify(offered) === JSON.stringify(choice)) ?? choices[0]!;
-  const crash = (): void => act(({ cluster }) => cluster.crash(Number(server.id), chosen.point));
+  const chosen = choices[keys.indexOf(chosenCrashKey.value)] ?? choices[0]!;
+  const crash = (): void => {
+    chosenCrashKey.value = "";
+    act(({ cluster }) => cluster.crash(Number(server.id), chosen.point));
+  };
   return (
     <div class="row">
       <button type="button" class="bad" onClick={crash}>
@@ -111,7 +115,7 @@ function Crash({ server, isAsynchronous }: { server: ServerState; isAsynchronous
         <select
           value={String(choices.indexOf(chosen))}
           onFocus={() => (isPlaying.value = false)}
-          onChange={(event) => setChoice(choices[Number(event.currentTarget.value)])}
+          onChange={(event) => (chosenCrashKey.value = keys[Number(event.currentTarget.value)]!)}
         >
           {choices.map(({ label }, at) => (
             <option key={label} value={String(at)}>
@@ -182,7 +186,7 @@ function ServerPanel({ server }: { server: ServerState }) {
           </button>
         </div>
         {node ? (
-          <Crash key={id} server={server} isAsynchronous={isAsynchronous} />
+          <Crash server={server} isAsynchronous={isAsynchronous} />
         ) : (
           <div class="row">
             <button type="button" onClick={crashOrRestart}>
