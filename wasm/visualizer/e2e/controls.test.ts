@@ -319,3 +319,60 @@ test("keys reach a message through its drawer, and each size of a new cluster", 
     expect(await visitor.text("dialog h2")).toBe("Keys");
   }),
 );
+
+test("a held message waits where it is, and continues from there", () =>
+  withVisitor(mouse, async (visitor, page, hand) => {
+    await visitor.begin("Messages");
+    await awaitHeartbeats(visitor);
+    const message = page.locator(".flights li", { has: page.getByRole("button", { pressed: true }) });
+    const progress = () => message.locator("meter").evaluate(({ value }: HTMLMeterElement) => value);
+    await visitor.press(page.getByRole("button", { name: "5 → 1 heartbeat" }));
+    await visitor.press("Hold");
+    const atHold = await progress();
+    await passTime(page, 1_000);
+    expect(await progress()).toBe(atHold);
+    await hand.press(page.getByRole("button", { name: "Release" }));
+    expect(await progress()).toBeCloseTo(atHold);
+  }));
+
+test("a role that is not yet proposed outlasts a rewind and a new branch", needs("devtools"), () =>
+  withVisitor(mouse, async (visitor, page, hand) => {
+    await visitor.begin("Setup");
+    await visitor.choose(roleMenu(page, 1), "not a member");
+    await visitor.press("Back by an event");
+    await hand.press(page.getByRole("button", { name: "Add a node" }));
+    expect(await visitor.text(".message")).toContain("this is branch B");
+    await visitor.choose(roleMenu(page, 6), "voter");
+    await visitor.press("Propose the change", /^config 5 \{1,2,3,4,5\}->\{2,3,4,5,6\}$/);
+  }),
+);
+
+test("the chosen point of a crash outlasts its drawer, and the actions before it", needs("devtools"), () =>
+  withVisitor(mouse, async (visitor, page) => {
+    await visitor.begin("Node");
+    await visitor.press("Freeze the disk");
+    await visitor.press("×5");
+    await visitor.choose(page.getByLabel("stored by then"), "2 of 5 entries");
+    await visitor.press("Close the drawer Node");
+    await visitor.press("Node");
+    await visitor.press("Crash", /^tear 5 2$/);
+  }),
+);
+
+test("Space resumes a page that the list of messages has paused", () =>
+  withVisitor(keyboard, async (visitor, page) => {
+    await visitor.begin("Messages");
+    await awaitHeartbeats(visitor);
+    await page.getByLabel("Close the drawer Messages").press("Tab");
+    expect(await visitor.text(".play")).toContain("Play");
+    await page.keyboard.press("Space");
+    expect(await visitor.text(".play")).toContain("Pause");
+  }));
+
+test("a right click on the time slider does not pause", needs("devtools"), () =>
+  withVisitor(mouse, async (visitor, page) => {
+    await visitor.begin();
+    await timeSlider(page).click({ button: "right" });
+    expect(await visitor.text(".play")).toContain("Pause");
+  }),
+);

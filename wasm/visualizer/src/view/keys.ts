@@ -88,6 +88,8 @@ function isHandledByTarget(event: KeyboardEvent): boolean {
   if (target.matches("input") && /^(Arrow|Page)/.test(event.key)) return true;
   if (event.key === "Escape") return document.querySelector(":popover-open") !== null;
   if (event.key.startsWith("Page")) return target.closest(".drawers") !== null;
+  // The focus in this list pauses the page, so Space must resume it instead of scrolling.
+  if (target.matches(".flights ul")) return false;
   return event.key === " " && target.closest('button, summary, input:not([type="range"]), [tabindex="0"]') !== null;
 }
 

@@ -60,6 +60,10 @@ export function PlayOnly() {
 
 const SLIDER_STEP_US = 1_000;
 
+function pauseForDrag({ button }: PointerEvent): void {
+  if (button === 0) isPlaying.value = false;
+}
+
 export function Transport() {
   const { now, end, lines, isAtEnd, isOver } = view.value;
   const seek = (event: Event): void => {
@@ -119,7 +123,7 @@ export function Transport() {
           max={Math.ceil(end / SLIDER_STEP_US) * SLIDER_STEP_US}
           step={SLIDER_STEP_US}
           value={now}
-          onPointerDown={() => (isPlaying.value = false)}
+          onPointerDown={pauseForDrag}
           onInput={seek}
         />
         <span class="end">
