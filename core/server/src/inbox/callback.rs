@@ -41,9 +41,13 @@ impl Callback {
         }
     }
 
+    pub(crate) fn has_caller_left(&self) -> bool {
+        self.typed.has_caller_left()
+    }
+
     /// Returns whether nobody needs the result any more.
     pub(crate) fn is_abandoned(&self) -> bool {
-        !self.outlives_caller && self.typed.has_caller_left()
+        !self.outlives_caller && self.has_caller_left()
     }
 
     pub(crate) fn run(self, result: Result<Completion<'_>, Error>) -> Option<LastStep> {

@@ -26,9 +26,9 @@ impl ReadQueue {
         iter::from_fn(|| self.0.pop_back()).find(|newest| !newest.is_abandoned())
     }
 
-    /// Returns whether [`pop`](Self::pop) will take the newest read.
-    pub(crate) fn is_oldest_abandoned(&self) -> bool {
-        self.0.front().is_some_and(Callback::is_abandoned)
+    /// Returns whether the oldest read has lost its caller, which is a sign of overload.
+    pub(crate) fn has_oldest_caller_left(&self) -> bool {
+        self.0.front().is_some_and(Callback::has_caller_left)
     }
 
     /// Removes all reads, oldest first.

@@ -100,6 +100,25 @@ async fn the_retry_of_a_read_gets_the_state_that_its_first_attempt_has_encoded()
     assert_eq!(retry.await, Ok(Ok(1)));
 }
 
+#[tokio::test]
+async fn an_abandoned_read_encodes_the_newest_state_for_the_reads_behind_it() {
+    // As above, a checksum can spoil an attempt.
+    wait::until_some("a read gets the newest state", async || {
+        let node = Stalled::<InMemory>::start().await;
+        node.begin_read().await.abort();
+        let has_ended = async || (node.counts().await.ended > 0).then_some(());
+        wait::until_some("the node has noticed that the caller has left", has_ended).await;
+        node.service.write(String::new()).await.unwrap();
+        let read = node.begin_read().await;
+        node.service.write(String::new()).await.unwrap();
+        let query = node.enqueue(node.call(1)).await;
+        node.resume();
+        assert_eq!(query.await.unwrap(), 2);
+        (read.await.unwrap() == "2").then_some(())
+    })
+    .await;
+}
+
 async fn send(address: &str, head: &str, body: &str) -> TcpStream {
     let mut stream = TcpStream::connect(address).await.unwrap();
     let request = format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len());

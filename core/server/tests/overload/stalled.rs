@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use raftbare_kit::{Cluster, ports, wait};
+use raftbare_kit::{Cluster, http, ports, wait};
 use raftbare_server::{Monitor, Service};
 use tokio::task::JoinHandle;
 
@@ -80,6 +80,16 @@ impl<M: Counter> Stalled<M> {
         .await;
     }
 
+    /// Starts a read of the whole state, and returns once the node knows which index the read needs.
+    pub(crate) async fn begin_read(&self) -> JoinHandle<String> {
+        let before = self.counts().await.confirmed_reads;
+        let api = self.json_api.clone();
+        let caller = tokio::spawn(async move { http::post(&api, "/read", "").await.body });
+        let is_confirmed = async || (self.counts().await.confirmed_reads > before).then_some(());
+        wait::until_some("the read is confirmed", is_confirmed).await;
+        caller
+    }
+
     /// Frees one thread, so that the queued queries run one at a time.
     pub(crate) fn resume(&self) {
         with_trace(&self.trace, |trace| trace.released = 1);
@@ -100,6 +110,9 @@ impl<M: Counter> Stalled<M> {
             };
             Some(Counts {
                 queued: value(r#"raftbare_requests_total{kind="query",result="answered"} "#)?,
+                confirmed_reads: value(
+                    r#"raftbare_requests_total{kind="read",result="answered"} "#,
+                )?,
                 ended: value(r#"raftbare_request_seconds_count{kind="query"} "#)?,
             })
         })
@@ -116,6 +129,8 @@ impl<M: Counter> Drop for Stalled<M> {
 pub(crate) struct Counts {
     /// The queries that have begun to wait for a thread.
     queued: u64,
+    /// The reads that have got their read index.
+    confirmed_reads: u64,
     /// The queries that have lost their caller, or were answered.
     pub(crate) ended: u64,
 }

@@ -47,14 +47,15 @@ impl<M: StateMachine> Worker<M> {
         }
     }
 
-    /// Runs tasks until the node stops. They run in order, unless a read is abandoned: see [`ReadQueue`].
+    /// Runs tasks until the node stops. They run in order, unless the caller of a read has left. Then the copy first catches up, so that
+    /// the [newest read](ReadQueue) can run next, and one encoding serves all reads of the whole state.
     pub(super) fn serve(&mut self, tasks: &Receiver<Task<M>>) -> Result<(), Stop> {
         // Tasks that were received early. They precede those in the channel.
         let mut received = VecDeque::new();
         while let Some(task) = received.pop_front().or_else(|| tasks.recv().ok()) {
             self.accept(task)?;
             while !self.reads.is_empty() {
-                if self.reads.is_oldest_abandoned() {
+                if self.reads.has_oldest_caller_left() {
                     received.extend(tasks.try_iter());
                     self.accept_until_job(&mut received)?;
                 }
