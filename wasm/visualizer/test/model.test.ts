@@ -131,7 +131,7 @@ describe("the labels", () => {
       ["1 of 4 entries", 3, 1],
       ["2 of 4 entries", 3, 2],
       ["3 of 4 entries", 3, 3],
-      ["all 4 entries", 4, undefined],
+      ["all entries", 4, undefined],
       ["all, and the answers are sent", 5, undefined],
     ]);
     expect(crashPointsOfActions([])).toHaveLength(1);

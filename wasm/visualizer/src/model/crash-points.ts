@@ -42,7 +42,7 @@ export function crashPointsOfActions(actions: readonly Action[]): CrashChoice[] 
     for (const part of tornLengths(count)) {
       choices.push({ label: `${part} of ${count} entries`, point: { actions: at, entries: part } });
     }
-    choices.push({ label: `all ${count} entries`, point: { actions: at + 1 } });
+    choices.push({ label: "all entries", point: { actions: at + 1 } });
   });
   const all = actions.length;
   if (all > 0 && choices.at(-1)!.point.actions !== all)

@@ -38,10 +38,10 @@ export function nextConfig(config: ClusterConfig, roles: Roles): ClusterConfig {
 export function remainingStep(config: ClusterConfig, roles: Roles): string | undefined {
   const open = new Map([...roles].filter(([id, role]) => role !== memberRole(config, id)));
   if (open.size === 0) return undefined;
+  const later = config.isJointConsensus ? "when joint consensus has ended" : undefined;
   if (idsWithRole(open, "non-voter").some((id) => memberRole(config, id) === "voter")) {
-    return "A voter becomes a non-voter in two changes: the first removes it, and the second adds it again. Propose the first now.";
+    return `A voter becomes a non-voter in two changes: the first removes it, and the second adds it again. Propose the first ${later ?? "now"}.`;
   }
   const steps = [...open].map(([id, role]) => `node ${id} ${role === "none" ? "leaves" : `becomes a ${role}`}`);
-  const when = config.isJointConsensus ? "when joint consensus has ended" : "for that";
-  return `Still to come: ${steps.join(", ")}. Press “Propose the change” ${when}.`;
+  return `Still to come: ${steps.join(", ")}. Press “Propose the change” ${later ?? "for that"}.`;
 }
