@@ -1,6 +1,6 @@
 //! Snapshot transfers with leader changes, newer snapshots and late chunks.
 
-use raftbare_tests::values::{id, joint, refusal};
+use raftbare_tests::values::{id, joint, refusal, with_non_voters};
 
 use crate::cluster::{Cluster, envelope, options};
 use crate::snapshots::{behind, transfer_until};
@@ -218,6 +218,31 @@ fn a_transfer_ends_with_the_leadership() {
     cluster.receive(1, &envelope(&refusal(2, 9, 1), &[]));
     cluster.run(1);
     assert_eq!(cluster.replica(1).snapshot_progress(id(3)), None);
+}
+
+#[test]
+fn a_transfer_ends_although_a_sole_voter_wins_again_before_its_next_batch() {
+    let mut cluster: Cluster = Cluster::bootstrapped(1, &options());
+    cluster.add(3);
+    cluster.isolated.insert(3);
+    cluster.propose_config(1, with_non_voters(&[1], &[2, 3]));
+    for number in 0..20 {
+        cluster.propose(1, &[number]);
+    }
+    cluster.settle();
+    assert!(cluster.snapshot(1));
+    cluster.isolated.clear();
+    transfer_until(&mut cluster, 8);
+
+    cluster.receive(1, &envelope(&refusal(2, 9, 1), &[]));
+    cluster.replica(1).handle_timeout();
+    assert!(cluster.replica(1).node().role().is_leader());
+    cluster.run(1);
+    assert_eq!(cluster.replica(1).snapshot_progress(id(3)), None);
+
+    // The new term has a transfer of its own.
+    cluster.fire_timer(1);
+    assert_eq!(cluster.member(3).state.len(), 20);
 }
 
 /// Under steady writes a leader sends no heartbeats. If it waited for its next periodic probe, it could compact its log

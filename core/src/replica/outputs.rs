@@ -9,7 +9,7 @@ use super::flow::{Admission, Flows};
 use super::member_change::MemberChange;
 use super::options::ReplicaOptions;
 use super::payloads::{Payload, PayloadLog};
-use super::send_snapshot::Sending;
+use super::send_snapshot::{Sending, may_continue_transfers};
 use super::snapshot::Snapshot;
 use super::tickets::{Proposals, ReadTicket, Reads, Ticket};
 use crate::witness::Witnesses;
@@ -377,7 +377,7 @@ impl OutputState {
     /// The next chunk to send, while this node leads.
     pub(super) fn next_chunk(&mut self, node: &Node) -> Option<(NodeId, ChunkToSend)> {
         // While the batch was being written, the node may have stepped down, or won a term that is not stored yet.
-        if !node.role().is_leader() || node.actions().save_current_term {
+        if !may_continue_transfers(node) {
             return None;
         }
         let (to, offset) = self.sending.due(&self.options)?;

@@ -8,7 +8,14 @@ use super::envelope::ChunkReply;
 use super::options::ReplicaOptions;
 use super::snapshot::Snapshot;
 use super::window::Window;
-use crate::NodeId;
+use crate::{Node, NodeId};
+
+/// §7: returns whether the node still leads the term in which its transfers began. A follower must know the term of each chunk.
+///
+/// The role does not tell: a sole voter can step down and win again between two batches. Its new term is then not in a batch yet.
+pub(super) fn may_continue_transfers(node: &Node) -> bool {
+    node.role().is_leader() && !node.actions().save_current_term
+}
 
 /// The transfers of the stored snapshot: one for each follower that needs it.
 #[derive(Debug, Clone, Default)]

@@ -4,6 +4,7 @@ use super::Replica;
 use super::batch::{Batch, Rare, RareParts, Store};
 use super::outputs::{Outputs, Phase};
 use super::payloads::Payload;
+use super::send_snapshot::may_continue_transfers;
 use super::snapshot::Snapshot;
 use super::stored::State;
 use crate::{LogEntries, Message};
@@ -40,7 +41,7 @@ impl<P: Payload> Replica<P> {
         if !self.output.sending.is_empty() {
             self.output
                 .sending
-                .retain(|id| node.role().is_leader() && node.config().contains(id));
+                .retain(|id| may_continue_transfers(node) && node.config().contains(id));
         }
         let rare = match self.may_have_rare_parts() {
             true => self.take_rare_parts(),
