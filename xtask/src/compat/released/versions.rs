@@ -11,7 +11,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 9] = [
+pub(super) const RELEASES: [Release; 10] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -47,6 +47,10 @@ pub(super) const RELEASES: [Release; 9] = [
     Release {
         version: "0.1.8",
         commit: "9becb99e0e52c01b3c330dbc25e5aca0cb9f829d",
+    },
+    Release {
+        version: "0.1.9",
+        commit: "bea8e1ad4fcc2a1376176cec9301670875af2bfe",
     },
 ];
 
