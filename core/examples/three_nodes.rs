@@ -1,14 +1,22 @@
 //! A complete cluster in one thread: the smallest program that shows how the crate works.
 //!
-//! `cargo run --example three_nodes`
+//! `cargo run -p raftbare --example three_nodes`
 //!
+//! Three nodes elect a leader, replicate commands and serve a read. Then the leader crashes, and a new node replaces it.
 //! There is no clock, network or disk. The program itself delivers the messages and fires the timers, so every run
-//! prints the same. Messages are printed in the crate's notation: `1 -> 2: 1 t1 #1 RequestVoteCall last 0/1` is a
-//! message from node 1 to node 2 in term 1. The example `counter` uses a real clock, network and disk.
+//! prints the same. The example `counter` uses a real clock, network and disk.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use raftbare::{Action, LogIndex, LogPosition, Message, Node, NodeId, ReadStatus};
+
+const LEGEND: &str = "\
+Each line with an arrow is an RPC. The response follows the colon.
+  1 -> 2      from node 1 to node 2
+  1/5         a position in the log: term 1, index 5
+  1/2[cmd*3]  the entries after position 1/2, here three commands
+  term(2)     the entry with which the leader of term 2 begins
+  config(..)  an entry that lists the voters; `->` joins the old and the new voters";
 
 /// The commands of clients. Their order matters: without Raft, the values could differ.
 enum Command {
@@ -24,32 +32,40 @@ struct Server {
 }
 
 struct Cluster {
+    /// The servers that are running.
     servers: BTreeMap<NodeId, Server>,
     /// The crate only knows the positions of commands, so the program stores the commands. A position belongs to the
     /// same command on every node, so one map is enough for this process.
     commands: BTreeMap<LogPosition, Command>,
-    network: VecDeque<(NodeId, Message)>,
 }
 
 fn main() {
     let [one, two, three, four] = [1, 2, 3, 4].map(NodeId::new);
     let mut cluster = Cluster::new(&[one, two, three, four]);
+    println!("{LEGEND}");
 
-    println!("Node 1 creates the cluster. The others elect it as the leader.");
-    let founded = cluster.node(one).create_cluster(&[one, two, three]);
+    println!(
+        "\nNode 1 bootstraps the cluster, wins the election, and copies its log to the others."
+    );
+    let bootstrap = cluster.node(one).create_cluster(&[one, two, three]);
     cluster.run(one);
-    assert!(cluster.node(one).get_commit_status(founded).is_committed());
+    let status = cluster.node(one).get_commit_status(bootstrap);
+    assert!(status.is_committed());
 
-    println!("\nThree commands reach the leader: +5, *3, +1. They travel together.");
+    println!(
+        "\nThree commands reach the leader: +5, *3, +1. It applies them once a majority has them."
+    );
     for command in [Command::Add(5), Command::Multiply(3), Command::Add(1)] {
         cluster.propose(one, command);
     }
     cluster.run(one);
 
-    println!("\nThe leader's timer fires. Its heartbeat contains the commit index.");
+    println!("\nThe leader's next heartbeat tells the followers that the commands are committed.");
     cluster.fire_timer(one);
 
-    println!("\nA client reads. Before it answers, the leader checks that it is still the leader.");
+    println!(
+        "\nA client reads. Before it responds, the leader checks that it is still the leader."
+    );
     let token = cluster.node(one).read_index().expect("node 1 leads");
     cluster.run(one);
     let Server {
@@ -59,27 +75,27 @@ fn main() {
     } = cluster.server(one);
     assert!(matches!(node.read_status(token), ReadStatus::Ready(index) if index <= *applied));
     assert_eq!(*value, 16);
-    println!("  The value is {value}.");
+    println!("  The client reads {value}.");
 
-    println!("\nNode 4 replaces node 1, with joint consensus.");
-    let joint = cluster
-        .node(one)
-        .config()
-        .to_joint_consensus(&[four], &[one]);
-    assert!(!cluster.node(one).propose_config(joint).is_invalid());
-    cluster.run(one);
-    assert!(cluster.node(one).role().is_follower());
-
-    println!("\nNode 1 was removed, and has stepped down. The timer of node 2 fires first.");
+    println!(
+        "\nThe leader crashes. Node 2 times out first, and wins term 2 with the vote of node 3."
+    );
+    cluster.servers.remove(&one);
     cluster.fire_timer(two);
     assert!(cluster.node(two).role().is_leader());
 
-    println!("\nThe new leader gets one more command: *2.");
+    println!("\nThe empty node 4 replaces node 1, with joint consensus.");
+    let config = cluster.node(two).config();
+    let joint = config.to_joint_consensus(&[four], &[one]);
+    assert!(!cluster.node(two).propose_config(joint).is_invalid());
+    cluster.run(two);
+
+    println!("\nThe new leader gets one more command, *2, and then sends a heartbeat.");
     cluster.propose(two, Command::Multiply(2));
     cluster.run(two);
     cluster.fire_timer(two);
 
-    println!("\nIn the end the members have the same log and the same value.");
+    println!("\nIn the end, all members have the same term (t2), commit index, log and value.");
     for id in [two, three, four] {
         let Server { node, value, .. } = cluster.server(id);
         println!("  {node}, value {value}");
@@ -89,20 +105,14 @@ fn main() {
 
 impl Cluster {
     fn new(ids: &[NodeId]) -> Self {
-        let server = |&id| {
-            (
-                id,
-                Server {
-                    node: Node::start(id),
-                    applied: LogIndex::ZERO,
-                    value: 0,
-                },
-            )
+        let server = |id| Server {
+            node: Node::start(id),
+            applied: LogIndex::ZERO,
+            value: 0,
         };
         Self {
-            servers: ids.iter().map(server).collect(),
+            servers: ids.iter().map(|&id| (id, server(id))).collect(),
             commands: BTreeMap::new(),
-            network: VecDeque::new(),
         }
     }
 
@@ -119,33 +129,38 @@ impl Cluster {
 
     /// Executes the actions of a node and everything that follows from them, until no message is left.
     fn run(&mut self, id: NodeId) {
-        self.execute_actions(id);
-        while let Some((to, message)) = self.network.pop_front() {
-            println!("  {} -> {to}: {message}", message.from());
-            self.node(to).handle_message(message);
-            self.execute_actions(to);
+        let mut network = VecDeque::from(self.execute_actions(id));
+        while let Some((to, message)) = network.pop_front() {
+            if !self.servers.contains_key(&to) {
+                print_rpc(to, &message, None);
+                continue;
+            }
+            self.node(to).handle_message(message.clone());
+            let sent = self.execute_actions(to);
+            print_rpc(to, &message, sent.first().map(|(_, response)| response));
+            network.extend(sent);
+            self.apply_commands(to);
         }
     }
 
-    /// Executes the actions of a node in order.
-    fn execute_actions(&mut self, id: NodeId) {
-        while let Some(action) = self.node(id).actions_mut().next() {
+    /// Executes the actions of a node in order. Returns the messages that it sends, each with its destination.
+    fn execute_actions(&mut self, id: NodeId) -> Vec<(NodeId, Message)> {
+        let node = self.node(id);
+        let mut sent = Vec::new();
+        while let Some(action) = node.actions_mut().next() {
             match action {
                 Action::BroadcastMessage(message) => {
-                    let peers: Vec<_> = self.node(id).peers().collect();
-                    self.network
-                        .extend(peers.into_iter().map(|to| (to, message.clone())));
+                    sent.extend(node.peers().map(|to| (to, message.clone())));
                 }
-                Action::SendMessage(to, message) => self.network.push_back((to, message)),
-                // `main` fires the timers. No node fails, so memory can replace the disk.
-                Action::SetElectionTimeout
-                | Action::SaveCurrentTerm
-                | Action::SaveVotedFor
-                | Action::AppendLogEntries(_) => println!("  {id}: {action}"),
+                Action::SendMessage(to, message) => sent.push((to, message)),
+                // `main` fires the timers.
+                Action::SetElectionTimeout => {}
+                // A real program stores and syncs here. No node of this example restarts, so it needs no disk.
+                Action::SaveCurrentTerm | Action::SaveVotedFor | Action::AppendLogEntries(_) => {}
                 Action::InstallSnapshot(_) => panic!("this example cannot send snapshots"),
             }
         }
-        self.apply_commands(id);
+        sent
     }
 
     /// Applies all entries that the node knows to be committed.
@@ -155,7 +170,8 @@ impl Cluster {
             node,
             applied,
             value,
-        } = self.servers.get_mut(&id).expect("a known node");
+        } = self.servers.get_mut(&id).expect("a running node");
+        let before = *value;
         while *applied < node.commit_index() {
             *applied += LogIndex::new(1);
             let (position, _) = node
@@ -168,6 +184,11 @@ impl Cluster {
                 None => {} // An entry of Raft itself: the start of a term, or a configuration.
             }
         }
+        if *value != before {
+            println!(
+                "  Node {id} applies the log up to index {applied}, and has the value {value}."
+            );
+        }
     }
 
     fn node(&mut self, id: NodeId) -> &mut Node {
@@ -175,6 +196,28 @@ impl Cluster {
     }
 
     fn server(&mut self, id: NodeId) -> &mut Server {
-        self.servers.get_mut(&id).expect("a known node")
+        self.servers.get_mut(&id).expect("a running node")
     }
+}
+
+/// If `message` is a request, prints it in one line with its response.
+fn print_rpc(to: NodeId, message: &Message, response: Option<&Message>) {
+    let request = match message {
+        Message::RequestVoteCall { header, .. } => format!("RequestVote in term {}", header.term),
+        Message::AppendEntriesCall {
+            commit_index,
+            entries,
+            ..
+        } => format!("AppendEntries {entries}, commit index {commit_index}"),
+        Message::RequestVoteReply { .. } | Message::AppendEntriesReply { .. } => return,
+    };
+    let response = match response {
+        Some(Message::RequestVoteReply { vote_granted, .. }) if *vote_granted => "granted".into(),
+        Some(Message::RequestVoteReply { .. }) => "refused".into(),
+        Some(Message::AppendEntriesReply { last_position, .. }) => {
+            format!("my log ends at {last_position}")
+        }
+        _ => "no response".into(),
+    };
+    println!("  {} -> {to}  {request}: {response}", message.from());
 }
