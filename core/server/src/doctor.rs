@@ -80,7 +80,8 @@ fn diagnose_members(observations: &[Observation], census: &Census<'_>, diagnosis
     reported::problems(census, diagnosis);
     missing::second_server(observations, census, diagnosis);
     diagnosis.sort();
-    // The last resorts are alternatives to the last step that could bring a member back, so they need the final order.
+    // Without a quorum, `recover` or `restore` becomes an alternative to the last step that could bring a member back.
+    // So the steps must be sorted first.
     missing::quorum(census, diagnosis);
     if !census.serves() && !census.reference.removed.is_empty() {
         missing::former_members(diagnosis);

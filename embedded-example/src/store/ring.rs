@@ -1,10 +1,12 @@
 //! [`Ring`]: appends items, and advances from sector to sector.
 //!
-//! The sectors from the tail to the head hold the store. A new head gets its copies first and its header last, so a power
-//! cut never uses up a free sector without releasing an old one.
+//! The sectors from the tail (the oldest) to the head (the newest) hold the store. To begin a new head, the ring copies the
+//! live items of the oldest sectors into it, and writes its header last. Only that header makes the sector valid and moves
+//! the tail, so a power cut never uses up a free sector without releasing an old one.
 //!
-//! The last write before a boot may be torn, and yet read as complete for some time. If it is an item, the next head gets
-//! a copy that replaces it. If it is a header, the next header vouches for it.
+//! The last write before a boot may be torn, and yet read as complete for some time. So the ring does not rely on reading
+//! that write again. If the write was an item, the next head gets a copy that replaces the item. If it was a header, the
+//! next head's header points to that sector, so a mount accepts the sector even if its own checksum fails.
 
 use alloc::vec::Vec;
 use core::ops::Range;

@@ -17,8 +17,8 @@ use crate::store::StoreError;
 
 /// Time for a response to be transmitted, before an erase halts the chip.
 const REPLY_MS: u64 = 2;
-/// After this time without a write, the witness probes its flash by saving its record again. That costs as much as a
-/// position: 52,600 a year, of at least 150 million.
+/// After this time without a write, the witness probes its flash by saving its record again. These probes write 52,600
+/// records a year, and the flash lasts for at least 150 million records.
 const PROBE_MS: u64 = 600_000;
 /// Like [`PROBE_MS`], after a slow write.
 const SLOW_PROBE_MS: u64 = 60_000;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use raftbare_server::internal::store::{Folder, StoreFile};
 use redb::StorageBackend;
 
-/// A change on the disk, or a promise. Files have numbers, and names in the directory.
+/// A change on the disk, or an acknowledgement. Files have numbers, and names in the directory.
 #[derive(Debug, Clone)]
 pub(crate) enum Event {
     Name(String, usize),
@@ -17,7 +17,8 @@ pub(crate) enum Event {
     Write(usize, u64, Vec<u8>),
     SetLen(usize, u64),
     Sync(usize),
-    /// From here on, this is promised: the content with that number.
+    /// The store has acknowledged a write. From here on, a power failure must leave at least the content with this index in
+    /// the workload's list of contents.
     Acknowledged(usize),
 }
 

@@ -70,7 +70,8 @@ impl Outline {
         }
     }
 
-    /// The runs after those that `earlier` has, too, up to `index`.
+    /// Returns this log's runs without the prefix that it shares with `earlier`. Only runs that end at or before `index`
+    /// count as shared.
     pub(super) fn runs_beyond(&self, earlier: &Self, index: LogIndex) -> &[Run] {
         let pairs = self.runs.iter().zip(&earlier.runs);
         let common = pairs.take_while(|(own, other)| own == other && own.last.index <= index);

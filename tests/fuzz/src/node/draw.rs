@@ -34,7 +34,8 @@ pub fn first_node(bytes: &mut Bytes<'_>) -> Node {
     )
 }
 
-/// The next input. Most of what it names, the node knows, or nearly.
+/// Draws the next input. Its node IDs, terms and positions are mostly those of `node`, or close to them, so that it gets
+/// past the node's first checks.
 pub fn input(bytes: &mut Bytes<'_>, node: &Node) -> Input {
     match bytes.below(32) {
         0..=1 => Input::Timeout,

@@ -6,6 +6,7 @@ use raftbare_sim::service::cluster::{SEAT, WITNESS};
 
 use super::site::Site;
 
+/// The change that adds a server or the witness. `SEAT` has the witness's store ID.
 fn add(id: u64) -> Change {
     let (address, store) = match id {
         WITNESS => (Member::WITNESS.to_string(), SEAT.store),
@@ -17,10 +18,11 @@ fn add(id: u64) -> Change {
 /// Asks node 2 for a change. Checks that it succeeds within a second, while writes go on.
 #[track_caller]
 fn change(site: &mut Site, change: Change, voters: &[u64]) {
-    let request = site.call(2, |it, now_ms| it.change_members(change, now_ms));
-    let pause_ms = site.pass(1_000);
-    assert!(pause_ms <= 700, "{pause_ms} ms");
-    assert_eq!(site.ends.get(&(2, request.expect("room"))), Some(&true));
+    let request = site.call(2, |engine, now_ms| engine.change_members(change, now_ms));
+    let request = request.expect("the engine accepts the request");
+    let longest_write_pause_ms = site.pass(1_000);
+    assert!(longest_write_pause_ms <= 700, "{longest_write_pause_ms} ms");
+    assert_eq!(site.outcomes.get(&(2, request)), Some(&true));
     let config = site.engine(2).replica().node().config();
     assert!(config.voters.iter().map(|id| id.get()).eq(voters.to_vec()));
 }
@@ -151,7 +153,10 @@ fn assert_refused(site: &mut Site, id: u64) {
         it.change_members(Change::Remove(id), now_ms)
     });
     site.pass(3_500);
-    assert_eq!(site.ends.get(&(1, request.expect("room"))), Some(&false));
+    assert_eq!(
+        site.outcomes.get(&(1, request.expect("accepted"))),
+        Some(&false)
+    );
     site.clients.every_ms = 20;
     assert!(site.pass(500) <= 50);
 }

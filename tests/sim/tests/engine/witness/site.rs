@@ -17,8 +17,8 @@ pub(super) struct Site {
     /// The server that was recovered, with its clients. Its history forks from that of the old cluster.
     pub(super) recovered: Option<(u64, Clients)>,
     pub(super) leaders: BTreeMap<Term, u64>,
-    /// The ends of requests that are not the clients': whether each has succeeded.
-    pub(super) ends: BTreeMap<(u64, RequestId), bool>,
+    /// Whether each finished request of the test itself has succeeded, by node ID and request ID.
+    pub(super) outcomes: BTreeMap<(u64, RequestId), bool>,
 }
 
 impl Site {
@@ -32,7 +32,7 @@ impl Site {
             clients: Clients::default(),
             recovered: None,
             leaders: BTreeMap::new(),
-            ends: BTreeMap::new(),
+            outcomes: BTreeMap::new(),
         };
         site.clients.every_ms = 20;
         tune(&mut site);
@@ -148,7 +148,7 @@ impl Site {
         clients.compare(state);
         for (request, answer) in answers {
             if !clients.end(request, answer.as_deref().ok(), state, cluster.now_ms) {
-                self.ends.insert(request, answer.is_ok());
+                self.outcomes.insert(request, answer.is_ok());
             }
         }
     }
