@@ -348,9 +348,10 @@ impl<M: StateMachine + Send> Builder<M> {
     /// As [`recover`](crate::recover), for a cluster with a witness. Call it instead of [`start`](Self::start).
     ///
     /// The witness must respond, and first persists that this node has dismissed it. That fences the other server, even if
-    /// it is only partitioned or frozen: that server acknowledges no later write, and cannot be recovered as well. Both
-    /// guarantees need version 0.1.5 on the servers, and the second also needs it on the witness. Afterwards, you can add
-    /// the witness again with a new node ID.
+    /// it is only partitioned or frozen: that server acknowledges no later write, and cannot be recovered as well.
+    /// Afterwards, you can add the witness again with a new node ID.
+    ///
+    /// If a node runs an earlier release, first read "Witnesses" in the repository's `docs/guides/earlier-releases.md`.
     #[doc(alias("force_new_cluster", "quorum_loss"))]
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
         self.settings.recover(others).await

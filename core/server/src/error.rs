@@ -55,8 +55,6 @@ pub enum Error {
 impl Error {
     /// Returns SQLite's [extended result code](https://sqlite.org/rescode.html), if a command has failed with one. For
     /// example, 2067 is `SQLITE_CONSTRAINT_UNIQUE`.
-    ///
-    /// There are no codes until all servers run raftbare 0.1.5 or newer.
     #[must_use]
     #[doc(alias = "extended_code")]
     pub fn sqlite_code(&self) -> Option<i32> {

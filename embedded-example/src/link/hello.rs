@@ -8,6 +8,9 @@
 //!
 //! Hellos make an idle link differ from a dead link. The random nonce tells a loopback from a second board with the same
 //! ID. A hello takes 17 bytes on the wire, and changes no routes.
+//!
+//! Releases up to 0.1.5 send no hellos. The wiring check notices such a neighbour only while it takes part in a cluster, and
+//! does not check its node ID for a duplicate.
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 

@@ -33,7 +33,7 @@ const UNINVITED: u64 = 1;
 /// Returns the ID of the record which says that the replacement of a member has begun.
 ///
 /// Its address is 0, which no board has. So a leader of any release writes the record when it is asked to remove this ID,
-/// and nothing else changes.
+/// and nothing else changes. The record exists since release 0.1.8, and older releases ignore it.
 pub(super) fn replacement_mark(member: NodeId) -> u64 {
     member.get() << u8::BITS
 }

@@ -9,6 +9,7 @@ use crate::link::NodeSet;
 #[non_exhaustive]
 pub struct Members {
     /// The random ID of the cluster, once all members have stored it. From then on, boards with other data are refused.
+    /// Until then, a board that restarts without a quorum has only the state of its last snapshot.
     pub cluster_id: Option<u32>,
     /// The voters. Empty at a node that is new, removed or stopped.
     pub voters: NodeSet,

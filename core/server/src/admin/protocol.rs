@@ -1,7 +1,8 @@
 //! The admin protocol: one request for each connection, in frames of JSON.
 //!
 //! The node speaks first, with a [`Reply`] of [`NodeInfo`]. It then reads a [`Request`], and sends another `Reply`. Both ends
-//! ignore fields that they do not know.
+//! ignore fields that they do not know. So release 0.1.5 ignores what later nodes tell the doctor about their TLS files and
+//! failed handshakes.
 
 use std::io;
 use std::time::Duration;

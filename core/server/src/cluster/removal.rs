@@ -3,6 +3,9 @@
 //! `recover` removes members without an entry in their logs. So a node that learns of its removal writes a marker file.
 //! Otherwise the removed members could restart, and form the old cluster again while the recovered node is down. They would
 //! stop at their next contact with that node, whose cluster lacks the writes that they have acknowledged meanwhile.
+//!
+//! The marker is the empty file `store/removed`, since release 0.1.5. The key-value server has `node-ID.removed` instead,
+//! since 0.1.7. Older releases ignore both.
 
 use std::path::{Path, PathBuf};
 

@@ -90,7 +90,8 @@ pub(crate) struct Details {
     #[serde(deserialize_with = "trailing")]
     pub(crate) survey: Option<Survey>,
     /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients. If both ends send
-    /// it, the node sends keepalives during a long poll. Since version 0.1.5.
+    /// it, the node sends keepalives during a long poll. Without those, a watch needs up to 22 s to leave a partitioned
+    /// node. Since version 0.1.5.
     #[serde(deserialize_with = "trailing")]
     pub(crate) version: Option<u32>,
 }

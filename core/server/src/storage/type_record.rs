@@ -19,8 +19,11 @@ use crate::{Stop, StopKind};
 
 const FILE: &str = "types";
 
-/// Releases before 0.1.8 run with any types, and leave the record outdated. But they delete a file of this name when they start,
-/// because they take it for the marker of an old panic. No command has the index 0.
+/// The file whose presence says that the record is up to date.
+///
+/// After a rollback, a release before 0.1.8 can run with other types without updating the record. Those releases delete the
+/// markers of old panics when they start, so this file is named like one: if it is missing, the record may be stale. No real
+/// marker has this name, because no command has the index 0.
 pub(crate) const SEAL: &str = "panicked-0";
 const SEAL_TEXT: &str =
     "Nothing has panicked. This file shows that the file `types` is up to date.";

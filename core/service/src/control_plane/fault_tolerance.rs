@@ -24,7 +24,7 @@ pub(super) use tracker::ToleranceTracker;
 ///
 /// The cluster survives a loss if a remaining server has applied the log and reaches a majority. That majority cannot include a
 /// server that has lacked a committed entry for over a second, or a witness that could not vote in time. The result is unknown
-/// while this node is starting or blocked, has no recent result from a leader, or a member runs raftbare before 0.1.5.
+/// while this node is starting or blocked, has no recent result from a leader, or a member does not report its health.
 ///
 /// For two servers and a witness, whose loss can take three seconds to show, that means:
 ///
@@ -34,7 +34,6 @@ pub(super) use tracker::ToleranceTracker;
 /// | the follower is less behind, but the witness still stands in | the leader |
 /// | one server does not reach the witness | the other server |
 /// | the witness is down, cannot write, or needs over 300 ms to store a vote | both servers |
-/// | the witness runs 0.1.4, which does not probe its storage | unknown, while all else works. Upgrade the witness first |
 #[doc(alias("redundancy", "failure_tolerance", "ok_to_stop"))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -18,7 +18,7 @@ use super::engine::Engine;
 pub enum Storage {
     /// A vote is stored in time.
     Healthy,
-    /// The witness has just started, or runs release 0.1.4.
+    /// The witness has just started, or does not probe its storage.
     Unknown,
     /// Storing a vote would delay a failover.
     Slow,

@@ -10,7 +10,10 @@ interface Point {
   readonly value: number;
 }
 
-/** The header is that of `wasm/src/service/packet.rs`, with the cluster ID, and a kind that the engine ignores. */
+/**
+ * The header is that of `wasm/src/service/packet.rs`, with the cluster ID, and a kind that the engine ignores. So
+ * releases up to 0.1.5, which send no checksums, drop these packets.
+ */
 const [FORMAT, CHECKSUM] = [0x72, 20];
 const [TO, FROM, CLUSTER, KIND, INDEX, VERSION, VALUE, PACKET_BYTES] = [1, 9, 17, 25, 26, 34, 38, 42];
 

@@ -52,7 +52,6 @@ pub trait Database: 'static {
     /// |---|---|
     /// | has invalid SQL, `BEGIN`, a pragma, a temporary table or a deferred foreign key, or was edited after it ran | the node does not start |
     /// | differs between two nodes | no new step is finalized. The status names the node, and the log names the step |
-    /// | is new, and a member runs raftbare 0.1.4, which sends no hashes | it is not finalized until you upgrade that member. Only the first steps of a new cluster are exempt |
     /// | fails in the rehearsal of any node, or drops a table that other rows reference | no new step is finalized |
     /// | passes the rehearsal, but fails on one node | that node copies the database of another member, unless it reports `keeps_state`, as with only two servers |
     /// | passes the rehearsal, but fails on all nodes | apply halts: correct the step |
@@ -87,8 +86,6 @@ pub trait Database: 'static {
     ///
     /// What you register must be deterministic, and must not change while an index or the log depends on it. Do not use the
     /// tables here, and set no pragmas, hooks or handlers. If this fails, the node does not start.
-    ///
-    /// Commands and steps see these additions once all servers run raftbare 0.1.5 or newer.
     ///
     /// A collation must order every text. In a service with its own collations, any panic during a command makes it a poison
     /// command, even a panic that is caught. The node notices that with a panic hook, so install your own hook before you start

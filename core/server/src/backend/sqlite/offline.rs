@@ -93,8 +93,8 @@ pub fn rehearse<D: Database>(backup: impl AsRef<Path>) -> Result<u32, Stop> {
 /// Rewrites the database of a stopped node without its free pages. Rows and rowids do not change, so the other members can
 /// keep running.
 ///
-/// A database that raftbare 0.1.4 has created needs this call once, and then shrinks by itself. The data directory needs space
-/// for a second copy of the rows. A crash leaves either the old or the new file.
+/// Afterwards, the file shrinks by itself, even if it did not before. The data directory needs space for a second copy of the
+/// rows. A crash leaves either the old or the new file.
 #[doc(alias("shrink", "compact", "defrag"))]
 pub fn vacuum<D: Database>(data_dir: impl AsRef<Path>) -> Result<(), Stop> {
     vacuum_with(Schema::of::<D>(), data_dir.as_ref()).map(drop)

@@ -18,8 +18,11 @@
 //!
 //! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.
 //!
-//! If it is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices the missing
-//! directory within two seconds, and reports it. While the voters that still have a store are not a majority, commands fail
+//! Older releases ignore these files, so they do not prevent a rollback: `newest-segment-NUMBER`, `removed`, `diverged` and
+//! `copied` (since 0.1.5), `commands` (since 0.1.7), and `types` (since 0.1.8).
+//!
+//! If the directory is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices
+//! that within two seconds, and reports it. While the voters that still have a store are not a majority, commands fail
 //! with `Error::Excluded`. A witness has no data, so it counts towards that majority only while the leader's own store exists.
 //! Reads, backups and membership changes continue.
 

@@ -21,7 +21,8 @@ pub(super) struct HealthReport {
     pub(super) lagging: Vec<u64>,
     /// The sender's history of leader changes. Empty in most reports.
     pub(super) changes: Vec<LeaderChange>,
-    /// The process time of the sender. Release 0.1.4 does not send it.
+    /// The process time of the sender, after the other fields. Release 0.1.4 does not send it, so a pause of its virtual
+    /// machine has the cause `unknown`.
     #[serde(skip)]
     pub(super) sent_ms: Option<u64>,
 }

@@ -44,11 +44,11 @@ pub struct LeaderChange {
 /// | `link_both_ways`, `link_outgoing`, `link_incoming` | was running, but lost its link |
 /// | `no_majority` | heard no majority, and the new leader does not know why |
 /// | `founding` | does not exist, because the cluster is new, restored or recovered |
-/// | `unknown` | noticed nothing, was not back within eight more changes, or runs raftbare before 0.1.4 |
+/// | `unknown` | noticed nothing, was not back within eight more changes, or sends no reports |
 ///
 /// A paused virtual machine often stops its clock, and notices no pause. So the former leader compares its clock with those of
 /// its peers, and a lost outgoing link is named only if no time is missing. From 2 s of missing time, the cause is `pause`. With
-/// less, or if the former leader runs 0.1.4, the cause is `unknown`.
+/// less, the cause is `unknown`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]

@@ -32,6 +32,7 @@ export type Message<Command> = Pick<Here, "count" | "options"> &
     | { readonly type: "hello" | "ping" | "bye"; readonly epoch?: number }
     | Here
     // A page was left, or its service has stopped. The other tabs see to it that these writes are stored.
+    // Releases up to 0.1.7 ignore this message.
     | { readonly type: "left"; readonly epoch: number; readonly writes: readonly Write<Command>[] }
     // A guest asks the host to drain, and the host answers that the guest may take the node.
     | { readonly type: "drain" | "drained"; readonly epoch: number }

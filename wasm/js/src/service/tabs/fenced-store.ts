@@ -8,7 +8,10 @@ import { PageCacheGuard } from "./page-cache-guard.js";
 /** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */
 const FENCE = "fence";
 const NEWEST = "newest";
-/** The key of the epoch in which the state was last deleted. */
+/**
+ * The key of the epoch in which `Service.delete` last deleted the state, so that an open tab cannot bring the state
+ * back. Releases up to 0.1.4 ignore it.
+ */
 const DELETED = "deleted";
 /** How long ended epochs are remembered. No tab stays frozen for a year. */
 const RETENTION_MS = 365 * 24 * 60 * 60 * 1_000;

@@ -69,8 +69,8 @@ function explain(dialers: readonly Dialer[], wasConnected: boolean): Offline {
  * server closes a connection with the code 1008, `status.problems` shows its reason.
  *
  * A connection is dropped after 10 seconds of silence. If that repeats, as with large packets on a slow link, the limit
- * doubles, up to two minutes. Reconnection backs off from 0.25 to 4 seconds. A relay of version 0.1.4 or older does not
- * respond to pings, so its connection stays open until the system closes it.
+ * doubles, up to two minutes. Reconnection backs off from 0.25 to 4 seconds. If a relay never responds to pings, its
+ * connection stays open until the system closes it.
  *
  * An invalid URL, such as `localhost:8080`, throws a `TypeError` with the code `ERR_INVALID_URL`.
  *

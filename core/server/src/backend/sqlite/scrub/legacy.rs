@@ -1,4 +1,6 @@
 //! The scan of release 0.1.4. It runs until the database is upgraded, because members with that release compare its result.
+//!
+//! It does not say which table differs, and ignores the schema.
 
 use rusqlite::{Connection, Result};
 
