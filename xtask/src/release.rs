@@ -69,7 +69,6 @@ pub(crate) fn run() -> Result<()> {
 pub(crate) fn write_downloads(boards: &[&str], directory: &Path) -> Result<()> {
     let mut files = package()?;
     files.extend(firmware::images_of(boards)?.into_iter().map(image_file));
-    files.push(image_file(firmware::lights_for_users()?));
     collect(&files, directory)
 }
 

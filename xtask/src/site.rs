@@ -52,7 +52,7 @@ const LIBRARIES: [Library; 6] = [
 ];
 
 /// The boards whose images `site/start.md.in` offers.
-const BOARDS: [&str; 2] = ["pico", "pico-w"];
+const BOARDS: [&str; 3] = ["pico", "pico-lights", "pico-w"];
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let site = target_dir().join("site");

@@ -1,6 +1,6 @@
 //! Applications in packages of their own, outside of this repository: made and built as the tutorial says.
 
-use super::{boards::find, build, dist};
+use super::{boards::find, build};
 use crate::util::{
     long::LONG,
     process::{cargo, root, run},
@@ -48,7 +48,7 @@ struct Program {
 
 /// Builds the examples and the test firmware, within their size limits. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
-    let mut names = [&EXAMPLES[..], &[LIGHTS], &TEST_FIRMWARE].concat();
+    let mut names = [&EXAMPLES[..], &TEST_FIRMWARE].concat();
     names.extend(env::var_os(LONG).map(|_| UART));
     names
         .into_iter()
@@ -66,15 +66,6 @@ pub(crate) fn image(name: &str) -> Result<PathBuf> {
         build::check_limits(board, &built)?;
     }
     build::convert(BOARD, &built)
-}
-
-/// Builds the application of the tutorial. Returns its image for users, and how to install it.
-pub(crate) fn lights_for_users() -> Result<(PathBuf, &'static str)> {
-    let format = find(BOARD)?.format.context("the board has no image")?;
-    Ok((
-        dist::add(&board_name(LIGHTS), &image(LIGHTS)?)?,
-        format.usage(),
-    ))
 }
 
 /// Builds a program for the Pico on the libraries of another source tree, such as that of a release.
@@ -273,6 +264,8 @@ mod tests {
         let read = |path| fs::read_to_string(root().join(path)).unwrap();
         let main = read("embedded-example/lights/src/main.rs");
         assert_eq!(blocks(&read(TUTORIAL), "rust").next(), Some(&*main));
+        let script = read("embedded-example/lights/lights.txt");
+        assert!(blocks(&read(TUTORIAL), "text").any(|block| block == script));
         let readme = read("embedded-example/README.md");
         let excerpt = blocks(&readme, "rust").next().unwrap();
         assert_eq!(excerpt.lines().find(|it| !main.contains(it)), None);

@@ -128,11 +128,17 @@ const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(101_500
 const WIRELESS: &[&str] = &["wireless"];
 
 /// Adjacent entries with the same chip and features are built together.
-static BOARDS: [Board; 21] = [
+static BOARDS: [Board; 22] = [
     QEMU,
     QEMU.witness("qemu-witness", Sizes::new(86_600, 70_700)),
     PICO,
     PICO_WITNESS,
+    Board {
+        name: "pico-lights",
+        package: "pico-lights",
+        limits: Sizes::new(284_900, 78_800),
+        ..PICO
+    },
     Board {
         name: "pico-pump",
         package: "pico-pump",

@@ -113,6 +113,18 @@ pub(crate) fn fast_board(name: &str) -> Result<PathBuf> {
     board_with(name, &["fast-links"])
 }
 
+/// Builds one board, and says where its image is and how to install it.
+pub(super) fn board_for_user(name: &str, is_fast: bool) -> Result<()> {
+    let build = if is_fast { fast_board } else { board };
+    let firmware = build(name)?;
+    if let Some(format) = find(name)?.format {
+        let image = format.file(&firmware);
+        let shown = image.strip_prefix(root()).unwrap_or(&image).display();
+        console::note(&format!("{shown}: {}", format.usage()));
+    }
+    Ok(())
+}
+
 /// Converts a user's ELF file to the format that a board accepts without a debug probe. Returns the path of the result.
 pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
     let board = find(name)?;

@@ -43,7 +43,7 @@ Exit code: 0 for success, 1 if the run fails, 2 if an argument, the program or t
 #[derive(Debug, Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Options {
-    /// A .uf2 or ELF file for the RP2040, or the name of a firmware such as pico-pump
+    /// A .uf2 or ELF file for the RP2040, or the name of a firmware such as pico-lights
     program: PathBuf,
     /// Run the commands in this file; without it, the boards run for 10 seconds
     #[arg(long, value_name = "FILE")]

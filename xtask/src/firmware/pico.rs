@@ -3,11 +3,11 @@
 use super::{applications::check_heap_limit, build::erasing_image, uf2::Family};
 use crate::{
     firmware,
-    util::process::{program, run},
+    util::process::{program, root, run},
 };
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     thread::available_parallelism,
 };
@@ -16,6 +16,7 @@ pub(crate) fn tests() -> Result<()> {
     let image = firmware::image("pico")?;
     let applications = firmware::applications()?.into_iter();
     check_heap_limit()?;
+    play_the_readme()?;
     let directory = firmware::pico_emulator()?;
     run(program("node")
         .current_dir(&directory)
@@ -23,10 +24,23 @@ pub(crate) fn tests() -> Result<()> {
         .arg(format!("--test-concurrency={}", available_parallelism()?))
         .args(compiled(&directory)?)
         .env("RAFTBARE_UF2", image)
+        .env("RAFTBARE_LIGHTS_UF2", firmware::image("pico-lights")?)
         .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)
         .env("RAFTBARE_DEFMT_UF2", firmware::image("pico-defmt")?)
         .env("RAFTBARE_ERASE_UF2", erasing_image(Family::Rp2040)?)
         .envs(applications.map(variable)))
+}
+
+/// Runs the README's commands for boards, the last of which checks the pins of three Picos.
+fn play_the_readme() -> Result<()> {
+    let readme = fs::read_to_string(root().join("README.md"))?;
+    for task in ["build", "emulate"] {
+        let start = format!("cargo xtask firmware {task} ");
+        let line = readme.lines().find(|line| line.starts_with(&start));
+        let line = line.with_context(|| format!("the README has no command `{start}`"))?;
+        run(program(env::current_exe()?).args(line.split_whitespace().skip(2)))?;
+    }
+    Ok(())
 }
 
 /// The variable by which the tests find the image of an application.
