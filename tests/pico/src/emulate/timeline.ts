@@ -52,7 +52,7 @@ export class Timeline {
       changes.clear();
       const time = board.lampTime(now);
       const description = describeDutyCycle((time - led.time) / (now - this.start));
-      if (description !== led.description) this.event(board, `lamp was ${description}`);
+      if (description !== led.description) this.event(board, `status LED was ${description}`);
       led.time = time;
       led.description = description;
     }
