@@ -44,17 +44,20 @@ const REPLAYS: [(&str, &str, &str); 2] = [
 
 /// The tests for the other examples, most of which need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &[&str]); 16] = [
+const EXAMPLES: [(&str, &[&str]); 19] = [
     ("booking.test.mjs", &["booking.html", "booking.mjs", "seats.js"]),
     ("catch-up.test.mjs", &["envelope.js"]),
+    ("classroom-browser.test.mjs", &["classroom.html"]),
     (CLIENT_TEST, &["poll.html"]),
     ("frameworks.test.mjs", &["frameworks/seats.ts", "frameworks/react/App.tsx", "frameworks/svelte/App.svelte", "frameworks/vue/App.vue"]),
     ("frameworks.test.mjs", &["frameworks/react/App.test.tsx", "frameworks/svelte/Seats.svelte"]),
+    ("loops.test.mjs", &["loop.js"]),
     ("members-example.test.mjs", &["members.mjs"]),
     ("recipes.test.mjs", &["server.mjs"]),
     ("recipes-browser.test.mjs", &["tabs.html", "tabs.js"]),
     ("recipes-browser.test.mjs", &["visualizer.html", "visualizer.js"]),
     ("ring-browser.test.mjs", &["ring/Ring.jsx", "ring/Ring.svelte", "ring/Ring.vue", "ring/places.js", "ring/ring.css"]),
+    ("script-file.test.mjs", &["script-file.html"]),
     ("service-browser.test.mjs", &["list.html"]),
     ("service-browser.test.mjs", &["shared-list.html"]),
     ("service-node.test.mjs", &["relay.mjs"]),
