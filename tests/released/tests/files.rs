@@ -6,6 +6,7 @@ mod tables;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
+use anyhow::Context as _;
 use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
@@ -138,11 +139,13 @@ async fn a_store_keeps_its_command_order_and_its_tokens() -> anyhow::Result<()> 
 
 #[tokio::test]
 async fn a_type_record_admits_its_own_types_and_refuses_changed_numbers() -> anyhow::Result<()> {
-    let from = directory().join(format!("{TYPES}.store"));
-    let copy = tempfile::tempdir()?;
-    unpack_directory(&from, &copy.path().join("store"))?;
-    let found = types::describe(copy.path()).await?;
-    compare(&format!("{TYPES}.txt"), &found);
+    for name in TYPES {
+        let from = directory().join(format!("{name}.store"));
+        let copy = tempfile::tempdir()?;
+        unpack_directory(&from, &copy.path().join("store"))?;
+        let found = types::describe(copy.path()).await.context(name)?;
+        compare(&format!("{name}.txt"), &found);
+    }
     Ok(())
 }
 
@@ -392,8 +395,8 @@ fn every_released_file_is_in_a_table() {
         let files = endings.iter().map(move |end| format!("{name}.{end}.gz"));
         files.chain(forms(name, &["txt"]))
     });
-    let services = SERVICES.iter().chain(DISMISSED);
-    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED, TYPES]);
+    let services = SERVICES.iter().chain(DISMISSED).chain(TYPES);
+    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED]);
     let services = services.flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
     let npm = [
@@ -434,6 +437,12 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.6/npm/checksum", &["bin", "txt"]))
         .chain(forms("0.1.7/npm/backup", &["json.gz"]))
         .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
+        // `wasm/js/test/released-scenarios.test.mjs` tests these.
+        .chain(forms("0.1.9/npm/resume", &["txt", "messages.txt"]))
+        // `xtask/src/compat/released/runtime.rs` tests these.
+        .chain(forms("0.1.9/runtime/follower", &["tar.gz", "txt"]))
+        .chain(forms("0.1.9/runtime/follower.request", &["bin"]))
+        .chain(forms("0.1.9/runtime/follower.response", &["bin"]))
         // The unit tests of `embedded-example` test these files.
         .chain(forms("0.1.6/link/hellos", &["bin"]))
         .chain(forms("0.1.7/replaced/announcements", &["bin"]))

@@ -8,6 +8,7 @@ mod firmware;
 mod libraries;
 mod package;
 mod programs;
+mod runtime;
 mod semver;
 mod servers;
 mod sources;
@@ -35,6 +36,7 @@ pub(crate) fn run() -> Result<()> {
     }
     let servers = thread::scope(|scope| {
         let servers = scope.spawn(|| servers::build(&compiler));
+        runtime::test(&compiler)?;
         programs::test(&compiler)?;
         servers.join().expect("the build does not panic")
     })?;

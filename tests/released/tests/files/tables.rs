@@ -70,8 +70,8 @@ pub(crate) const DEGRADED: &str = "0.1.8/degraded/boards";
 /// A flash image whose snapshot is longer than its layout plans.
 pub(crate) const SMALL_STORE: &str = "0.1.8/small-store/full";
 
-/// A store with the files `types` and `panicked-0`.
-pub(crate) const TYPES: &str = "0.1.8/types/history";
+/// Stores with the files `types` and `panicked-0`. Since 0.1.9, `types` has placeholders for the elements after a validated string.
+pub(crate) const TYPES: &[&str] = &["0.1.8/types/history", "0.1.9/types/history"];
 
 /// The stores of three servers.
 pub(crate) const PEERS: &str = "0.1.5/servers/peers";

@@ -237,7 +237,7 @@ impl Programs<'_> {
 }
 
 /// The path and the code of each block of Rust that names its file.
-fn titled_blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
+pub(super) fn titled_blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
     let blocks = page.split("```rust title=\"").skip(1);
     blocks.filter_map(|block| block.split_once("```")?.0.split_once("\"\n"))
 }
