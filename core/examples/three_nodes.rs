@@ -16,7 +16,8 @@ Each line with an arrow is an RPC. The response follows the colon.
   1/5         a position in the log: term 1, index 5
   1/2[cmd*3]  the entries after position 1/2, here three commands
   term(2)     the entry with which the leader of term 2 begins
-  config(..)  an entry that lists the voters; `->` joins the old and the new voters";
+  config(..)  an entry that lists the voters; `->` joins the old and the new voters
+A follower responds with the end of its log. If it lacks entries, the leader sends them next.";
 
 /// The commands of clients. Their order matters: without Raft, the values could differ.
 enum Command {
@@ -95,7 +96,9 @@ fn main() {
     cluster.run(two);
     cluster.fire_timer(two);
 
-    println!("\nIn the end, all members have the same term (t2), commit index, log and value.");
+    println!(
+        "\nIn the end, all members have the same term (t2), commit index, log and value, and no snapshot."
+    );
     for id in [two, three, four] {
         let Server { node, value, .. } = cluster.server(id);
         println!("  {node}, value {value}");
