@@ -112,7 +112,7 @@ async function writeScriptFile(dist, { version, license }) {
 await Promise.all(Object.entries(PASSES).map(optimise));
 generateBoundary(wasm);
 
-for (const name of ["raftbare", "service", "simulator"]) {
+for (const name of ["raftbare", "raftbare_dev", "service", "simulator"]) {
   const base64 = readFileSync(join(wasm, `${name}_bg.wasm`)).toString("base64");
   writeFileSync(join(wasm, `${name}_inline.js`), `export const base64 =\n  "${base64}";\n`);
   writeFileSync(join(wasm, `${name}_inline.d.ts`), "export declare const base64: string;\n");

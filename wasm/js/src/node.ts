@@ -1,7 +1,2 @@
-import { readFileSync } from "node:fs";
-import { instantiateSync } from "./instantiate.js";
-import * as glue from "./wasm/raftbare.js";
-
-instantiateSync(glue, readFileSync(new URL("./wasm/raftbare_bg.wasm", import.meta.url)));
-
-export * from "./api.js";
+// `raftbare/file` on a server. A bundle for a server, such as that of Next.js, has no `.wasm` file beside it.
+export * from "./inline.js";

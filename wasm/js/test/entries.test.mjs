@@ -1,9 +1,12 @@
-// Entries that are imported in one program share their classes and one instance of the module.
+// The entries load in a bundle for a server. In one program, they share their classes and one instance of the module.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import test from "node:test";
+import { entryNames, here, tool } from "./tools.mjs";
 
 const bytes = readFileSync(fileURLToPath(import.meta.resolve("raftbare/raftbare_bg.wasm")));
 
@@ -49,4 +52,29 @@ test("require and import give the same classes, under every name", async () => {
 test("files that were imported by their paths are still there", async () => {
   const { Node } = await import("raftbare");
   assert.equal((await import("./node_modules/raftbare/dist/node.js")).Node, Node);
+  assert.equal((await import("./node_modules/raftbare/dist/dev/node.js")).Node, Node);
+  const { Cluster } = await import("raftbare/simulator");
+  assert.equal((await import("./node_modules/raftbare/dist/simulator/node.js")).Cluster, Cluster);
+});
+
+test("each entry runs in a bundle for Node.js, without the package's files", async (t) => {
+  const { build } = await tool("esbuild");
+  assert.ok(entryNames().includes("raftbare/simulator"));
+  for (const name of entryNames()) {
+    await t.test(name, async () => {
+      const entry = await import(name);
+      const hasReadyNode = "Node" in entry && !("init" in entry);
+      const contents = `
+        import * as entry from "${name}";
+        ${hasReadyNode ? "entry.Node.start(1n);" : ""}
+        console.log(Object.keys(entry).sort().join());`;
+      const stdin = { contents, resolveDir: here };
+      for (const [format, file] of Object.entries({ esm: "server.mjs", cjs: "server.cjs" })) {
+        const outfile = join(here, "bundles", file);
+        await build({ stdin, outfile, format, bundle: true, platform: "node", logLevel: "error" });
+        const output = execFileSync(process.execPath, [outfile], { encoding: "utf8", stdio: "pipe" });
+        assert.equal(output.trim(), Object.keys(entry).join(), format);
+      }
+    });
+  }
 });

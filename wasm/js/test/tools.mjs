@@ -19,6 +19,13 @@ export const scenarios = join(process.env.RAFTBARE_ROOT, "tests/scenarios");
 const js = process.env.RAFTBARE_JS;
 const require = createRequire(join(js, "package.json"));
 
+/** The names under which a program imports the package's modules, such as `raftbare/simulator`. */
+export function entryNames() {
+  const { exports } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
+  const paths = Object.keys(exports).filter((path) => !/\.(wasm|json)$/.test(path));
+  return paths.map((path) => posix.join("raftbare", path));
+}
+
 /** A development dependency, of whichever kind of module it is. */
 export async function tool(name) {
   const module = await import(pathToFileURL(require.resolve(name)));

@@ -1,3 +1,4 @@
+import { fromBase64 } from "../base64.js";
 import { assertNever } from "../check.js";
 import { explainPolicy } from "../policy.js";
 import { StartCode } from "../wasm/codes.js";
@@ -23,8 +24,7 @@ let loading: Promise<WebAssembly.Memory> | undefined;
 
 /** Compiles the module asynchronously when the first node starts, so that importing the package costs nothing. */
 function loadModule(): Promise<WebAssembly.Memory> {
-  const bytes = () => Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0));
-  loading ??= WebAssembly.compile(bytes())
+  loading ??= WebAssembly.compile(fromBase64(base64))
     .then((module) => glue.initSync({ module }).memory)
     .catch(explainPolicy);
   return loading;

@@ -1,8 +1,2 @@
-import { readFileSync } from "node:fs";
-import * as glue from "../wasm/simulator.js";
-import { bindSimulator } from "./binding.js";
-
-const module = readFileSync(new URL("../wasm/simulator_bg.wasm", import.meta.url));
-bindSimulator(glue, glue.initSync({ module }).memory);
-
-export * from "./api.js";
+// `raftbare/simulator/file` on a server. A bundle for a server has no `.wasm` file beside it.
+export * from "./inline.js";
