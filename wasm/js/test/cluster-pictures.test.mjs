@@ -46,6 +46,23 @@ test("a compacted log begins after its snapshot, and a rewind brings it back", (
   assert.deepEqual(indexes(cluster.seek(SECOND).snapshot()), [0, [1, 2, 3]]);
 });
 
+for (const [name, modify] of Object.entries({
+  reverses: (log) => log.reverse(),
+  "pops from": (log) => log.pop(),
+  "shifts from": (log) => log.shift(),
+  splices: (log) => log.splice(1, 2),
+})) {
+  test(`a page that ${name} a log gets the whole log in the next frame`, () => {
+    const [cluster, untouched] = [elected(), elected()];
+    for (let frame = 0; frame < 12; frame += 1) {
+      if (frame % 3 === 0) for (const each of [cluster, untouched]) each.propose(`x = ${frame}`);
+      const { log } = pass(cluster, 1_000).nodes[1];
+      assert.deepEqual(log, pass(untouched, 1_000).nodes[1].log);
+      modify(log);
+    }
+  });
+}
+
 test("messages into a partition have a bounded list of their own", () => {
   const cluster = elected();
   cluster.partition([2], [1, 3, 4, 5]);

@@ -26,15 +26,31 @@ export interface SimulatedEntry {
 
 type SimulatedLog = readonly SimulatedEntry[];
 
-/** All that each log was derived from. The notation is short, since it counts consecutive commands. */
-const sources = new WeakMap<SimulatedLog, { notation: string; commands: ClusterState["commands"] }>();
+/** All that a log was derived from, and the shape that it had. */
+interface Source {
+  /** The notation is short, since it counts consecutive commands. */
+  readonly notation: string;
+  readonly commands: ClusterState["commands"];
+  readonly length: number;
+  readonly firstEntry: SimulatedEntry | undefined;
+  readonly lastEntry: SimulatedEntry | undefined;
+}
 
-/** Log entries as data. `before` can be any earlier result: it saves time and lends its objects, but changes no value. */
+const sources = new WeakMap<SimulatedLog, Source>();
+
+/** Pages in plain JavaScript call `reverse`, `pop` or `splice` on a log, although its type is read-only. */
+function isIntact(log: SimulatedLog): boolean {
+  const source = sources.get(log);
+  return source?.length === log.length && source.firstEntry === log[0] && source.lastEntry === log.at(-1);
+}
+
+/** Log entries as data. `earlier` can be any earlier result: it saves time and lends its objects, but changes no value. */
 export function logOf(
   entries: LogEntries,
   commands: ClusterState["commands"],
-  before: SimulatedLog = [],
+  earlier: SimulatedLog = [],
 ): SimulatedLog {
+  const before = isIntact(earlier) ? earlier : [];
   const notation = String(entries);
   const source = sources.get(before);
   const hasSameTexts = source?.commands === commands;
@@ -61,7 +77,7 @@ export function logOf(
     log.push(share(knownAt(entry.index), item.type === "term" ? entry : { ...entry, members: membersOf(item.config) }));
   }
   const result = log.length === before.length && log.every((entry, at) => entry === before[at]) ? before : log;
-  sources.set(result, { notation, commands });
+  sources.set(result, { notation, commands, length: result.length, firstEntry: result[0], lastEntry: result.at(-1) });
   return result;
 }
 
