@@ -5,6 +5,7 @@ import { isComment, parseDirective } from "./directive.js";
 import { updateDisks, setDiskFrozen } from "./disks.js";
 import { type Flight, address, progressAt, sentOverCuts } from "./message.js";
 import { updateOptions } from "./node-options.js";
+import { updateReceivedCalls } from "./replies.js";
 import { newFlight, newTimer, workTime } from "./schedule.js";
 import { changeSetting } from "./settings.js";
 import { type ClusterState, cloneState, isEnded } from "./state.js";
@@ -110,6 +111,7 @@ function playVerb(state: ClusterState, line: string): Played {
   if (verb === "witness") {
     state.witnesses = new Set([...state.outline.keys()].filter((id) => state.world.isWitness(BigInt(id))));
   }
+  updateReceivedCalls(state, played);
   updateFlights(state, outline);
   updateBlocked(state, line, played);
   updateVotes(state, played);

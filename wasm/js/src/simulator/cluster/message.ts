@@ -57,6 +57,8 @@ export interface Flight {
   readonly isHeld: boolean;
   /** Present on a held message: the time at which it stopped. */
   readonly heldAt?: number;
+  /** @internal Present on a reply to entries, if the cluster knows whether its sender has accepted them. */
+  readonly isAccepted?: boolean;
 }
 
 /**
@@ -71,6 +73,15 @@ export interface SimulatedMessage {
   readonly term: number;
   /** Number of log entries in it. An `appendEntriesCall` with none is a heartbeat. */
   readonly entries: number;
+  /**
+   * On a reply: whether it grants the vote, or accepts the entries or the heartbeat. A node that does not vote for a
+   * candidate of its own term sends no reply.
+   *
+   * A reply to entries has no such flag on the wire, so the cluster compares it with its call. The field is absent if
+   * the cluster does not know the answer: for example, if one reply may answer several calls, or in the `lost` event of
+   * a cut link. So test for `=== false` to find a rejection.
+   */
+  readonly isAccepted?: boolean;
   /** The message in the notation: `1 t1 #1 RequestVoteCall last 0/1`. */
   readonly text: string;
   readonly sentAt: number;
@@ -87,6 +98,7 @@ export interface SimulatedMessage {
 export function messageOf(flight: Flight): SimulatedMessage {
   const { number: id, from, to, text, payload, sentAt, arrivesAt, isLost, isHeld, heldAt } = flight;
   const message = payload.type === "message" ? payload.message : undefined;
+  const isAccepted = message?.type === "requestVoteReply" ? message.voteGranted : flight.isAccepted;
   return {
     id,
     type: message === undefined ? "installSnapshot" : messageKind(message),
@@ -94,6 +106,7 @@ export function messageOf(flight: Flight): SimulatedMessage {
     to,
     term: Number(message?.term ?? (payload.type === "snapshot" ? payload.position.term : 0n)),
     entries: message?.type === "appendEntriesCall" ? message.entries.length : 0,
+    ...(isAccepted !== undefined && { isAccepted }),
     text: text.slice(text.indexOf("<") + 2),
     sentAt,
     arrivesAt,

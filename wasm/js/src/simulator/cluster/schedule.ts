@@ -3,6 +3,7 @@ import type { Action } from "../../action.js";
 import type { Role } from "../../status.js";
 import type { Flying } from "../state.js";
 import { type Flight, address, endOf } from "./message.js";
+import { acceptanceOf } from "./replies.js";
 import { type ClusterState, type Timer, isEnded } from "./state.js";
 
 /** A line, and when it is played. */
@@ -16,10 +17,12 @@ const LOSS = 2;
 const TIMER = 3;
 
 /** Puts a message in flight. Its latency and its loss depend only on the settings and its number. */
-export function newFlight({ settings, now }: ClusterState, flying: Flying): Flight {
+export function newFlight(state: ClusterState, flying: Flying): Flight {
+  const { settings, now } = state;
   const number = Number(flying.number);
   const latency = inRange(settings.latency, randomFraction(settings.seed, LATENCY, number));
   const { text, payload } = flying;
+  const isAccepted = acceptanceOf(state, flying);
   return {
     number,
     from: Number(flying.from),
@@ -30,6 +33,7 @@ export function newFlight({ settings, now }: ClusterState, flying: Flying): Flig
     arrivesAt: now + latency,
     isLost: randomFraction(settings.seed, LOSS, number) * 1_000 < settings.loss,
     isHeld: false,
+    ...(isAccepted !== undefined && { isAccepted }),
   };
 }
 

@@ -3,6 +3,7 @@ import type { NodeSummary } from "../played.js";
 import { ScriptWorld } from "../script.js";
 import { DEFAULTS, type Settings } from "./settings.js";
 import type { Flight } from "./message.js";
+import type { ReceivedCall } from "./replies.js";
 
 /**
  * The disk of a node with asynchronous storage. It makes one write after the other, and reports each. The actions of
@@ -59,6 +60,8 @@ export interface ClusterState {
   newest: number;
   /** @internal The newest messages that were sent over cut links. They are numbered from -1 downwards. */
   blocked: readonly Flight[];
+  /** @internal The newest calls with entries or heartbeats, in the order of their arrival. */
+  receivedCalls: readonly ReceivedCall[];
   /** @internal The votes of candidates and leaders. */
   readonly tallies: Map<number, Tally>;
   readonly timers: Map<number, Timer>;
@@ -91,6 +94,7 @@ export function startState(): ClusterState {
     flights: new Map(),
     newest: 0,
     blocked: [],
+    receivedCalls: [],
     tallies: new Map(),
     timers: new Map(),
     timerCount: 0,
