@@ -129,6 +129,48 @@ for (const viewport of [DESKTOP, { width: 390, height: 664 }]) {
   });
 }
 
+test("the page fills a projector, marks the leader, and shows a rejection", { timeout: TIMEOUT }, async (t) => {
+  const { page, texts, watch, press } = await visit(t, example, { width: 1920, height: 1080 });
+  await page.selectOption("#speed", "0.04");
+  await watch("#headline", "Node 2 leads");
+  const { width, height } = await page.locator("main").boundingBox();
+  assert.ok(width * height > 0.75 * 1920 * 1080, `${width} by ${height}`);
+  assert.ok(await page.evaluate("document.documentElement.scrollHeight <= innerHeight"));
+  const styleOf = (selector, property) =>
+    page.$eval(selector, (element, property) => getComputedStyle(element)[property], property);
+  assert.ok(parseFloat(await styleOf("td small", "fontSize")) >= 16);
+  assert.notEqual(await styleOf("g.leader .disc", "fill"), await styleOf("g.follower .disc", "fill"));
+  assert.notEqual(await styleOf("tr.leader th", "backgroundColor"), await styleOf("tr.follower th", "backgroundColor"));
+
+  await watch(".reply:not(.vote)", "✓");
+  await page.keyboard.press("1");
+  await press("#propose");
+  await watch("td.committed", "x=1", 4);
+  assert.deepEqual(await texts(".rejection"), []);
+  await page.keyboard.press("1");
+  await watch(".rejection", "✕");
+});
+
+test("a response has no mark if the cluster does not know its answer", { timeout: TIMEOUT }, async (t) => {
+  // Node 1 gets a heartbeat before the entry that precedes it, and answers both with one response.
+  const merge = `
+    cluster.runUntil(500_000).propose("x");
+    for (const line of ["take 2", "heartbeat 2", "take 2"]) cluster.act(line);
+    for (const { id, to } of cluster.snapshot().messages.toReversed()) cluster[to === 1 ? "deliver" : "lose"](id);
+    cluster.runUntil(501_000);`;
+  const { texts, errors } = await visit(t, example.replace("</script>\n</html>", `${merge}</script>`), DESKTOP);
+  assert.deepEqual([await texts(".message"), await texts(".message.reply"), errors], [[""], [""], []]);
+});
+
+test("on a phone, the reason for a refusal is beside the nodes", { timeout: TIMEOUT }, async (t) => {
+  const { page, texts } = await visit(t, example, { width: 390, height: 664 });
+  await page.selectOption("#tool", "command");
+  await page.evaluate("scrollTo(0, 0)");
+  await page.keyboard.press("1");
+  const { y, height } = await page.locator("#notice").boundingBox();
+  assert.deepEqual([await texts("#notice"), y + height <= 664], [["Only a leader takes commands."], true]);
+});
+
 test("the page runs after each step of the guide, and ends as the example", { timeout: TIMEOUT }, async (t) => {
   const blocks = manual("guides/build-a-visualizer.md").matchAll(/^### (\d\. .*?)\n.*?^```js\n(.*?)^```$/gms);
   const steps = [...blocks].map(([, title, code]) => `// ${title}\n${code}`);

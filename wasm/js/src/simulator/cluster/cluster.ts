@@ -135,8 +135,14 @@ export class Cluster<T = undefined> extends Acts {
    * The present state as plain data. It is the same object until something changes, and so are its parts: a node that
    * has not changed is the same object in the next snapshot. You may keep and freeze snapshots, but do not modify them.
    *
-   * This method and {@link subscribe} need no `this`: in React, write
-   * `useSyncExternalStore(cluster.subscribe, cluster.snapshot)`.
+   * This method and {@link subscribe} need no `this`. In React, keep the cluster in the component's state, so that it
+   * survives a hot reload. The third argument is for rendering on a server:
+   *
+   * ```js
+   * const [cluster] = useState(() => new Cluster({ nodes: 5 }));
+   * const snapshot = useSyncExternalStore(cluster.subscribe, cluster.snapshot, cluster.snapshot);
+   * useEffect(() => cluster.play(), [cluster]);
+   * ```
    */
   readonly snapshot = (): ClusterSnapshot => {
     if (this.#isChanged || this.#snapshot === undefined) {
@@ -151,9 +157,9 @@ export class Cluster<T = undefined> extends Acts {
    * Calls `listener` with the snapshot now, and once after each call that acts or moves the time, unless that call
    * throws. Returns a function that unsubscribes. A cluster is a Svelte store.
    *
-   * A listener may act. If that changes the snapshot, a setting, an option or whether a disk is frozen, the listeners
-   * are called again before the act returns, up to 500 levels deep. The listener's argument is then outdated, so draw
-   * first, and end with a single act.
+   * Draw in a listener, and act outside it. If a listener does act, and changes the snapshot, a setting, an option or
+   * whether a disk is frozen, the listeners are called again before the act returns, up to 500 levels deep. The
+   * listener's argument is then outdated, so it must end with that single act.
    */
   readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => this.#listeners.add(listener);
 
