@@ -1,9 +1,12 @@
+import { deflateRawSync } from "node:zlib";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import {
   ALL_DRAWERS,
   DESKTOP,
+  downloadFile,
   eventLogText,
+  goToHash,
   leaderId,
   openDrawers,
   pause,
@@ -223,19 +226,43 @@ test("a scenario of the crate plays in the page, and an invalid address is repor
       expect(await rolesByNode(page)).toEqual({ 1: "leader", 2: "follower", 3: "follower" });
       await page.getByLabel("Scenario as text").fill("fly 1");
       await page.getByRole("button", { name: "Play this text" }).click();
-      expect(await page.getByRole("status").innerText()).toMatch(/Not a scenario: line 1: "fly" is not a verb/);
+      expect(await page.getByRole("status").innerText()).toMatch(/cannot be played: line 1: "fly" is not a verb/);
     },
     { hash: `#text=${encodeURIComponent(text)}` },
   );
   await withPage(
     DESKTOP,
     async (page) => {
-      expect(await page.getByRole("status").innerText()).toMatch(/cannot be played/);
+      expect(await page.getByRole("status").innerText()).toMatch(/cannot be played: the link is cut off/);
       await leaderId(page);
     },
     { hash: "#s=AAAA" },
   );
 });
+
+test("a link of 64 MB opens, a larger one is refused, and a larger run is offered as a file", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      // A comment would not become a part of the run.
+      const textOf = (size: number) => `${"start 1\n#: seed".padEnd(size - 1)}7`;
+      const linkOf = (size: number) => `#s=${deflateRawSync(textOf(size)).toString("base64url")}`;
+      const status = () => page.getByRole("status").innerText();
+      await goToHash(page, linkOf(64_000_001));
+      await expect.poll(status).toMatch(/cannot be played: it is larger than 64 MB/);
+      await goToHash(page, linkOf(64_000_000));
+      await expect.poll(() => rolesByNode(page)).toEqual({ 1: "follower" });
+
+      // The page adds its heading and the times.
+      await page.getByRole("button", { name: "Copy link" }).click();
+      await expect.poll(status).toMatch(/too large for a link. Press “Save” .* this page opens at most 64 MB/);
+      const { text } = await downloadFile(page, "Save");
+      expect([text.includes("\nstart 1\n"), text.length > 64_000_000]).toEqual([true, true]);
+      expect(await status()).toMatch(/is saved. The simulator can replay it, but this page opens at most 64 MB/);
+      expect(await page.evaluate("location.hash")).toBe(linkOf(64_000_000));
+    },
+    { drawers: ["Files"] },
+  ));
 
 test("a forgotten vote leads to two leaders, and a button rewinds to just before the violation", () =>
   withPage(DESKTOP, async (page) => {

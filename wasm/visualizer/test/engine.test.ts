@@ -225,7 +225,10 @@ describe("a scenario", () => {
     const text = Array.from({ length: 30_000 }, (_, at) => `#: at ${at}`).join("\n");
     const hash = await toHash(text);
     expect(await fromHash(hash)).toBe(text);
-    await expect(fromHash(hash.slice(0, "s=".length + 40_000))).rejects.toThrow();
+    const readable = `text=${encodeURIComponent("start 1")}`;
+    for (const damaged of [hash.slice(0, 40_002), hash.slice(0, 40_003), "s=", `${hash}).`, readable.slice(0, -2)]) {
+      await expect(fromHash(damaged)).rejects.toThrow(/^the link is cut off or damaged: copy all of it/);
+    }
   });
 
   test("that is invalid is rejected with a reason", () => {

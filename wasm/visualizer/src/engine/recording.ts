@@ -1,5 +1,5 @@
 import { type Recorded, parseLog, parsePayload } from "raftbare/simulator";
-import { linesOf, withSpaces } from "./text.js";
+import { MAX_BYTES, linesOf, withSpaces } from "./text.js";
 
 export type EventKind = Recorded["did"];
 
@@ -35,7 +35,6 @@ export interface NodeText {
 }
 
 /** The limits for a recording, which stays in memory while it is shown. */
-export const MAX_BYTES = 64_000_000;
 export const MAX_EVENTS = 300_000;
 export const MAX_NODES = 64;
 

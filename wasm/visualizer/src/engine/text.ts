@@ -1,3 +1,11 @@
+/** The size of the largest file or link that the page opens. A link counts with its inflated text. */
+export const MAX_BYTES = 64_000_000;
+
+/** Whether the page would open this text from a file or a link. */
+export function isOpenable(text: string): boolean {
+  return new Blob([text]).size <= MAX_BYTES;
+}
+
 /**
  * Decodes UTF-8 or UTF-16. Without a byte-order mark, the zero bytes of the first two ASCII characters reveal UTF-16.
  */

@@ -1,6 +1,6 @@
 import { Playback } from "../engine/playback.js";
-import { isRecording, MAX_BYTES, parseRecording } from "../engine/recording.js";
-import { decode } from "../engine/text.js";
+import { isRecording, parseRecording } from "../engine/recording.js";
+import { MAX_BYTES, decode } from "../engine/text.js";
 import { notesBefore } from "../model/describe.js";
 import { openScenario } from "./scenario.js";
 import { message, watchRecording } from "./store.js";

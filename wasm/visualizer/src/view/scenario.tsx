@@ -1,18 +1,17 @@
 import { signal } from "@preact/signals";
-import { download } from "./download.js";
 import { startScenario, isPlaying, message } from "./store.js";
-import { copy, copyLink, currentScenario, scenarioWithEvents } from "./sharing.js";
+import { copy, copyLink, currentScenario, saveScenario } from "./sharing.js";
 
 const text = signal("");
 
-/** Plays a text to its end, or says why it is not a scenario. */
+/** Plays a text to its end, or says why it cannot. */
 export function openScenario(text: string): void {
   try {
     isPlaying.value = false;
     startScenario(text);
     message.value = "This is the end of the scenario; go back in time to see what led to it.";
   } catch (error) {
-    message.value = `Not a scenario: ${error instanceof Error ? error.message : error}`;
+    message.value = `The scenario cannot be played: ${error instanceof Error ? error.message : error}`;
   }
 }
 
@@ -36,7 +35,7 @@ export function ScenarioPanel() {
         <button type="button" onClick={copyText}>
           Copy text
         </button>
-        <button type="button" onClick={() => download("scenario.txt", scenarioWithEvents(), "text/plain")}>
+        <button type="button" onClick={saveScenario}>
           Save
         </button>
         <button type="button" onClick={() => (text.value = currentScenario())}>

@@ -1,8 +1,9 @@
 import { batch, effect } from "@preact/signals";
-import { ScriptWorld } from "raftbare/simulator";
 import { fromHash, toHash } from "../engine/link.js";
-import { scenarioText } from "../engine/scenario.js";
+import { scenarioFile, scenarioText } from "../engine/scenario.js";
+import { MAX_BYTES, isOpenable } from "../engine/text.js";
 import { acceptHash, cancelPendingHash, pushHash, replaceHash } from "./address.js";
+import { download } from "./download.js";
 import { lesson, lessonHash, openLessonOf, stepIndex } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
 import { startPlayground } from "./start-playground.js";
@@ -13,19 +14,28 @@ const MAX_LINES = 20_000;
 /** Compressing a run takes time, so the URL waits until the user has stopped stepping. */
 const DEBOUNCE_MS = 400;
 
+const ONLY_FOR_SIMULATOR =
+  `The simulator can replay it, but this page opens at most ${MAX_BYTES / 1e6} MB: ` +
+  "go back in time to share a shorter run.";
+
 /** The shown run up to the shown moment, as text. */
 export function currentScenario(): string {
   return scenarioText(branch.value.run);
 }
 
-/** Like {@link currentScenario}, with the output under each line: a file for `tests/scenarios`. */
-export function scenarioWithEvents(): string {
-  const { text, failure } = ScriptWorld.play(currentScenario());
-  return failure === undefined ? text : `${text}# broken: ${failure.violation.property}\n`;
+export function saveScenario(): void {
+  const text = scenarioFile(branch.value.run);
+  download("scenario.txt", text, "text/plain");
+  if (!isOpenable(text)) message.value = `The file is saved. ${ONLY_FOR_SIMULATOR}`;
 }
 
 export async function copyLink(): Promise<void> {
-  const hash = await toHash(currentScenario());
+  const scenario = currentScenario();
+  if (!isOpenable(scenario)) {
+    message.value = `This run is too large for a link. Press “Save” to keep it as a file. ${ONLY_FOR_SIMULATOR}`;
+    return;
+  }
+  const hash = await toHash(scenario);
   replaceHash(hash);
   await copy(
     `${location.href.split("#")[0]}#${hash}`,
@@ -75,7 +85,9 @@ export function startSharing(): void {
     cancelPendingHash();
     if (isPlaying.value || recording.value !== undefined || lines > MAX_LINES || isWatchAddress()) return;
     timer = window.setTimeout(async () => {
-      const hash = await toHash(currentScenario());
+      const scenario = currentScenario();
+      if (!isOpenable(scenario)) return;
+      const hash = await toHash(scenario);
       if (!isPlaying.value && lessonHash() === undefined) replaceHash(hash);
     }, DEBOUNCE_MS);
   });
