@@ -12,6 +12,7 @@ import {
   rolesByNode,
   requiredEnv,
   needs,
+  stepUntil,
   withPage,
   withBrowser,
 } from "./harness.js";
@@ -169,6 +170,39 @@ test("a node has a round mark for the keyboard's focus, and never the square of 
       expect(await page.locator(":focus circle.focus-ring").isVisible()).toBe(true);
     },
     { drawers: [] },
+  ),
+);
+
+test("a click on a message draws no frame around the stage", () =>
+  withPage(
+    PROJECTOR,
+    async (page) => {
+      await stepUntil(page, async () => (await page.locator(".stage .flight").count()) > 0);
+      await page.locator(".stage .flight").first().click({ force: true });
+      expect(await page.locator(".stage").evaluate((stage) => getComputedStyle(stage).outlineStyle)).toBe("none");
+    },
+    { drawers: [] },
+  ));
+
+test.each([
+  [640, 360],
+  [720, 450],
+])("at double zoom, in %i by %i, each button of the playground holds its label", (width, height) =>
+  withPage(
+    { viewport: { width, height }, deviceScaleFactor: 2, reducedMotion: "reduce" },
+    async (page) => {
+      const overflowing = await page.locator(".playground button").evaluateAll((buttons) =>
+        buttons.flatMap((button) => {
+          const label = document.createRange();
+          label.selectNodeContents(button);
+          const [text, box, row] = [label, button, button.parentElement!].map((part) => part.getBoundingClientRect());
+          const fits = text!.left >= box!.left + 2 && text!.right <= box!.right - 2 && box!.right <= row!.right + 1;
+          return fits ? [] : button.textContent;
+        }),
+      );
+      expect(overflowing).toEqual([]);
+    },
+    { hash: "", drawers: [] },
   ),
 );
 
