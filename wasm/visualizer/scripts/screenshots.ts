@@ -14,6 +14,10 @@ const button = (page: Page, name: string) => page.getByRole("button", { name, ex
 
 async function saveScreenshot(page: Page, name: string): Promise<void> {
   await page.mouse.move(0, 0);
+  // A picture outlasts the release that it was taken with.
+  await page.locator("header .version").evaluateAll((labels) => {
+    for (const { style } of labels) style.display = "none";
+  });
   await openDrawers(page, []);
   await page.screenshot({ path: join(requiredEnv("RAFTBARE_SCREENSHOTS"), `${name}.png`), animations: "disabled" });
 }
