@@ -34,7 +34,7 @@ pub(crate) const JSON_TYPES: &str = "If the versions are equal, remove serde's `
 pub enum Error {
     /// The command or query was rejected for this reason. Retrying is useless until the cause is fixed.
     Invalid(String),
-    /// Backpressure: too many requests are queued at this node. The command was not sent.
+    /// Backpressure: too many requests are queued at this node, or too many writes at this [`Client`](crate::Client). The command was not sent.
     Busy,
     /// No response arrived in time. The cluster may have lost its quorum, a node may be overloaded, or a [`Client`](crate::Client)
     /// may be unable to reconnect. A write also ends this way if one attempt has no response and a node refuses the retry.
@@ -84,9 +84,10 @@ impl fmt::Display for Error {
             Self::Busy => engine::Error::Busy.fmt(f),
             // The first four words are a wire format: a joining node of any release tells a timeout by them.
             Self::TimedOut => f.write_str(
-                "no answer in time: perhaps no majority of the nodes is up or a node is overloaded, and a write can still be \
-                 applied later, at most once",
+                "no answer in time: perhaps no majority of the nodes is up and reachable, or a node is overloaded, and a write \
+                 can still be applied later, at most once",
             ),
+            // The first five words are a wire format: JavaScript clients tell by them that an `invalid` command was applied.
             Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Unreachable(reasons) => write!(
                 f,

@@ -99,6 +99,7 @@ pub(crate) fn find<M: Queries>(
         })?,
         #[cfg(any(feature = "http", feature = "web"))]
         Format::Json => serde_json::from_slice(query).map_err(|error| {
+            let error = crate::util::text::abridged(error);
             format!("the node cannot read the query ({error}): correct its JSON, or upgrade all nodes before clients send new queries")
         })?,
     };

@@ -3,14 +3,17 @@
 use raftbare_service::StateMachine;
 use raftbare_service::engine::read_answer;
 use serde::Deserialize;
+use serde_json::value::RawValue;
 
+use crate::Error;
 use crate::protocol::command::encode_command;
-use crate::protocol::{Request, Response, When};
+use crate::protocol::{Request, Response, When, is_from_log};
+use crate::util::text::abridged;
 
 /// Parses a request, and encodes its command as in the log. An error comes with the request ID.
 pub(crate) type ReadRequest = fn(&str) -> Result<Envelope<Request>, (u64, String)>;
 
-/// Returns the tag of a response, and its value as JSON.
+/// Returns the tag of a response, and its value as JSON. Further fields of the reply can follow the value.
 pub(crate) type WriteResponse = fn(Response) -> (&'static str, String);
 
 /// A request, and the ID that its response echoes. The field names are part of the wire format.
@@ -41,7 +44,8 @@ enum JsonRequest<C> {
     },
     Query {
         when: When,
-        query: serde_json::Value,
+        /// The query stays text. A `Value` can take ninety times its length, on the thread that sends the heartbeats.
+        query: Box<RawValue>,
     },
     End {
         session: u64,
@@ -52,16 +56,12 @@ enum JsonRequest<C> {
 /// The [`WriteResponse`] of `M`.
 pub(crate) fn write_response<M: StateMachine>(response: Response) -> (&'static str, String) {
     let text = |value: &str| serde_json::Value::from(value).to_string();
+    let applied = |reason| ("invalid", text(&Error::Applied(reason).to_string()));
     match response {
         Response::Written(answer) => match read_answer::<M>(&answer) {
             Ok(answer) => match serde_json::to_string(&answer) {
                 Ok(answer) => ("written", answer),
-                Err(error) => {
-                    let reason = format!(
-                        "the command was applied, but its answer cannot be encoded as JSON: {error}"
-                    );
-                    ("invalid", text(&reason))
-                }
+                Err(error) => applied(format!("its answer cannot be encoded as JSON: {error}")),
             },
             Err(_) => ("failed", "null".to_owned()),
         },
@@ -74,8 +74,11 @@ pub(crate) fn write_response<M: StateMachine>(response: Response) -> (&'static s
             let found = String::from_utf8_lossy(&bytes);
             ("found", format!(r#"{{"digest":{digest},"value":{found}}}"#))
         }
-        Response::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
-        Response::Invalid(reason) => ("invalid", text(&reason)),
+        Response::Applied(reason) => applied(reason),
+        Response::Invalid(reason) if is_from_log(&reason) => ("invalid", text(&reason)),
+        // Another node can have accepted an earlier attempt of the same write. The flag is not `isLocal`, with which older
+        // pages would report a wrong command as a timeout whenever an idle connection has closed.
+        Response::Invalid(reason) => ("invalid", text(&reason) + r#","isFinal":false"#),
         Response::Failed => ("failed", "null".to_owned()),
         // Older pages ignore the value, and try another node.
         Response::UnknownSession => ("failed", text("unknownSession")),
@@ -92,6 +95,7 @@ pub(crate) fn read_request<M: StateMachine>(
         // The client must learn which request was invalid.
         let envelope = serde_json::from_str::<EnvelopeId>(text);
         let id = envelope.map_or(0, |envelope| envelope.id);
+        let error = abridged(error);
         (
             id,
             format!("this cluster does not know such a command: {error}"),
@@ -102,7 +106,7 @@ pub(crate) fn read_request<M: StateMachine>(
         JsonRequest::Watch { known } => Request::Watch { known },
         JsonRequest::Query { when, query } => Request::Query {
             when,
-            query: query.to_string().into_bytes().into(),
+            query: Box::<str>::from(query).into_string().into_bytes().into(),
         },
         JsonRequest::End { session, open_from } => Request::End {
             session,

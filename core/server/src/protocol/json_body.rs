@@ -6,6 +6,7 @@ use serde_json::error::Category;
 
 use crate::error::JSON_TYPES;
 use crate::protocol::command::encode_command;
+use crate::util::text::abridged;
 
 /// Parses a command, and encodes it as in the log.
 pub(crate) type ReadCommand = fn(&str) -> Result<Vec<u8>, String>;
@@ -20,16 +21,15 @@ pub(crate) fn read_command<M: StateMachine>(json: &str) -> Result<Vec<u8>, Strin
 }
 
 fn explain(error: &serde_json::Error) -> String {
+    let cause = abridged(error);
     let remedy = match error.classify() {
         Category::Data => "send the service's `Command` as serde_json writes it",
         // serde_json tells its limits from bad syntax only in its text.
-        _ if error.to_string().starts_with("recursion limit") => "nest it less deeply",
-        _ if error.to_string().starts_with("number out of range") => {
-            "send a number that fits its type"
-        }
+        _ if cause.starts_with("recursion limit") => "nest it less deeply",
+        _ if cause.starts_with("number out of range") => "send a number that fits its type",
         _ => "send one JSON value, and check that your shell keeps its double quotes",
     };
-    format!("the body is not a command ({error}): {remedy}")
+    format!("the body is not a command ({cause}): {remedy}")
 }
 
 /// The [`WriteAnswer`] of `M`.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::{SinkExt as _, StreamExt as _};
 use raftbare_kit::{Cluster, ports};
-use raftbare_server::{Context, StateMachine};
+use raftbare_server::{Context, Queries, StateMachine};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
@@ -202,4 +202,104 @@ async fn a_float_keeps_its_last_digit() {
     send(&mut socket, 1, json!({ "write": write })).await;
     receive(&mut socket).await;
     assert_eq!(cluster[1].read(|gauge| gauge.0).await, Ok(value));
+}
+
+/// Its answer has keys that JSON lacks.
+#[derive(Default, Serialize, Deserialize)]
+struct Grid(u64);
+
+impl StateMachine for Grid {
+    type Command = String;
+    type Answer = BTreeMap<(u8, u8), u8>;
+
+    fn apply(&mut self, text: String, _context: &Context) -> Self::Answer {
+        assert_ne!(text, "panic", "a planted panic");
+        self.0 += 1;
+        BTreeMap::from([((0, 0), 0)])
+    }
+}
+
+impl Queries for Grid {
+    type Query = u64;
+    type Found = u64;
+
+    fn find(&self, offset: u64) -> u64 {
+        self.0 + offset
+    }
+}
+
+async fn serve_grid() -> (Cluster<Grid>, Socket) {
+    let (mut cluster, address) = (Cluster::new(1), ports::address());
+    let builder = cluster.base(1).web(&address, ["http://here"]);
+    cluster
+        .start_with(1, builder.queries().max_command(1_000))
+        .await;
+    (cluster, connect(&address, "http://here").await.unwrap())
+}
+
+async fn reply_to(socket: &mut Socket, ask: Value) -> Value {
+    send(socket, 1, ask).await;
+    receive(socket).await["reply"].take()
+}
+
+/// JavaScript clients rely on this text, and on this flag.
+#[tokio::test]
+async fn an_invalid_reply_tells_whether_the_command_can_have_been_applied() {
+    let (cluster, mut socket) = serve_grid().await;
+    let applied = reply_to(&mut socket, vote(1, "")).await;
+    let reason = applied["invalid"].as_str().unwrap();
+    assert!(
+        reason.starts_with("the command was applied, but "),
+        "{reason}"
+    );
+    assert_eq!(cluster[1].read(|grid| grid.0).await, Ok(1));
+
+    let too_long = reply_to(&mut socket, vote(2, &" ".repeat(2_000))).await;
+    assert_eq!(too_long["isFinal"], false, "{too_long}");
+    let mut unknown = vote(3, "");
+    unknown["write"]["command"] = json!(0);
+    assert_eq!(reply_to(&mut socket, unknown).await["isFinal"], false);
+
+    let skipped = reply_to(&mut socket, vote(4, "panic")).await;
+    assert!(skipped["invalid"].is_string(), "{skipped}");
+    assert_eq!(skipped.get("isFinal"), None);
+}
+
+#[tokio::test]
+async fn an_error_quotes_only_the_start_of_a_long_value() {
+    let (_cluster, mut socket) = serve_grid().await;
+    let long = "\u{7f}".repeat(100_000);
+    let query = json!({ "query": { "when": "fresh", "query": long } });
+    for ask in [query, json!({ "read": { "known": long } })] {
+        let reply = reply_to(&mut socket, ask).await;
+        let reason = reply["invalid"].as_str().unwrap();
+        assert!(reason.contains("invalid type: string"), "{reason}");
+        assert!(reason.len() < 5_000, "{}", reason.len());
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_long_query_takes_a_small_multiple_of_its_length() {
+    use raftbare_kit::process::{Process, child_settings, this_test};
+
+    if child_settings::<()>().is_none() {
+        let name = "web::a_long_query_takes_a_small_multiple_of_its_length";
+        let mut child = Process::start(&mut this_test(name, &()));
+        return assert!(child.wait().success(), "{}", child.log());
+    }
+    let peak_bytes = || {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap();
+        let mut words = status.split("VmHWM:").nth(1).unwrap().split_whitespace();
+        words.next().unwrap().parse::<usize>().unwrap() * 1_024
+    };
+    let (_cluster, mut socket) = serve_grid().await;
+    let list = r#"{"a":0},"#.repeat(400_000);
+    let text = format!(r#"{{"id":1,"ask":{{"query":{{"when":"fresh","query":[{list}0]}}}}}}"#);
+    let before = peak_bytes();
+    socket.send(Message::text(text)).await.unwrap();
+    let reply = receive(&mut socket).await.to_string();
+    assert!(reply.contains("cannot read the query"), "{reply}");
+    let multiple = (peak_bytes() - before) / list.len();
+    assert!(multiple < 15, "{multiple}");
 }
