@@ -8,6 +8,7 @@ pub(crate) mod drain;
 pub(crate) mod json_api;
 pub(crate) mod read_sharing;
 mod reads;
+mod recent_results;
 mod requests;
 #[cfg(feature = "web")]
 pub(crate) mod web;

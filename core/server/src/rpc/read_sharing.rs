@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::protocol::Response;
 use crate::protocol::format::Format;
+use crate::rpc::recent_results::RecentResults;
 use crate::util::lock::lock;
 
 #[derive(Debug)]
@@ -13,6 +14,7 @@ pub(crate) struct ReadSharing {
     pub(crate) queries: Budget,
     /// The budget for reads of the whole state.
     pub(crate) states: Budget,
+    pub(super) results: RecentResults,
     /// The most recently encoded state, for each [`Format`].
     encoded: [Mutex<Option<Encoded>>; 2],
 }
@@ -34,6 +36,7 @@ impl ReadSharing {
             // This threshold is lower, because unthrottled reads of a large state would keep the write rate from reaching a
             // higher one.
             states: Budget::new(percent, 100.0),
+            results: RecentResults::default(),
             encoded: Default::default(),
         }
     }

@@ -111,44 +111,66 @@ impl Connections {
         } else {
             MAX_DELAY
         };
-        let mut seen = self.status.borrow().applied;
         // A watch starts with a linearizable read, so that a lagging node cannot go back to an older result.
-        let mut response = self
+        let (mut response, mut seen) = self
             .find(&query, when != When::Old, format, max_delay)
             .await;
+        let results = &self.readers.results;
+        let mut held_until = match (when, &response) {
+            (When::Changed(known), Response::Found { digest, .. }) if known != *digest => {
+                results.current_until(&query, known, seen, Instant::now())
+            }
+            _ => None,
+        };
+        let end = held_until.unwrap_or(begun + WATCH_TIMEOUT);
+        let end = end.min(begun + WATCH_TIMEOUT);
         let mut pace = WatchPace::new();
-        while matches!(response, Response::Found { digest, .. } if when == When::Changed(digest)) {
+        while held_until.take().is_some()
+            || matches!(response, Response::Found { digest, .. } if when == When::Changed(digest))
+        {
             drop(response);
             pace.spend(Instant::now());
             pace.ready().await;
-            let left = || WATCH_TIMEOUT.saturating_sub(begun.elapsed());
-            seen = match timeout(left(), self.index_after(seen)).await {
-                Ok(Some(index)) if !left().is_zero() => index,
+            let left = || end.saturating_duration_since(Instant::now());
+            match timeout(left(), self.index_after(seen)).await {
+                Ok(Some(_)) if !left().is_zero() => {}
                 Ok(None) => return Response::Failed,
                 _ => return self.unchanged(),
-            };
-            response = self.find(&query, false, format, left()).await;
+            }
+            (response, seen) = self.find(&query, false, format, left()).await;
+        }
+        if let Response::Found { digest, .. } = response
+            && when != When::Old
+        {
+            results.record(&query, digest, seen, Instant::now());
         }
         self.readers.queries.spend(transfer_cost(&response));
         response
     }
 
+    /// Evaluates a query. Also returns an index up to which the result reflects all entries.
     async fn find(
         &self,
         query: &Arc<Vec<u8>>,
         is_fresh: bool,
         format: Format,
         max_delay: Duration,
-    ) -> Response {
+    ) -> (Response, u64) {
         self.throttle(&self.readers.queries, max_delay).await;
         let (readers, query, find) = (self.readers.clone(), query.clone(), self.machine.find);
+        // A read includes the index of the status, even if the last entries have left the index of its copy unchanged.
+        let applied = self.status.borrow().applied;
         let respond = move |end: Completion<'_>| {
             let begun = Instant::now();
             let response = find(end.state, format, &query).map_or_else(Response::Invalid, found);
             readers.queries.spend(begun.elapsed() + PER_REQUEST);
-            response
+            (response, applied.max(end.applied))
         };
-        self.respond(Call::Query { is_fresh }, respond).await
+        match self.call(Call::Query { is_fresh }, respond).await {
+            Some(Ok(result)) => result,
+            Some(Err(error)) => (error.into(), applied),
+            None => (Response::Failed, applied),
+        }
     }
 
     /// Waits until the applied index exceeds `known`. Returns `None` if this node has stopped or is excluded from its
