@@ -25,6 +25,7 @@ use crate::util::resumable::Resumable;
 mod attempts;
 mod connection;
 mod nodes;
+mod pool;
 mod queries;
 mod session;
 
@@ -146,18 +147,28 @@ impl<M: StateMachine> Client<M> {
     }
 
     /// Applies a command on all nodes, and returns its answer. See [`Service::write`](crate::Service::write).
+    ///
+    /// Each write in flight has a connection. The writes of all clients in a process use at most half of its limit on open
+    /// files, and further writes wait in order. A write that still waits after 90 % of its [timeout](Self::with_timeout) fails
+    /// with [`Error::Busy`], and is not applied.
+    ///
+    /// The first client reads that limit, and raises it to 1,024 if it is lower. On Windows, it counts as 10,000.
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let command = encode_command::<M>(&command)?;
         if command.len() > MAX_CONTENT {
             return Err(engine::Error::TooLong(MAX_CONTENT).into());
         }
         let started = Instant::now();
+        // A write that is sent just before its deadline would end with an unknown outcome.
+        let patience = || (self.timeout / 10 * 9).saturating_sub(started.elapsed());
+        let turn = self.nodes.pool.admit_write(patience()).await;
+        let _turn = turn.ok_or(Error::Busy)?;
         loop {
             let mut write = self.sessions.begin_write();
             let left = self.timeout.saturating_sub(started.elapsed());
             let response = self
                 .nodes
-                .send_request(left, |_| write.request(&command))
+                .send_write(left, patience(), |_| write.request(&command))
                 .await?;
             if let Response::Written(answer) = response {
                 write.complete(answer.len());

@@ -5,11 +5,13 @@ use std::io::{self, ErrorKind};
 use std::sync::Mutex;
 use std::time::Duration;
 
+use tokio::sync::SemaphorePermit;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::attempts::Attempts;
 use super::connection::{Connection, Responder};
+use super::pool::Pool;
 use crate::Error;
 use crate::net::address::{self, Address};
 use crate::net::tls::Tls;
@@ -21,6 +23,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// A node without a quorum ends a long poll sooner than this.
 const HEALTHY_POLL: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// While all nodes are down, a round through them slows down to this.
+const SLOWEST_ROUND: Duration = Duration::from_secs(1);
 
 /// The nodes that a client can send requests to.
 #[derive(Debug)]
@@ -31,6 +35,8 @@ pub(super) struct Nodes {
     service: (&'static str, u32),
     tls: Option<Tls>,
     routing: Mutex<Routing>,
+    /// All its idle connections lead to the current address, so add one only while `routing` is locked.
+    pub(super) pool: Pool,
 }
 
 #[derive(Debug, Default)]
@@ -39,8 +45,6 @@ struct Routing {
     members: Members,
     /// The address that gets the next request.
     current: String,
-    /// The idle connections. All of them lead to `current`.
-    idle: Vec<Connection>,
 }
 
 impl Routing {
@@ -74,6 +78,7 @@ impl Nodes {
             service,
             tls,
             routing,
+            pool: Pool::new(),
         };
         let (started, mut failures) = (Instant::now(), Failures::default());
         while started.elapsed() < limit {
@@ -88,7 +93,7 @@ impl Nodes {
             if let Some(refusal) = failures.refusal(&this.seeds) {
                 return Err(Error::Invalid(format!("cannot connect to {refusal}")));
             }
-            sleep(RETRY_DELAY).await;
+            sleep(this.retry_delay(&failures, started.elapsed(), limit)).await;
         }
         Err(Error::Unreachable(failures.describe()))
     }
@@ -106,22 +111,55 @@ impl Nodes {
             .await
     }
 
+    /// Like [`send_request`](Self::send_request), but each attempt waits for the [`Pool`]. Fails with [`Error::Busy`] if the
+    /// first attempt cannot begin within `patience`.
+    pub(super) async fn send_write(
+        &self,
+        limit: Duration,
+        patience: Duration,
+        request: impl FnMut(u64) -> Option<Request>,
+    ) -> Result<Response, Error> {
+        let begun = Instant::now();
+        let permit = Pool::admit_attempt(patience).await.ok_or(Error::Busy)?;
+        let left = limit.saturating_sub(begun.elapsed());
+        self.send(left, Some(permit), request, |response, _| Ok(response))
+            .await
+    }
+
     /// Like [`send_request`](Self::send_request), but also fails over if `decode` fails, because another node may run
     /// another version.
     pub(super) async fn send_and_decode<T, R: Into<Option<Request>>>(
         &self,
         limit: Duration,
+        request: impl FnMut(u64) -> R,
+        decode: impl Fn(Response, Responder) -> Result<T, String>,
+    ) -> Result<T, Error> {
+        self.send(limit, None, request, decode).await
+    }
+
+    /// Runs the attempts of a call. A write brings the `permit` for its first attempt.
+    async fn send<T, R: Into<Option<Request>>>(
+        &self,
+        limit: Duration,
+        mut permit: Option<SemaphorePermit<'static>>,
         mut request: impl FnMut(u64) -> R,
         decode: impl Fn(Response, Responder) -> Result<T, String>,
     ) -> Result<T, Error> {
         let (mut started, mut failures) = (Instant::now(), Failures::default());
         let mut attempts = Attempts::default();
+        let is_write = permit.is_some();
         while started.elapsed() < limit {
+            if is_write && permit.is_none() {
+                permit = Pool::admit_attempt(limit.saturating_sub(started.elapsed())).await;
+                if permit.is_none() {
+                    break;
+                }
+            }
             let address = lock(&self.routing).current.clone();
             let idle_timeout = failures.idle_timeout(&address);
             let attempt = async {
                 let left = || limit.saturating_sub(started.elapsed());
-                let mut connection = timeout(left(), self.checkout(&address)).await??;
+                let mut connection = timeout(left(), self.checkout(&address, is_write)).await??;
                 let node = connection.node;
                 let Some(request) = request(node.incarnation).into() else {
                     return Ok(None);
@@ -166,34 +204,51 @@ impl Nodes {
                 },
                 Err(error) => error,
             };
+            permit = None;
             self.fail_over(address, error, &mut failures);
             if let Some(mismatch) = failures.version_mismatch()
                 && failures.rules_out(&lock(&self.routing).addresses(&self.seeds))
             {
                 return Err(mismatch);
             }
-            sleep(RETRY_DELAY).await;
+            sleep(self.retry_delay(&failures, started.elapsed(), limit)).await;
         }
         Err(failures.into_error(&self.seeds))
     }
 
+    /// Returns the pause before the next attempt of a call. It grows only while all nodes are down, so it delays no failover.
+    fn retry_delay(&self, failures: &Failures, elapsed: Duration, limit: Duration) -> Duration {
+        let routing = lock(&self.routing);
+        let addresses = routing.addresses(&self.seeds);
+        if !failures.rules_out(&addresses) {
+            return RETRY_DELAY;
+        }
+        let longest = SLOWEST_ROUND / u32::try_from(addresses.len()).unwrap_or(u32::MAX);
+        // The pauses shrink again, so that the call finds a node that returns shortly before the deadline.
+        let left = limit.saturating_sub(elapsed);
+        elapsed.min(longest).min(left / 2).max(RETRY_DELAY)
+    }
+
     /// Sends a final request without waiting for a response, if there is an idle connection.
     pub(super) fn send_oneway(&self, request: &Request) {
-        if let Some(connection) = lock(&self.routing).idle.pop() {
+        if let Some(connection) = self.pool.take() {
             connection.send_oneway(request);
         }
     }
 
     /// Returns an idle connection, or a new one.
-    async fn checkout(&self, address: &str) -> io::Result<Connection> {
+    async fn checkout(&self, address: &str, is_write: bool) -> io::Result<Connection> {
         let idle = || {
-            let mut routing = lock(&self.routing);
-            (routing.current == address).then(|| routing.idle.pop())?
+            let routing = lock(&self.routing);
+            (routing.current == address).then(|| self.pool.take())?
         };
         while let Some(mut connection) = idle() {
             if !connection.is_closed() {
                 return Ok(connection);
             }
+        }
+        if is_write {
+            Pool::make_room();
         }
         self.open(address).await
     }
@@ -220,9 +275,9 @@ impl Nodes {
 
     /// Returns a connection to the pool, unless the client has failed over meanwhile.
     fn release(&self, address: &str, connection: Connection) {
-        let mut routing = lock(&self.routing);
+        let routing = lock(&self.routing);
         if routing.current == address {
-            routing.idle.push(connection);
+            self.pool.put(connection);
         }
     }
 
@@ -237,7 +292,7 @@ impl Nodes {
                 .position(|it| **it == address)
                 .map_or(0, |position| position + 1);
             routing.current = all[next % all.len()].clone();
-            routing.idle.clear();
+            self.pool.clear();
         }
         failures.record(address, error);
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_kit::{Link, Proxy};
 use raftbare_server::{Client, Error, recover, restore};
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -99,6 +100,32 @@ async fn dead_connections_cost_no_attempts() {
     // The restart must not use up the time of the client.
     cluster[1].read(|_| ()).await.unwrap();
     assert_eq!(client.write(push(1)).await, Ok(1));
+}
+
+#[tokio::test]
+async fn a_client_backs_off_in_an_outage_and_returns_after_it() {
+    let mut cluster = running(1).await;
+    let address = cluster.host(1).listen.clone();
+    let client = Client::<Numbers>::open([&address]).await.unwrap();
+    let client = client.with_timeout(TIMEOUT);
+    cluster.kill(1).await;
+    let outage = async {
+        // It closes each connection, as a load balancer without a server does.
+        let listener = TcpListener::bind(&address).await.unwrap();
+        let mut connections = 0;
+        let count = timeout(Duration::from_secs(3), async {
+            while listener.accept().await.is_ok() {
+                connections += 1;
+            }
+        });
+        count.await.unwrap_err();
+        drop(listener);
+        cluster.resume(1).await;
+        connections
+    };
+    let (written, connections) = tokio::join!(client.write(push(1)), outage);
+    assert_eq!(written, Ok(1));
+    assert!((1..=10).contains(&connections), "{connections}");
 }
 
 #[tokio::test]

@@ -13,6 +13,9 @@ use serde::{Deserialize, Serialize};
 pub(crate) type Query = (String, u32);
 /// The label of a query that occupies its thread until the test releases it.
 pub(crate) const BLOCKING: u32 = 0;
+/// The label of a query whose result differs each time: the applied commands times [`UNSTABLE_FACTOR`], plus the queries so far.
+pub(crate) const UNSTABLE: u32 = u32::MAX;
+pub(crate) const UNSTABLE_FACTOR: u64 = 1_000_000;
 
 #[derive(Default)]
 pub(crate) struct Trace {
@@ -27,7 +30,8 @@ pub(crate) fn with_trace<T>(name: &str, work: impl FnOnce(&mut Trace) -> T) -> T
     work(TRACES.lock().unwrap().entry(name.into()).or_default())
 }
 
-fn run((name, label): Query) {
+/// Traces a query, and returns its result.
+fn run((name, label): Query, commands: u64) -> u64 {
     let number = with_trace(&name, |trace| {
         trace.begun.push(label);
         trace.begun.len()
@@ -35,6 +39,10 @@ fn run((name, label): Query) {
     if label == BLOCKING {
         let is_released = |trace: &mut Trace| (trace.released >= number).then_some(());
         wait::blocking("the query is released", || with_trace(&name, is_released));
+    }
+    match label {
+        UNSTABLE => commands * UNSTABLE_FACTOR + number as u64,
+        _ => commands,
     }
 }
 
@@ -63,8 +71,7 @@ impl Queries for InMemory {
     type Found = u64;
 
     fn find(&self, query: Query) -> u64 {
-        run(query);
-        self.0
+        run(query, self.0)
     }
 }
 
@@ -90,8 +97,8 @@ impl DatabaseQueries for Tables {
     type Found = u64;
 
     fn find(tables: &Connection, query: Query) -> Result<u64> {
-        run(query);
-        tables.query_one("SELECT count(*) FROM commands", [], |row| row.get(0))
+        let commands = tables.query_one("SELECT count(*) FROM commands", [], |row| row.get(0))?;
+        Ok(run(query, commands))
     }
 }
 

@@ -1,4 +1,4 @@
-//! A node under more load than it can take: callers who leave, bursts of reads, and a lack of file descriptors.
+//! A node under more load than it can take: callers who leave, bursts, watches that could spin, and a lack of file descriptors.
 
 mod bursts;
 #[cfg(unix)]
@@ -6,3 +6,6 @@ mod files;
 mod machines;
 mod queries;
 mod stalled;
+mod watches;
+#[cfg(unix)]
+mod writes;

@@ -38,7 +38,7 @@ impl ClientLimit {
     /// macOS. At least 16 clients are allowed.
     #[must_use]
     pub fn new() -> Self {
-        let files = raise_soft_limit(USUAL_FILES).unwrap_or(UNLIMITED_FILES);
+        let files = file_limit();
         let clients = files.saturating_sub(RESERVED_FILES).max(FEWEST_CLIENTS);
         if files < USUAL_FILES {
             warn!(
@@ -105,6 +105,11 @@ impl Default for ClientLimit {
     fn default() -> Self {
         Self::new()
     }
+}
+
+/// Returns the process's soft limit on open files, after raising it to 1,024 if it is lower.
+pub(crate) fn file_limit() -> u64 {
+    raise_soft_limit(USUAL_FILES).unwrap_or(UNLIMITED_FILES)
 }
 
 /// Raises the soft limit on open files to the hard limit, which is often much higher. Only a `main` should do that.

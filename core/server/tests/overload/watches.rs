@@ -1,0 +1,67 @@
+//! Watches of a result that differs at each evaluation, as a `HashMap` or the time does.
+
+use std::time::Duration;
+
+use raftbare_kit::Cluster;
+use raftbare_kit::wait::{self, TIMEOUT};
+use tokio::time::timeout;
+
+use crate::machines::{Counter, InMemory, InSqlite, UNSTABLE, UNSTABLE_FACTOR};
+
+/// Less than the 20 s after which a node evaluates the query again without a write.
+const BEFORE_RENEWAL: Duration = Duration::from_secs(15);
+
+async fn running<M: Counter>() -> Cluster<M> {
+    let mut cluster = Cluster::<M>::new(1).configure(|_, builder| builder.queries());
+    cluster.start(1).await;
+    cluster
+}
+
+async fn a_watch_is_quiet_and_gets_the_last_change<M: Counter>(trace: &str) {
+    let cluster = running::<M>().await;
+    let client = cluster.client([1]).await;
+    let mut watch = client.watch_query((trace.into(), UNSTABLE));
+    let mut results = 0;
+    let quiet = timeout(Duration::from_secs(1), async {
+        loop {
+            watch.next().await.unwrap();
+            results += 1;
+        }
+    });
+    quiet.await.unwrap_err();
+    assert!(results <= 1 + cluster[1].status().applied, "{results}");
+
+    // The first write finds a long poll. Most others fall between two long polls.
+    for writes in 1..=20 {
+        cluster[1].write(String::new()).await.unwrap();
+        let change = async { while watch.next().await.unwrap() / UNSTABLE_FACTOR != writes {} };
+        timeout(BEFORE_RENEWAL, change).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_watch_is_quiet_and_gets_the_last_change_in_memory() {
+    a_watch_is_quiet_and_gets_the_last_change::<InMemory>("watch in memory").await;
+}
+
+#[tokio::test]
+async fn a_watch_is_quiet_and_gets_the_last_change_in_sqlite() {
+    a_watch_is_quiet_and_gets_the_last_change::<InSqlite>("watch in SQLite").await;
+}
+
+#[tokio::test]
+async fn a_result_that_changes_without_a_write_arrives() {
+    let cluster = running::<InMemory>().await;
+    let client = cluster.client([1]).await;
+    let mut watch = client.watch_query(("clock".into(), UNSTABLE));
+    // A node also appends entries of its own, soon after its start.
+    let mut last_applied = None;
+    wait::until_some("two results come from one state", async || {
+        timeout(TIMEOUT, watch.next()).await.unwrap().unwrap();
+        let applied = cluster[1].status().applied;
+        last_applied
+            .replace(applied)
+            .filter(|last| *last == applied)
+    })
+    .await;
+}
