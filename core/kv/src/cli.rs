@@ -26,7 +26,9 @@ mod args;
 pub mod lists;
 mod status;
 
-use std::io::Write as _;
+use std::env::args_os;
+use std::ffi::OsString;
+use std::io::{IsTerminal as _, Write as _, stderr};
 use std::process::ExitCode;
 
 use clap::Parser as _;
@@ -42,13 +44,16 @@ use crate::lab::{bench, check, cluster, growth, watched};
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::server::{self, recovery, witness};
 use crate::util::failure::Failure;
-use crate::util::output::print_line;
+use crate::util::output::{escaped_for, print_line};
 use crate::v1::store;
 
 /// Runs the subcommand in the arguments of this process.
 #[must_use]
 pub fn main() -> ExitCode {
-    let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
+    let cli = match parse_args() {
+        Ok(cli) => cli,
+        Err(exit_code) => return exit_code,
+    };
     let default_level = match cli.command {
         AnyCommand::Own(_) => LevelFilter::INFO,
         _ => LevelFilter::OFF,
@@ -63,6 +68,18 @@ pub fn main() -> ExitCode {
         AnyCommand::Skip(args) => ctl::Command::Skip(args),
     };
     admin.run_for::<Pairs>()
+}
+
+/// Parses the arguments. clap's error can quote one of them, so an argument with a control character costs the error its colors.
+fn parse_args() -> Result<Cli, ExitCode> {
+    let has_controls = |arg: OsString| arg.to_string_lossy().contains(char::is_control);
+    Cli::try_parse_from(lists::join_cut(args_os())).map_err(|error| {
+        if !(error.use_stderr() && stderr().is_terminal() && args_os().any(has_controls)) {
+            error.exit();
+        }
+        let _ = write!(stderr(), "{}", escaped_for(&stderr(), error));
+        ExitCode::from(Failure::USAGE)
+    })
 }
 
 fn run_to_exit(command: Command) -> ExitCode {
@@ -83,7 +100,7 @@ fn run_to_exit(command: Command) -> ExitCode {
         Err(failure) => {
             if failure.code != Failure::UNREAD {
                 // Standard error may be closed, too.
-                let _ = writeln!(std::io::stderr(), "error: {failure}");
+                let _ = writeln!(stderr(), "error: {}", escaped_for(&stderr(), &failure));
             }
             ExitCode::from(failure.code)
         }

@@ -150,6 +150,11 @@ impl Client {
         let started = Instant::now();
         let mut last_problem = String::new();
         let mut has_response = false;
+        let sent = self.sent;
+        let is_change = !matches!(
+            request,
+            Request::Open | Request::Get { .. } | Request::Status
+        );
         loop {
             let result = self.attempt(request).await;
             // What a running node says explains more than the silence of another.
@@ -171,6 +176,11 @@ impl Client {
                 }
                 Ok(Answer::TryAgain(reason)) => reason,
                 Ok(Answer::Unknown) => "the leader was lost before it could answer".into(),
+                Ok(Answer::Refused(reason)) if is_change && self.sent > sent + 1 => {
+                    return Err(Failure::failed(format!(
+                        "an earlier attempt got no answer, and may or may not have been applied; the retry was refused: {reason}"
+                    )));
+                }
                 Ok(Answer::Refused(reason)) => return Err(Failure::failed(reason)),
                 Ok(response) => return Ok(response),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => {

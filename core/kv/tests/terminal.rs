@@ -1,8 +1,8 @@
-//! Processes and their terminals: ctrl-c, pressed twice, and output that nobody reads.
+//! Processes and their terminals: ctrl-c, pressed twice, control characters, and output that nobody reads.
 #![cfg(unix)]
 
 use std::fs::File;
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -12,6 +12,8 @@ use raftbare_kit::process::{Signal, signal};
 use raftbare_kit::{Process, ports, wait};
 use raftbare_kv::client::has_new_format;
 use raftbare_kv::store::{self, Form};
+use rustix::fs::{Mode, OFlags, open};
+use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
 const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 
@@ -68,7 +70,7 @@ fn a_second_signal_ends_a_node_that_hangs() {
     let path = dir.path().join("node-1.jsonl");
     let mkfifo = Command::new("mkfifo").arg(&path).status();
     assert!(mkfifo.unwrap().success());
-    let nonblocking = i32::try_from(rustix::fs::OFlags::NONBLOCK.bits()).unwrap();
+    let nonblocking = i32::try_from(OFlags::NONBLOCK.bits()).unwrap();
     let mut pipe = File::options();
     let pipe = pipe.read(true).write(true).custom_flags(nonblocking);
     let mut pipe = pipe.open(&path).unwrap();
@@ -188,4 +190,45 @@ fn sighup_does_not_end_a_node() {
     node.signal(Signal::HUP);
     node.signal(Signal::TERM);
     assert!(node.wait().success());
+}
+
+/// Runs the binary, and returns what it shows on a terminal.
+fn on_terminal(args: &[&str]) -> String {
+    let mut screen = File::from(openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
+    grantpt(&screen).and_then(|()| unlockpt(&screen)).unwrap();
+    let path = ptsname(&screen, []).unwrap();
+    let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC;
+    let terminal = || open(&path, flags, Mode::empty()).unwrap();
+    let mut child = Command::new(KV)
+        .args(args)
+        .stdout(terminal())
+        .stderr(terminal())
+        .spawn()
+        .unwrap();
+    let mut shown = Vec::new();
+    // Linux reports the end of a terminal as an error.
+    let _ = screen.read_to_end(&mut shown);
+    child.wait().unwrap();
+    String::from_utf8(shown).unwrap()
+}
+
+#[test]
+fn control_characters_are_escaped_on_a_terminal_but_not_in_a_pipe() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut command, peers) = serve(dir.path());
+    let mut node = Process::start(&mut command);
+    node.wait_for_log("listens");
+    let in_pipe = |args: &[&str]| Command::new(KV).args(args).output().unwrap();
+    let value = "\x1b[2Jone\ttwo\nthree\r";
+    let put = in_pipe(&["put", "key", value, "--peers", &peers]);
+    assert!(put.status.success(), "{put:?}");
+
+    let get = ["get", "key", "--peers", &peers];
+    assert_eq!(in_pipe(&get).stdout, format!("{value}\n").as_bytes());
+    assert_eq!(on_terminal(&get), "\\u{1b}[2Jone\ttwo\r\nthree\\r\r\n");
+    for node in ["\x1b[2J", "2=\x1b[2J", "1=127.0.0.1:1\x1b[2J"] {
+        let shown = on_terminal(&["add-node", node, "--peers", &peers]);
+        assert!(shown.starts_with("error: "), "{shown:?}");
+        assert!(!shown.contains('\x1b'), "{shown:?}");
+    }
 }

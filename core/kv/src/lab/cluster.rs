@@ -18,7 +18,7 @@ use crate::lab::wires::{Wire, Wires};
 use crate::pairs::Write;
 use crate::protocol::Status;
 use crate::util::failure::Failure;
-use crate::util::output::{print, print_line};
+use crate::util::output::{print_line, print_raw};
 use crate::util::signals::StopSignals;
 
 #[derive(Debug, Clone)]
@@ -226,7 +226,7 @@ impl Supervisor {
             let table = table.text(|id| self.processes.process_id(id), elapsed, &self.news);
             self.lines = table.lines().count();
             text += &table;
-            print(text)?;
+            print_raw(text)?;
         }
     }
 

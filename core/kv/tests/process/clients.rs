@@ -1,10 +1,13 @@
 //! Many clients at once, and how the servers grow.
 
+use std::collections::BTreeMap;
+
 use raftbare_kit::wait::{self, TIMEOUT};
 use raftbare_kv::client::Client;
 use raftbare_kv::pairs::{Outcome, Pairs, Write};
 use raftbare_kv::protocol::{Answer, Hello, Request};
-use raftbare_kv::transport::{connect, read_value, write_value};
+use raftbare_kv::transport::{connect, read_frame, read_value, write_value};
+use tokio::net::TcpListener;
 
 use crate::harness::{LISTED, Nodes};
 use crate::kv;
@@ -68,6 +71,45 @@ async fn more_than_a_thousand_clients_are_remembered() {
         .await
         .unwrap();
     assert_eq!(client.read(|it| it.0.len()).await, Ok(1_100));
+}
+
+/// Returns the error of a write at a server that loses this many attempts, and then refuses the write.
+async fn refusal_after(mut lost: u32) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let peers = BTreeMap::from([(1, listener.local_addr().unwrap().to_string())]);
+    let server = async {
+        loop {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            read_frame(&mut stream).await.unwrap();
+            let welcome = Ok::<(), String>(());
+            write_value(&mut stream, &welcome).await.unwrap();
+            while let Ok(request) = read_value(&mut stream).await {
+                let answer = match request {
+                    Request::Open => Answer::Written(Outcome::Opened(1)),
+                    _ if lost == 0 => Answer::Refused("the replica has stopped".into()),
+                    _ => break,
+                };
+                write_value(&mut stream, &answer).await.unwrap();
+            }
+            lost -= 1;
+        }
+    };
+    let mut client = Client::new(peers, TIMEOUT);
+    tokio::select! {
+        result = client.write(put(0)) => result.unwrap_err().message,
+        never = server => never,
+    }
+}
+
+#[tokio::test]
+async fn the_refusal_of_a_retry_is_an_unknown_outcome() {
+    assert_eq!(refusal_after(0).await, "the replica has stopped");
+    let message = refusal_after(1).await;
+    assert!(
+        message.contains("may or may not have been applied"),
+        "{message}"
+    );
+    assert!(message.ends_with("the replica has stopped"), "{message}");
 }
 
 #[test]
