@@ -84,6 +84,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// [`query`](Self::query). With a database, `read` runs on another thread, and may be slow. If the call times out or
     /// you drop its future, `read` may never run.
     ///
+    /// Reads take turns with commands. So while `apply` saturates the thread, a burst of reads can time out, which `query`
+    /// avoids.
+    ///
     /// ```no_run
     /// # use std::collections::BTreeMap;
     /// # use raftbare_server::{Context, Error, Service, StateMachine};

@@ -59,9 +59,9 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 
     /// The name of this service. Default: no name.
     ///
-    /// Servers refuse the clients, peers, data directories and backups of a service with another name, even if their
+    /// Servers refuse the Rust clients, peers, data directories and backups of a service with another name, even if their
     /// bytes happen to decode. Unnamed clients, peers and data are accepted, so you can name a running service in a
-    /// rolling restart. Never change the name afterwards.
+    /// rolling restart. Never change the name afterwards. JavaScript clients and the JSON API send no name.
     const SERVICE_NAME: &'static str = "";
 
     /// The version of this state machine. Default: 0.
