@@ -1,14 +1,15 @@
 // The example for React, Vue and Svelte: installed as its guide says, type-checked, built, and used in a browser.
+// The rings are edited in its development server too, because it has the plugins for hot reload.
 import assert from "node:assert/strict";
 import { exec } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import test, { before } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Service, memory } from "raftbare/service";
-import { relay } from "raftbare/service/node";
+import { folder, relay } from "raftbare/service/node";
 import { newContext } from "./browser.mjs";
 import { here, installed, manual, packed, serve, tool, until } from "./tools.mjs";
 
@@ -59,7 +60,8 @@ before(async () => {
 
 test("the guide shows parts of the example", () => {
   const squeeze = (code) => code.replaceAll(/\s+/g, " ");
-  const sources = squeeze(["seats.ts", "react/App.test.tsx", ...Object.values(COMPONENTS)].map(read).join(""));
+  const files = ["seats.ts", "counter.server.ts", "react/App.test.tsx", ...Object.values(COMPONENTS)];
+  const sources = squeeze(files.map(read).join(""));
   const blocks = [...manual("guides/frameworks.md").matchAll(/^```tsx?\n(.*?)^```$/gms)];
   assert.ok(blocks.length >= 4);
   for (const [, code] of blocks) assert.ok(sources.includes(squeeze(code)), code);
@@ -143,11 +145,16 @@ test("a built page shows its status, pending writes and rejections", async (t) =
   }
 });
 
-test("edits of a component and of `apply` take effect in three tabs without a reload", async (t) => {
+/** Starts the example's development server, which ends with the test. */
+async function startVite(t, options = {}) {
   const { createServer } = await import(pathToFileURL(createRequire(join(root, "package.json")).resolve("vite")));
-  const vite = await createServer({ root, logLevel: "error", server: { host: "127.0.0.1", port: 0 } });
+  const vite = await createServer({ root, logLevel: "error", server: { host: "127.0.0.1", port: 0 }, ...options });
   t.after(() => vite.close());
-  await vite.listen();
+  return vite.listen();
+}
+
+test("edits of a component and of `apply` take effect in three tabs without a reload", async (t) => {
+  const vite = await startVite(t);
   const context = await newContext(t);
   const [pages, errors] = [[], []];
   for (const name of Object.keys(COMPONENTS))
@@ -167,4 +174,79 @@ test("edits of a component and of `apply` take effect in three tabs without a re
     await allShow("li", new RegExp(`^A1: me, .*B${at}: ME$`));
   }
   assert.deepEqual(errors, []);
+});
+
+/** Waits until the time of a framework's ring advances, and with it the end of the slider. */
+async function expectPlaying(page, name) {
+  const slider = page.locator(`#${name} input`);
+  const start = Number(await slider.inputValue());
+  await until(async () => Number(await slider.inputValue()) > start).catch(() => assert.fail(`${name} stands still`));
+}
+
+test("the rings are rendered on a server, hydrate under StrictMode, and keep playing after edits", async (t) => {
+  const RINGS = { react: "ring/example/Ring.jsx", vue: "ring/example/Ring.vue", svelte: "ring/example/Ring.svelte" };
+  for (const file of ["hydrated.html", "hydrate.js", "render.js"])
+    cpSync(join(here, "ring", file), join(root, "ring", file));
+  cpSync(join(installed, "examples/ring"), join(root, "ring/example"), { recursive: true });
+  // The page must close first: Vite cannot close while a page is loading.
+  const page = await (await newContext(t)).newPage();
+  const renderRings = {
+    name: "render-rings",
+    transformIndexHtml: (html) => html.replace("<!-- rings -->", rings),
+  };
+  const vite = await startVite(t, { plugins: [renderRings], optimizeDeps: { entries: ["ring/hydrated.html"] } });
+  const { rings } = await vite.ssrLoadModule("/ring/render.js");
+  assert.equal(rings.match(/class="follower"/g).length, 3 * 5);
+
+  const errors = [];
+  page.on("pageerror", (error) => errors.push(String(error)));
+  page.on("console", (message) => /hydrat/i.test(message.text()) && errors.push(message.text()));
+  await page.goto(`${vite.resolvedUrls.local[0]}ring/hydrated.html`);
+  for (const name of Object.keys(RINGS)) await expectPlaying(page, name);
+  page.on("load", () => errors.push("the page has reloaded"));
+
+  for (const [name, file] of Object.entries(RINGS)) {
+    edit(file, "Propose a command", "Propose");
+    await shows(page, `#${name} button`, /^Propose$/);
+    await expectPlaying(page, name);
+  }
+  // An edit of the script replaces the cluster.
+  for (const [name, file] of Object.entries(RINGS)) {
+    edit(file, "nodes: 5", "nodes: 3");
+    await until(async () => (await page.locator(`#${name} g`).count()) === 3);
+    await expectPlaying(page, name);
+  }
+  assert.deepEqual(errors, []);
+});
+
+test("two copies of a server's module share one service, which the first request starts", async (t) => {
+  // The example's data directory is beside the project, in which the server's process runs.
+  const directory = join(root, "counter");
+  process.chdir(join(root, "react"));
+  t.after(() => process.chdir(here));
+  const { build } = await tool("esbuild");
+  const bundle = async (name) => {
+    const outfile = join(root, "dist", name);
+    await build({
+      entryPoints: [join(root, "counter.server.ts")],
+      outfile,
+      bundle: true,
+      format: "esm",
+      platform: "node",
+    });
+    return import(pathToFileURL(outfile));
+  };
+  const [page, route] = [await bundle("page.mjs"), await bundle("route.mjs")];
+  assert.deepEqual([existsSync(directory), globalThis.counter], [false, undefined]);
+
+  const machine = { initial: 0, apply: (sum, add) => sum + add };
+  const earlierServer = await Service.start({ name: "counter", machine, store: folder(directory) });
+  await earlierServer.write(1);
+  await assert.rejects(page.getCounter(), /is in use/);
+  await earlierServer.stop();
+
+  const [first, second] = await Promise.all([page.getCounter(), route.getCounter()]);
+  t.after(() => first.stop());
+  assert.equal(first, second);
+  assert.equal(await second.write(2), 3);
 });

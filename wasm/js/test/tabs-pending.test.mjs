@@ -225,7 +225,8 @@ test("wrong options of a service with a name are refused with what to write", as
     [
       { store: undefined },
       "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node, " +
-        "or in a test `store: memory()` from raftbare/service",
+        "or in a test `store: memory()` from raftbare/service. If server-side rendering has run this code, " +
+        "make its component client-only",
     ],
     [{ transport: "ws://localhost" }, "transport must be an object, got a string"],
     [{ formerStores: ["list-1"] }, "formerStores[0] must be an object, got a string"],

@@ -5,6 +5,6 @@ import { defineConfig } from "vite";
 
 // raftbare needs no configuration. Your application needs only the plugin of its framework.
 export default defineConfig({
-  plugins: [react({ include: /\.tsx$/ }), vue(), svelte({ configFile: false })],
+  plugins: [react({ include: /\.[jt]sx$/ }), vue(), svelte({ configFile: false })],
   build: { rolldownOptions: { input: ["index.html", "react/index.html", "vue/index.html", "svelte/index.html"] } },
 });

@@ -1,14 +1,14 @@
-import { useEffect, useSyncExternalStore } from "react";
+"use client";
+import { useEffect, useState, useSyncExternalStore } from "react";
 import { Cluster } from "raftbare/simulator";
 import { placeOf, placeOnTheWay } from "./places.js";
 import "./ring.css";
 
-const cluster = new Cluster({ nodes: 5 }).runUntil(150_000); // shortly before the first election
-
 /** A cluster at work. A message moves away before a click ends, so it reacts to the press. */
 export function Ring() {
-  const shown = useSyncExternalStore(cluster.subscribe, cluster.snapshot);
-  useEffect(() => cluster.play(), []);
+  const [cluster] = useState(() => new Cluster({ nodes: 5 }).runUntil(150_000)); // shortly before the first election
+  const shown = useSyncExternalStore(cluster.subscribe, cluster.snapshot, cluster.snapshot);
+  useEffect(() => cluster.play(), [cluster]);
   return (
     <div className="ring">
       <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">

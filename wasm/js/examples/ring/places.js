@@ -3,7 +3,8 @@
 /** The place of a node: on a circle, with the first one on top. */
 export function placeOf(id, { nodes }) {
   const angle = (2 * Math.PI * nodes.findIndex((node) => node.id === id)) / nodes.length;
-  return { x: 70 * Math.sin(angle), y: -70 * Math.cos(angle) };
+  // JavaScript engines differ in the last digit of a sine, and hydration needs the same value as the server.
+  return { x: Math.round(70 * Math.sin(angle)), y: Math.round(-70 * Math.cos(angle)) };
 }
 
 /** The place of a message on its way. */

@@ -46,7 +46,8 @@ function checkTabs(): void {
   if (globalThis.isSecureContext === undefined) {
     throw new TypeError(
       "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node, " +
-        "or in a test `store: memory()` from raftbare/service",
+        "or in a test `store: memory()` from raftbare/service. If server-side rendering has run this code, " +
+        "make its component client-only",
     );
   }
   const remedy = isSecureContext
