@@ -43,6 +43,8 @@ const DEFAULT_HOOKS: LoopHooks = { mayRun: () => true, onError: (error) => conso
 const MAX_TURNS = 8;
 /** A standalone node cannot yield between a command and its snapshot. This is far more than all requests need. */
 const MAX_STANDALONE_TURNS = 1_000;
+/** The engine's `max_requests`, as `wasm/src/service/options.rs` sets it. */
+const MAX_REQUESTS = 4_096;
 /** How long a stopping node waits to apply the commands that the leader has already confirmed. */
 const DRAIN_MS = 1_000;
 
@@ -107,6 +109,11 @@ export class EventLoop<State, Command> {
 
   get status(): Status {
     return this.#status;
+  }
+
+  /** Whether the engine would refuse a further request. */
+  get isFull(): boolean {
+    return this.#requests.size >= MAX_REQUESTS;
   }
 
   /** The applied index. */

@@ -112,6 +112,8 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
   writeForClient(command: Command, client?: ClientWrite): Promise<State> {
     if (this.status.role === "stopped") return this.read();
     if (this.status.isOutdated) return Promise.reject(callError("outdated"));
+    // Refuse before the dry run. Its copy would be ahead by a refused command, so each further write would rebuild it.
+    if (this.#loop.isFull) return Promise.reject(callError("busy"));
     let encoded: Encoded;
     try {
       encoded = this.#loop.encode(command);
