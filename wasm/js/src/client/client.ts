@@ -2,19 +2,21 @@ import { describe, object } from "../check.js";
 import { addresses } from "../service/transports/address.js";
 import { Rejection, ServiceError } from "../service/error.js";
 import { copyJson } from "../service/json.js";
-import type { QueryResult, ClientRequest, SocketClass, ReadMode } from "./connection.js";
-import { Endpoints, ATTEMPT_MS, WATCH_MS, sleep } from "./endpoints.js";
+import type { SocketClass } from "./connection.js";
+import { Endpoints, ATTEMPT_MS, WATCH_MS } from "./endpoints.js";
+import { notify } from "./notify.js";
+import { PING, type QueryResult, type ReadMode } from "./protocol.js";
+import { QueryWatches } from "./query-watches.js";
 import { Session } from "./session.js";
 import type { ClientStatus } from "./status.js";
-import { warnOfUnknown } from "../warn.js";
-
-/** A request that changes nothing, and to which any node responds immediately. */
-const PING: ClientRequest = { end: { session: 0, openFrom: 0 } };
-const PING_MS = 4_000;
+import { warnOfUnknown, warnOnce } from "../warn.js";
 
 /** The options of {@link Client.connect}. */
 export interface ClientOptions {
-  /** The longest time that a call waits for its whole response, in milliseconds. Default: 10,000. */
+  /**
+   * The longest time that a call waits for its whole response, in milliseconds. `connect` waits at least 2 seconds.
+   * Default: 10,000.
+   */
   readonly timeoutMs?: number;
   /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
   readonly WebSocket?: SocketClass;
@@ -43,13 +45,11 @@ export interface ClientOptions {
  */
 export class Client<State, Command, Answer = unknown, Query = unknown, Found = unknown> {
   readonly #endpoints: Endpoints;
-  /** Each watched query has its own connection, so that closing the connection cancels the watch on the node. */
-  readonly #watches = new Set<Endpoints>();
+  readonly #watches: QueryWatches;
   readonly #hasState: boolean;
   #session = new Session();
   readonly #listeners = new Set<(state: State) => void>();
   readonly #statusListeners = new Set<(status: ClientStatus) => void>();
-  #pingTimer: ReturnType<typeof setInterval> | undefined;
   #index = 0;
   #state!: State;
 
@@ -63,6 +63,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
         for (const listener of [...this.#statusListeners]) notify(listener, this.status);
       },
     );
+    this.#watches = new QueryWatches(this.#endpoints);
     this.#hasState = hasState;
     this.subscribe = this.subscribe.bind(this);
     this.watchStatus = this.watchStatus.bind(this);
@@ -103,7 +104,12 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
       options.state !== false,
     );
     try {
-      await (client.#hasState ? client.read() : client.#endpoints.request(() => PING));
+      // The first call also opens a connection, for which a short timeout leaves no time.
+      await client.#endpoints.request(
+        (known) => (client.#hasState ? { read: { known } } : PING),
+        ATTEMPT_MS,
+        Math.max(timeoutMs, ATTEMPT_MS),
+      );
     } catch (error) {
       client.close();
       throw error;
@@ -112,7 +118,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     return client;
   }
 
-  /** The newest state that has arrived. It can be stale: see {@link read}. */
+  /** The newest state that has arrived. It can be stale, and can lack this client's own write: call {@link read}. */
   get state(): State {
     if (!this.#hasState) throw new TypeError("this client has `state: false`: use `query` or `watchQuery`");
     return this.#state;
@@ -132,8 +138,11 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     const own = (status: ClientStatus): void => listener(status);
     own(this.status);
     this.#statusListeners.add(own);
-    if (!this.#endpoints.isClosed) this.#pingTimer ??= setInterval(() => this.#ping(), PING_MS);
-    return () => this.#statusListeners.delete(own);
+    this.#endpoints.heartbeat.add(own);
+    return () => {
+      this.#endpoints.heartbeat.delete(own);
+      return this.#statusListeners.delete(own);
+    };
   }
 
   /**
@@ -145,7 +154,10 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
    * A `Rejection` from `apply` on a server in Node.js arrives as such. After any other exception, the code is `invalid`,
    * or `timed-out` if an earlier attempt got no response.
    */
-  async write(command: Command): Promise<Answer> {
+  write(command: Command): Promise<Answer>;
+  async write(command: Command, options?: { readonly signal?: unknown }): Promise<Answer> {
+    // The `write` of a service has this option.
+    if (options?.signal !== undefined) warnOnce("Client.write", "ignores `signal`: a command cannot be withdrawn");
     const sent = sendable(command, "the command");
     if (this.#session.isExpired) this.#session = new Session();
     const session = this.#session;
@@ -184,7 +196,11 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     const own = (state: State): void => listener(state); // The same function can be subscribed twice.
     own(this.state);
     this.#listeners.add(own);
-    return () => this.#listeners.delete(own);
+    this.#endpoints.heartbeat.add(own);
+    return () => {
+      this.#endpoints.heartbeat.delete(own);
+      return this.#listeners.delete(own);
+    };
   }
 
   /** A linearizable query: it sees all commands that were confirmed before. The nodes must offer queries. */
@@ -208,32 +224,20 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     listener: (found: Found) => void,
     onError: (error: ServiceError) => void = console.error,
   ): () => void {
-    const [sent, endpoints] = [sendable(query, "the query"), this.#endpoints.fork()];
-    this.#watches.add(endpoints);
-    void runQueryWatch(endpoints, sent, (found) => listener(found as Found), onError);
-    return () => {
-      this.#watches.delete(endpoints);
-      endpoints.close();
-    };
+    return this.#watches.add(sendable(query, "the query"), (found) => listener(found as Found), onError);
   }
 
   /** Closes the connections. Calls in flight fail. */
   close(): void {
-    clearInterval(this.#pingTimer);
     const { id, openFrom, hasLargeResponses } = this.#session;
     this.#endpoints.close(hasLargeResponses ? { end: { session: id, openFrom } } : undefined);
-    for (const endpoints of this.#watches) endpoints.close();
+    this.#watches.close();
   }
 
   async #find(query: Query, when: ReadMode): Promise<Found> {
     const request = { query: { when, query: sendable(query, "the query") } };
     const { found } = (await this.#endpoints.request(() => request)) as { found: QueryResult };
     return found.value as Found;
-  }
-
-  #ping(): void {
-    // A failure shows in the status.
-    if (this.#statusListeners.size > 0) this.#endpoints.request(() => PING, PING_MS, PING_MS).catch(() => {});
   }
 
   async #watch(): Promise<void> {
@@ -247,7 +251,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
         );
       } catch {
         // The nodes refuse this page, or cannot send this state. Both can change.
-        if (!this.#endpoints.isClosed) await sleep(ATTEMPT_MS);
+        await this.#endpoints.sleep(ATTEMPT_MS);
       }
     }
   }
@@ -257,41 +261,6 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     this.#index = index;
     this.#state = state;
     for (const listener of [...this.#listeners]) notify(listener, state);
-  }
-}
-
-/** Watches a query until the connection is closed. */
-async function runQueryWatch(
-  endpoints: Endpoints,
-  query: unknown,
-  listener: (found: unknown) => void,
-  onError: (error: ServiceError) => void,
-): Promise<void> {
-  let when: ReadMode = "fresh";
-  while (!endpoints.isClosed) {
-    try {
-      const response = await endpoints.request(
-        () => ({ query: { when, query } }),
-        when === "fresh" ? ATTEMPT_MS : WATCH_MS,
-        Infinity,
-      );
-      if (!("found" in response) || endpoints.isClosed) continue;
-      when = { changed: response.found.digest };
-      notify(listener, response.found.value);
-    } catch (error) {
-      if (!endpoints.isClosed) notify(onError, error as ServiceError);
-      if (!endpoints.isClosed) await sleep(ATTEMPT_MS);
-    }
-  }
-}
-
-function notify<T>(listener: (value: T) => void, value: T): void {
-  try {
-    listener(value);
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    }); // An ordinary uncaught exception, which does not stop other listeners.
   }
 }
 

@@ -1,174 +1,191 @@
+import { setAlarm } from "./alarm.js";
+import { Progress } from "./progress.js";
+import type { ClientRequest, ClientResponse } from "./protocol.js";
+import { warnOfRounding } from "./rounding.js";
+
 /** The part of a `WebSocket` that a client uses. */
 export interface ClientSocket {
   readonly readyState: number;
   send(text: string): void;
   close(): void;
+  /** Ends the connection without waiting for the other side. The package ws has this. */
+  terminate?(): void;
   addEventListener(type: "message", listener: (event: { readonly data: unknown }) => void): void;
   addEventListener(type: "open" | "close" | "error", listener: () => void): void;
 }
 
 export type SocketClass = new (url: string) => ClientSocket;
 
-/**
- * A request, as `core/server/src/protocol/json.rs` reads it. In `write`, `number` is the sequence number, and
- * `openFrom` is the first unacknowledged sequence number.
- */
-export type ClientRequest =
-  | {
-      readonly write: {
-        readonly session: number;
-        readonly number: number;
-        readonly openFrom: number;
-        readonly command: unknown;
-      };
-    }
-  | { readonly read: { readonly known: number } }
-  | { readonly watch: { readonly known: number } }
-  | { readonly query: { readonly when: ReadMode; readonly query: unknown } }
-  | { readonly end: { readonly session: number; readonly openFrom: number } };
+/** Why a connection has ended, if that is known. */
+export type Fault =
+  /** The node has not responded to a request in time. */
+  | { readonly type: "silence" }
+  /** The node refuses this page, and has read no request. */
+  | { readonly type: "refusal"; readonly reason: string }
+  /** The server has sent something other than a response, as a relay does. */
+  | { readonly type: "protocol" }
+  /** The socket has reported an error. Browsers reveal none. */
+  | { readonly type: "error"; readonly error: Error };
 
-/**
- * Which state a query sees: linearizable (`fresh`), stale (`old`), or the first state whose result has a digest other
- * than `changed`.
- */
-export type ReadMode = "fresh" | "old" | { readonly changed: number };
-
-/** The result of a query. */
-export interface QueryResult {
-  readonly digest: number;
-  readonly value: unknown;
+/** A request without a response. */
+interface Pending {
+  readonly request: ClientRequest;
+  /** The time at which its caller stops waiting. */
+  readonly endMs: number;
+  finish(response: ClientResponse): void;
 }
-
-/**
- * A response. `failed` means that the client should try another node, unless the session of a write is unknown.
- * `isLocal` means that the error depends on this node's state or version, so another node may have accepted the
- * same command. `isRejection` means that `apply` has thrown a `Rejection` at the committed command.
- */
-export type ClientResponse =
-  | { readonly written: unknown }
-  | { readonly known: null }
-  | { readonly state: { readonly index: number; readonly value: unknown } }
-  | { readonly found: QueryResult }
-  | { readonly invalid: string; readonly isLocal?: true; readonly isRejection?: true }
-  | { readonly failed: null | "unknownSession" | { readonly excluded: string } };
 
 const OPEN = 1;
 /**
  * The close code with which a node refuses a page before it reads any request. Proxies use the code with other reasons.
  */
 const POLICY_VIOLATION = 1008;
-/** A page cannot see the progress of an upload, so it assumes this speed: 0.8 Mbit/s. */
-const CHARACTERS_PER_MS = 100;
-/** The longest delay that timers accept. */
-const MAX_DELAY_MS = 2 ** 31 - 1;
+const MESSAGE_TOO_BIG = 1009;
+/** No part of a response has more bytes. For a shorter message, a proxy's `MESSAGE_TOO_BIG` can mean a response. */
+const MAX_PART_BYTES = 1 << 16;
+/** How long a node gets to read the last request, and to confirm the close. */
+const CLOSE_MS = 1_000;
+const FAILED: ClientResponse = { failed: null };
 
-/** A connection to one node. */
+/** A connection to one node. It closes itself when the node is silent, or responds with `failed`. */
 export class Connection {
+  readonly url: string;
+  readonly progress = new Progress();
   /**
    * The index of the newest state that has come over this connection. Indexes of other connections do not count: after a
    * restore or a recovery, the same index can name another state.
    */
   known = 0;
-  /** The reason, if the node has refused this page. */
-  refusal: string | undefined;
-  /** Whether a request has timed out because the node was silent. */
-  wasSilent = false;
+  /** Whether requests can have reached the node. */
   wasOpen = false;
-  /** Whether the server has sent something other than a response, as a relay does. */
-  isWrongProtocol = false;
+  fault: Fault | undefined;
   readonly #socket: ClientSocket;
-  readonly #waiting = new Map<number, (response: ClientResponse) => void>();
+  readonly #onEnd: () => void;
+  readonly #pending = new Map<number, Pending>();
   readonly #opened: Promise<void>;
   #lastId = 0;
   #hasEnded = false;
   /** The parts of a long response that have arrived. */
   #parts = "";
-  /** The time at which the last part has arrived. */
-  #partMs = 0;
-  /** The time until which a long request probably occupies the link. */
-  #busyMs = 0;
+  /** The longest request that was sent, if any was longer than a part. */
+  #longest = { id: 0, bytes: MAX_PART_BYTES };
 
-  constructor(Socket: SocketClass, url: string, onOpen: () => void) {
+  constructor(Socket: SocketClass, url: string, onOpen: () => void, onEnd: () => void) {
     // With this query, a node reports why it refuses a page. A proxy can depend on a query that is there already.
     const socket = new Socket(url.includes("?") ? url : `${url}?explain`);
+    this.url = url;
     this.#socket = socket;
+    this.#onEnd = onEnd;
     this.#opened = new Promise((resolve) => socket.addEventListener("open", () => resolve()));
     socket.addEventListener("open", () => {
+      if (this.#hasEnded) return;
       this.wasOpen = true;
-      if (!this.#hasEnded) onOpen();
+      this.progress.onOpen();
+      onOpen();
     });
     socket.addEventListener("message", ({ data }) => {
       try {
         this.#receive(String(data));
       } catch {
-        this.isWrongProtocol = true;
-        this.close();
+        this.#fail({ type: "protocol" });
       }
     });
     socket.addEventListener("close", (event?: { readonly code: number; readonly reason: string }) => {
-      if (event?.code === POLICY_VIOLATION && event.reason.includes("Builder::web")) this.refusal = event.reason;
+      if (event?.code === POLICY_VIOLATION && event.reason.includes("Builder::web"))
+        this.fault = { type: "refusal", reason: event.reason };
+      if (event?.code === MESSAGE_TOO_BIG) this.#onTooBig();
       this.#end();
     });
-    // A `close` event follows. Some sockets throw if `error` has no listener.
-    socket.addEventListener("error", () => {});
+    // A `close` event follows.
+    socket.addEventListener("error", (event?: { readonly error?: unknown }) => {
+      if (!this.#hasEnded && event?.error instanceof Error) this.fault = { type: "error", error: event.error };
+    });
   }
 
-  /** Resolves to the response, or to `failed` after `attemptMs` without progress or at the time `endMs`. */
+  /**
+   * Resolves to the response, or to `failed` when the connection ends or at the time `endMs`.
+   *
+   * The connection ends after `attemptMs` without progress, also if that is after `endMs`. So a short timeout neither
+   * disturbs other requests, nor keeps the client at a frozen node.
+   */
   request(request: ClientRequest, attemptMs: number, endMs: number): Promise<ClientResponse> {
-    if (this.#hasEnded) return Promise.resolve({ failed: null });
     this.#lastId += 1;
     const id = this.#lastId;
     const text = JSON.stringify({ id, ask: request, parts: true });
-    const now = performance.now();
-    this.#busyMs = Math.max(this.#busyMs, now + text.length / CHARACTERS_PER_MS);
     return new Promise((resolve) => {
-      let timer: ReturnType<typeof setTimeout> | undefined;
+      const silentMs = this.progress.onRequest(id, request, text.length, attemptMs);
+      const cancelSilence = setAlarm(silentMs, () => this.#fail({ type: "silence" }));
+      const cancelTimeout = setAlarm(
+        () => endMs,
+        () => resolve(FAILED),
+      );
       const finish = (response: ClientResponse): void => {
-        clearTimeout(timer);
-        this.#waiting.delete(id);
+        cancelSilence();
+        cancelTimeout();
+        this.#pending.delete(id);
         resolve(response);
       };
-      const sentMs = this.#busyMs;
-      const wait = (): void => {
-        const left = Math.min(Math.max(sentMs, this.#partMs) + attemptMs, endMs) - performance.now();
-        if (left > 0) {
-          timer = setTimeout(wait, Math.min(left, MAX_DELAY_MS));
-        } else {
-          this.wasSilent = true;
-          finish({ failed: null });
-        }
-      };
-      this.#waiting.set(id, finish);
-      wait();
-      this.#opened
-        .then(() => {
-          if (this.#waiting.has(id)) this.#socket.send(text);
-        })
-        .catch(() => finish({ failed: null }));
+      this.#pending.set(id, { request, endMs, finish });
+      this.#opened.then(() => this.#send(id, text)).catch(() => this.close());
     });
   }
 
   /** Closes the connection, optionally after a last request whose response is ignored. */
   close(last?: ClientRequest): void {
-    if (last !== undefined && this.#socket.readyState === OPEN) this.#socket.send(JSON.stringify({ id: 0, ask: last }));
-    this.#socket.close();
+    if (this.#hasEnded) return;
+    const socket = this.#socket;
+    if (last !== undefined && socket.readyState === OPEN) socket.send(JSON.stringify({ id: 0, ask: last }));
     this.#end();
+    socket.close();
+    // ws would wait 30 seconds for a frozen node, and keep the process alive.
+    if (socket.terminate !== undefined) Object(setTimeout(() => socket.terminate?.(), CLOSE_MS)).unref?.();
+  }
+
+  #send(id: number, text: string): void {
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    if (performance.now() >= pending.endMs) return pending.finish(FAILED);
+    // Limits count bytes, and a character has up to three.
+    const bytes = 3 * text.length > this.#longest.bytes ? new TextEncoder().encode(text).length : 0;
+    if (bytes > this.#longest.bytes) this.#longest = { id, bytes };
+    this.#socket.send(text);
   }
 
   /** Handles a message: a response, a part of a response after `+`, or the last part after `=`. */
   #receive(text: string): void {
     const isPart = text.startsWith("+") || text.startsWith("=");
-    if (isPart) this.#partMs = performance.now();
+    if (isPart) this.progress.onPart(this.#parts === "");
     this.#parts += isPart ? text.slice(1) : text;
     if (text.startsWith("+")) return;
     const whole = this.#parts;
     this.#parts = "";
     const { id, reply: response } = JSON.parse(whole) as { id: number; reply: ClientResponse };
-    this.#waiting.get(id)?.(response);
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    warnOfRounding(whole);
+    pending.finish(response);
+    if ("failed" in response && response.failed !== "unknownSession") return this.close();
+    // A late response is no progress, so the client leaves a node that works only on a backlog for which nobody waits.
+    if (performance.now() < pending.endMs) this.progress.onResponse(id, pending.request);
+  }
+
+  /** If any request has exceeded the limit, the longest has. The node may have accepted each of the other requests. */
+  #onTooBig(): void {
+    const limit = "too long for this server or its proxy (WebSocket close code 1009, as from `maxPayload`)";
+    const { id, bytes } = this.#longest;
+    this.fault = { type: "error", error: new Error(`a message is ${limit}`) };
+    this.#pending.get(id)?.finish({ invalid: `a request of ${bytes} bytes is ${limit}`, isLocal: true });
+  }
+
+  #fail(fault: Fault): void {
+    if (!this.#hasEnded) this.fault = fault;
+    this.close();
   }
 
   #end(): void {
+    if (this.#hasEnded) return;
     this.#hasEnded = true;
-    for (const finish of this.#waiting.values()) finish({ failed: null });
+    for (const pending of this.#pending.values()) pending.finish(FAILED);
+    this.#onEnd();
   }
 }

@@ -1,24 +1,40 @@
 import { ServiceError } from "../service/error.js";
-import { Connection, type ClientRequest, type ClientResponse, type SocketClass } from "./connection.js";
+import { setAlarm } from "./alarm.js";
+import { Attempts } from "./attempts.js";
+import { Connection, type SocketClass } from "./connection.js";
+import { Heartbeat, PING_MS } from "./heartbeat.js";
+import { type ClientRequest, type ClientResponse, PING } from "./protocol.js";
 import { StatusTracker } from "./status.js";
 
 /** How long to wait for one node before trying the next. */
 export const ATTEMPT_MS = 2_000;
 /** The timeout of a watch request. A node responds to such a request within 20 seconds. */
 export const WATCH_MS = 30_000;
+/** The shortest pause before a retry. */
 const PAUSE_MS = 50;
+/** In a long outage, a round through all nodes takes at most this long, unless the nodes are silent. */
+const MAX_ROUND_MS = 1_000;
+const OVERLOADED = "the node is responding to other calls, so it may be overloaded";
 
 /** The nodes of a cluster, with a connection to one of them. */
 export class Endpoints {
   readonly tracker: StatusTracker;
+  readonly heartbeat = new Heartbeat(() => this.request(() => PING, PING_MS, WATCH_MS));
   readonly #urls: readonly string[];
   readonly #Socket: SocketClass;
   readonly #timeoutMs: number;
   readonly #onState: (index: number, state: unknown) => void;
   /** The index in `#urls` of the node in use. */
   #current = 0;
+  /** Never a connection that has ended. */
   #connection: Connection | undefined;
   #isClosed = false;
+  /** The number of connections in a row that have served no request. */
+  #failures = 0;
+  /** The time of the next retry. A new call does not wait for it. */
+  #retryMs = 0;
+  /** The functions that end each {@link sleep}. */
+  readonly #sleepers = new Set<() => void>();
 
   /** `onState` gets each new state that arrives. `onStatus` is called after each change of `tracker.status`. */
   constructor(
@@ -42,83 +58,98 @@ export class Endpoints {
   /** Returns the same nodes, with a connection of their own. */
   fork(): Endpoints {
     const fork = new Endpoints(this.#urls, this.#Socket, this.#timeoutMs, this.#onState);
-    [fork.#current, fork.#isClosed] = [this.#current, this.#isClosed];
+    fork.#current = this.#current;
+    if (this.#isClosed) fork.close();
     return fork;
   }
 
   close(last?: ClientRequest): void {
     this.#isClosed = true;
+    this.heartbeat.stop();
     this.#connection?.close(last);
+    for (const wake of this.#sleepers) wake();
   }
 
-  /** Tries the nodes in turn until one responds. */
+  /** Resolves after this time, or at {@link close}, so that no timer keeps the process alive. */
+  sleep(ms: number): Promise<void> {
+    const dueMs = performance.now() + ms;
+    return this.#sleepUntil(() => dueMs);
+  }
+
+  #sleepUntil(dueMs: () => number): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        this.#sleepers.delete(wake);
+        resolve();
+      };
+      const cancel = setAlarm(dueMs, wake);
+      this.#sleepers.add(wake);
+    });
+  }
+
+  /** Tries the nodes in turn until one responds. `makeRequest` can end the retries by throwing. */
   async request(
     makeRequest: (known: number) => ClientRequest,
     attemptMs = ATTEMPT_MS,
     timeoutMs = this.#timeoutMs,
   ): Promise<ClientResponse> {
-    const end = performance.now() + Math.max(timeoutMs, attemptMs);
-    const refusals = new Map<number, string>();
-    let [attempts, silences] = [0, 0];
-    let problem: string | undefined;
-    let wasSent = false;
-    for (;;) {
-      if (this.#isClosed) throw new ServiceError("stopped", "this client was closed");
-      const current = this.#current;
-      const url = this.#urls[current]!;
-      this.#connection ??= new Connection(this.#Socket, url, () => this.tracker.opened(url));
+    const endMs = performance.now() + timeoutMs;
+    const attempts = new Attempts(this.#urls.length);
+    while (!this.#isClosed) {
+      const request = makeRequest(this.#connection?.known ?? 0);
+      this.#connection ??= this.#connect();
       const connection = this.#connection;
       // If all nodes seem silent, the link can be slow.
-      const rounds = Math.floor(silences / this.#urls.length);
-      const sent = makeRequest(connection.known);
-      const response = await connection.request(sent, Math.min(attemptMs * 2 ** rounds, WATCH_MS), end);
-      if ("invalid" in response && response.isRejection !== true) {
-        throw response.isLocal === true && wasSent
-          ? refusedRepeat(response.invalid)
-          : new ServiceError("invalid", response.invalid);
-      }
-      wasSent ||= "write" in sent && connection.wasOpen;
+      const response = await connection.request(
+        request,
+        Math.min(attemptMs * 2 ** attempts.silentRounds, WATCH_MS),
+        endMs,
+      );
+      if ("invalid" in response && response.isRejection !== true) throw attempts.invalid(response);
       if ("state" in response && response.state.index > connection.known) {
         connection.known = response.state.index;
         this.#onState(response.state.index, response.state.value);
       }
       if (!("failed" in response) || response.failed === "unknownSession") return response;
-      // Only the first request that sees the failure moves on to the next node.
-      if (this.#connection === connection) {
-        connection.close();
-        this.#connection = undefined;
-        this.#current = (current + 1) % this.#urls.length;
-        if (!connection.wasOpen && !this.#isClosed) this.tracker.failed(url);
-      }
-      attempts += 1;
-      problem = response.failed?.excluded ?? problem;
-      if (connection.isWrongProtocol) problem = `${new URL(url).host} is not a server for clients: check the address`;
-      if (connection.wasSilent) silences += 1;
-      if (connection.refusal !== undefined)
-        refusals.set(current, `${url} refuses the connection: ${connection.refusal}`);
-      const [refusal] = refusals.values();
-      // After any other failure, a command can have arrived.
-      if (refusals.size === this.#urls.length && refusals.size === attempts)
-        throw new ServiceError("invalid", refusal!);
-      if (performance.now() + PAUSE_MS >= end)
-        throw timedOut(problem ?? refusal ?? this.tracker.status.offline?.message);
-      await sleep(PAUSE_MS);
+      attempts.add(request, connection, response.failed?.excluded);
+      const refusal = attempts.refusedByAll();
+      if (refusal !== undefined) throw refusal;
+      // All calls share one backoff, which the attempt of a new call can prolong or end.
+      await this.#sleepUntil(() => (this.#connection === undefined ? Math.min(this.#retryMs, endMs) : 0));
+      if (performance.now() >= endMs) throw attempts.timedOut(this.#likelyProblem());
     }
+    throw new ServiceError("stopped", "this client was closed");
   }
-}
 
-export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
+  #connect(): Connection {
+    const url = this.#urls[this.#current]!;
+    const connection: Connection = new Connection(
+      this.#Socket,
+      url,
+      () => this.tracker.opened(url),
+      () => this.#onEnd(connection),
+    );
+    return connection;
+  }
 
-function refusedRepeat(reason: string): ServiceError {
-  const text = `a node has not answered, and the next one refuses the command (${reason}), so its outcome is unknown`;
-  return new ServiceError("timed-out", `${text}: read the state before you send the command again`);
-}
+  /** Moves on to the next node. The pause doubles after each round in which no node has served a request. */
+  #onEnd({ url, wasOpen, progress }: Connection): void {
+    const count = this.#urls.length;
+    this.#connection = undefined;
+    this.#current = (this.#current + 1) % count;
+    this.#failures = progress.responseMs === -Infinity ? this.#failures + 1 : 0;
+    const backoffMs = Math.min(PAUSE_MS * 2 ** Math.floor(this.#failures / count), MAX_ROUND_MS / count);
+    const jitter = 0.5 + Math.random() / 2;
+    // The backoff counts from the start of the connection, so it adds nothing to the wait for an election.
+    this.#retryMs = Math.max(progress.startMs + backoffMs * jitter, performance.now() + PAUSE_MS);
+    if (!wasOpen && !this.#isClosed) this.tracker.failed(url);
+  }
 
-function timedOut(reason = "a majority of the nodes must run, and be reachable from here"): ServiceError {
-  return new ServiceError(
-    "timed-out",
-    `no node has answered in time: ${reason}. A command can still be applied later, at most once`,
-  );
+  #likelyProblem(): string | undefined {
+    const responseMs = this.#connection?.progress.responseMs ?? -Infinity;
+    const isBusy = performance.now() - responseMs < Math.min(ATTEMPT_MS, this.#timeoutMs);
+    return isBusy ? OVERLOADED : this.tracker.status.offline?.message;
+  }
 }

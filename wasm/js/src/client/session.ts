@@ -33,7 +33,8 @@ export class Session {
 
   /** The first unacknowledged sequence number. */
   get openFrom(): number {
-    return this.#isKnown ? Math.min(this.#next, ...this.#open) : 1;
+    const [oldest = this.#next] = this.#open; // A set keeps the order of insertion.
+    return this.#isKnown ? oldest : 1;
   }
 
   end(seq: number, hasResponse: boolean): void {

@@ -1,6 +1,6 @@
 // The server's side of one client connection: framing, parsing and backpressure.
 import { count, object } from "../../check.js";
-import type { ClientRequest, ClientResponse, ReadMode } from "../../client/connection.js";
+import { type ClientRequest, type ClientResponse, MAX_IN_FLIGHT, type ReadMode } from "../../client/protocol.js";
 import { reason } from "../error.js";
 
 /** The part of a `WebSocket` that a server uses for a client. */
@@ -16,8 +16,6 @@ export interface TextSocket {
 }
 
 const OPEN = 1;
-/** The most requests of a client that are handled concurrently. Further requests are queued. */
-const MAX_CONCURRENT = 64;
 /** The limit on queued request characters, and on unsent response bytes. A client that exceeds it is disconnected. */
 const MAX_QUEUED = 1 << 26;
 /** The most characters of a response in one message. A page sees only whole messages, and needs to see progress. */
@@ -47,7 +45,7 @@ export function serveClient(socket: TextSocket, handle: (request: ClientRequest)
     idle.refresh();
     queue.push(data);
     queued += data.length;
-    if (running < MAX_CONCURRENT) void work();
+    if (running < MAX_IN_FLIGHT) void work();
   });
   socket.addEventListener("close", () => clearTimeout(idle));
   // A `close` event follows. Some sockets throw if `error` has no listener.

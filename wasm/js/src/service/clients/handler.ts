@@ -1,16 +1,21 @@
 import { createHash } from "node:crypto";
-import type { QueryResult, ClientRequest, ClientResponse, ReadMode } from "../../client/connection.js";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { QueryResult, ClientRequest, ClientResponse, ReadMode } from "../../client/protocol.js";
 import { ServiceError, isRejection, reason } from "../error.js";
 import { freezeJson } from "../json.js";
 import type { Service } from "../service.js";
+import { RecentResults } from "./recent-results.js";
 
 /** Answers a query from a state. */
 export type QueryHandler<State, Query> = (state: State, query: Query) => unknown;
 
 /** A watch request gets a response within this time, so that the client knows that the node is alive. */
 const WATCH_MS = 20_000;
-/** A node that is without a leader for this long sends its watching clients to other nodes. */
-const LEADER_CHECK_MS = 2_000;
+/**
+ * While the state does not change, a watch checks at this interval whether the node has a leader, and evaluates its
+ * query again, because the result can depend on the clock.
+ */
+const CHECK_MS = 2_000;
 
 /** Handles the requests of a service's clients. */
 export class RequestHandler<State, Command, Query> {
@@ -18,6 +23,9 @@ export class RequestHandler<State, Command, Query> {
   readonly #queryHandler: QueryHandler<State, Query> | undefined;
   /** The last state seen, and a counter of the states. Clients compare counters only within one connection. */
   #current: { readonly index: number; readonly value: State };
+  readonly #recent = new RecentResults(CHECK_MS);
+  /** The read for the watch requests that have arrived in this turn of the event loop. */
+  #nextRead: Promise<boolean> | undefined;
 
   constructor(service: Service<State, Command>, queryHandler: QueryHandler<State, Query> | undefined) {
     this.#service = service;
@@ -30,7 +38,7 @@ export class RequestHandler<State, Command, Query> {
     try {
       return await this.#handle(request);
     } catch (error) {
-      if (!(error instanceof ServiceError)) return { invalid: reason(error) };
+      if (!(error instanceof ServiceError)) return { invalid: reason(error), isLocal: true };
       if (isRejection(error)) return { invalid: error.message, isRejection: true };
       if (error.code === "invalid") return { invalid: error.message, isLocal: true };
       return { failed: error.detail === "unknown" ? "unknownSession" : null };
@@ -74,15 +82,45 @@ export class RequestHandler<State, Command, Query> {
       );
       return { digest: createHash("sha256").update(JSON.stringify(value)).digest().readUIntBE(0, 6), value };
     };
+    const deliver = (found: QueryResult): ClientResponse => {
+      this.#recent.add(this.#service.state, query, found.digest);
+      return { found };
+    };
     if (when === "fresh") await this.#service.read();
-    if (typeof when === "string") return { found: find() };
+    if (typeof when === "string") return deliver(find());
+    // The client's result can be from another node, so a lagging node would go back to an older result.
+    if (!(await this.#catchUp())) return { failed: null };
+    let mustWait = this.#recent.has(this.#service.state, query, when.changed);
     return this.#watch(() => {
+      // A result with the time in it differs at each evaluation, so an immediate evaluation would make the watch spin.
+      if (mustWait) {
+        mustWait = false;
+        return undefined;
+      }
       const found = find();
-      return found.digest === when.changed ? undefined : { found };
+      return found.digest === when.changed ? undefined : deliver(found);
     });
   }
 
-  /** Calls `poll` after each change, until it returns a response. */
+  /**
+   * Makes a linearizable read. Resolves to `false` if no quorum confirms it soon, because a watching client would wait
+   * long before it tries another node. Watches share the read, so that they do not use up the service's limit on calls.
+   */
+  #catchUp(): Promise<boolean> {
+    this.#nextRead ??= nextTurn().then(() => {
+      this.#nextRead = undefined;
+      return new Promise((resolve, reject) => {
+        const timer = setTimeout(resolve, CHECK_MS, false).unref();
+        void this.#service
+          .read()
+          .then(() => resolve(true), reject)
+          .finally(() => clearTimeout(timer));
+      });
+    });
+    return this.#nextRead;
+  }
+
+  /** Calls `poll` now, after each change and at each check, until it returns a response. */
   async #watch(poll: () => ClientResponse | undefined): Promise<ClientResponse> {
     for (let waitedMs = 0; waitedMs < WATCH_MS; ) {
       const response = poll();
@@ -105,7 +143,7 @@ export class RequestHandler<State, Command, Query> {
         unsubscribe();
         resolve(hasChanged);
       };
-      const timer = setTimeout(() => finish(false), LEADER_CHECK_MS).unref();
+      const timer = setTimeout(() => finish(false), CHECK_MS).unref();
       const unsubscribe = this.#service.subscribe((state) => state !== before && finish(true));
     });
   }

@@ -1,0 +1,88 @@
+// A service under the load of many callers, and the watches that it serves. The network and the clock are simulated.
+import { ended, list, start, stop, until, wait } from "./simulated.mjs";
+import assert from "node:assert/strict";
+import test from "node:test";
+import { clients } from "raftbare/service/node";
+
+// The server uses methods of Node.js's timers, which the simulated timers lack. No test idles until `refresh` matters.
+const setSimulatedTimeout = setTimeout;
+globalThis.setTimeout = (...args) => {
+  const timer = setSimulatedTimeout(...args);
+  return Object.assign(timer, { unref: () => timer, refresh: () => timer });
+};
+
+/** Polls a query as a client does, from the result with this digest. Returns the array of the replies. */
+function watch(t, server, digest) {
+  const replies = [];
+  let when = digest === undefined ? "fresh" : { changed: digest };
+  const socket = Object.assign(new EventTarget(), { readyState: 1, bufferedAmount: 0 });
+  const poll = () => {
+    const data = JSON.stringify({ id: 1, ask: { query: { when, query: null } } });
+    socket.dispatchEvent(new MessageEvent("message", { data }));
+  };
+  socket.send = (text) => {
+    const { reply } = JSON.parse(text);
+    replies.push(reply);
+    if (reply.found !== undefined) when = { changed: reply.found.digest };
+    if (!("failed" in reply)) setTimeout(poll, 1);
+  };
+  socket.close = () => {
+    socket.readyState = 3;
+    socket.dispatchEvent(new Event("close"));
+  };
+  t.after(socket.close);
+  server.connect(socket);
+  poll();
+  return replies;
+}
+
+const values = (replies) => replies.flatMap(({ found }) => (found === undefined ? [] : [found.value]));
+
+test("a write beyond the limit of 4,096 calls is refused without a dry run", async () => {
+  let applies = 0;
+  const apply = (sum, add) => {
+    applies += 1;
+    return sum + add;
+  };
+  const { services } = await start({ machine: { initial: 0, apply, rejectOnError: true } });
+  const [service] = services;
+  await ended(service.read());
+  const accepted = Array.from({ length: 4_096 }, () => service.write(1));
+  const before = applies;
+  const refused = [service.write(1), service.write(1)].map((write) => assert.rejects(write, { code: "busy" }));
+  assert.equal(applies, before);
+  await ended(Promise.all([...accepted, ...refused]));
+  assert.equal(await ended(service.write(1)), 4_097);
+  await stop(services);
+});
+
+test("a watch that moves to a lagging node does not go back", async (t) => {
+  const { services, network } = await start({ machine: list });
+  await ended(services[0].write("a"));
+  const leader = services.find(({ status }) => status.role === "leader");
+  const lagging = services.find((service) => service !== leader);
+  await ended(lagging.read());
+  network.cut.add(services.indexOf(lagging) + 1);
+  await ended(leader.write("b"));
+  const query = (items) => items.length;
+  const first = watch(t, clients(leader, { query }));
+  await until(() => first.length === 1);
+  const moved = watch(t, clients(lagging, { query }), first[0].found.digest);
+  await until(() => moved.length > 0);
+  assert.deepEqual(moved, [{ failed: null }]);
+  await stop(services);
+});
+
+test("a result with the time in it arrives every two seconds, and at once after a write", async (t) => {
+  const { services } = await start({ machine: list });
+  const [service] = services;
+  await ended(service.read());
+  const query = (items) => ({ items, nowMs: performance.now() });
+  const replies = watch(t, clients(service, { query }));
+  await ended(wait(5_000));
+  assert.equal(replies.length, 3);
+  await ended(Promise.all([service.write("a"), service.write("b")]));
+  await ended(wait(200));
+  assert.deepEqual(values(replies).at(-1).items, ["a", "b"]);
+  await stop(services);
+});
