@@ -1,16 +1,16 @@
 // Each tool builds or serves the same program without any configuration; then it runs, in Chromium or in node.
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
-import { CSP, open } from "./browser.mjs";
-import { here, serve, until } from "./tools.mjs";
+import { CSP, TIMEOUT, open } from "./browser.mjs";
+import { entryNames, here, installed, serve, until } from "./tools.mjs";
 
 const main = join(here, "main.js");
-const EXPECTED = "leader true";
+const EXPECTED = "leader true 3";
 const require = createRequire(import.meta.url);
 /** No tool reports that it was used. */
 const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", DO_NOT_TRACK: "1" };
@@ -103,8 +103,14 @@ tool("parcel", "page", async (t) => {
 
 tool("next", "server and client components", async (t) => {
   const { file } = program("next");
+  const browserEntries = entryNames().filter((name) => !name.endsWith("/node"));
+  const exports = browserEntries.map((name, at) => `export * as entry${at} from "${name}";\n`);
+  writeFileSync(join(here, "next/app/entries.js"), exports.join(""));
+  cpSync(join(installed, "examples/ring"), join(here, "next/app/ring"), { recursive: true });
   await run(process.execPath, file, "build", "next");
-  assert.match(readFileSync(join(here, "next/.next/server/app/index.html"), "utf8"), /<p id="server">leader<\/p>/);
+  const html = readFileSync(join(here, "next/.next/server/app/index.html"), "utf8");
+  assert.match(html, /<p id="server">leader<\/p>/);
+  assert.match(html, new RegExp(`<p id="entries">${browserEntries.length}</p><div class="ring">`));
   const server = spawn(process.execPath, [file, "start", "next", "-H", "127.0.0.1", "-p", "0"], { cwd: here, env });
   t.after(() => server.kill());
   let output = "";
@@ -112,7 +118,8 @@ tool("next", "server and client components", async (t) => {
     output += data;
   });
   await until(() => /127\.0\.0\.1:\d+/.test(output));
-  const { result, errors } = await open(`http://${output.match(/127\.0\.0\.1:\d+/)[0]}/`);
+  const { page, result, errors } = await open(`http://${output.match(/127\.0\.0\.1:\d+/)[0]}/`);
+  await page.locator(".ring .leader").waitFor({ state: "attached", timeout: TIMEOUT });
   assert.deepEqual([result, errors], ["leader", []]);
 });
 

@@ -1,5 +1,6 @@
 import { Node } from "raftbare";
 import Client from "./client.jsx";
+import Visualizer from "./visualizer.jsx";
 
 export default function Page() {
   const node = Node.start(1n);
@@ -9,6 +10,7 @@ export default function Page() {
     <main>
       <p id="server">{node.role}</p>
       <Client />
+      <Visualizer />
     </main>
   );
 }
