@@ -12,10 +12,10 @@ globalThis.setTimeout = (...args) => {
 };
 
 /** Polls a query as a client does, from the result with this digest. Returns the array of the replies. */
-function watch(t, server, digest) {
+function watch(t, server, digest, socket = new EventTarget()) {
   const replies = [];
   let when = digest === undefined ? "fresh" : { changed: digest };
-  const socket = Object.assign(new EventTarget(), { readyState: 1, bufferedAmount: 0 });
+  Object.assign(socket, { readyState: 1, bufferedAmount: 0 });
   const poll = () => {
     const data = JSON.stringify({ id: 1, ask: { query: { when, query: null } } });
     socket.dispatchEvent(new MessageEvent("message", { data }));
@@ -84,5 +84,29 @@ test("a result with the time in it arrives every two seconds, and at once after 
   await ended(Promise.all([service.write("a"), service.write("b")]));
   await ended(wait(200));
   assert.deepEqual(values(replies).at(-1).items, ["a", "b"]);
+  await stop(services);
+});
+
+test("in a peak of queries, each response is sent before the next query runs", async (t) => {
+  const { services } = await start({ machine: list });
+  await ended(services[0].read());
+  const watches = [];
+  const sentBefore = [];
+  const server = clients(services[0], { query: () => void sentBefore.push(watches.flat().length) });
+  for (let count = 0; count < 5; count += 1) watches.push(watch(t, server));
+  await until(() => watches.flat().length === 5);
+  assert.deepEqual([...new Set(sentBefore)].slice(0, 5), [0, 1, 2, 3, 4]);
+  await stop(services);
+});
+
+test("the query of a client that has left is not evaluated", async (t) => {
+  const { services } = await start({ machine: list });
+  await ended(services[0].read());
+  const query = t.mock.fn(() => 0);
+  const socket = new EventTarget();
+  watch(t, clients(services[0], { query }), undefined, socket);
+  socket.close();
+  await ended(wait(1_000));
+  assert.equal(query.mock.callCount(), 0);
   await stop(services);
 });

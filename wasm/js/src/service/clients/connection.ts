@@ -15,6 +15,9 @@ export interface TextSocket {
   addEventListener(type: "close" | "error", listener: () => void): void;
 }
 
+/** A request, and whether its response can still be sent. */
+export type Incoming = ClientRequest & { isConnected(): boolean };
+
 const OPEN = 1;
 /** The limit on queued request characters, and on unsent response bytes. A client that exceeds it is disconnected. */
 const MAX_QUEUED = 1 << 26;
@@ -24,18 +27,19 @@ const PART_LENGTH = 1 << 14;
 const IDLE_MS = 120_000;
 
 /** Serves a client's requests, in the protocol of `core/server/src/rpc/web.rs`. `handle` must not reject. */
-export function serveClient(socket: TextSocket, handle: (request: ClientRequest) => Promise<ClientResponse>): void {
+export function serveClient(socket: TextSocket, handle: (request: Incoming) => Promise<ClientResponse>): void {
   const queue: string[] = [];
   let [running, queued] = [0, 0];
   const drop = (): void => (socket.terminate === undefined ? socket.close() : socket.terminate());
+  const isConnected = (): boolean => socket.readyState === OPEN;
   const idle = setTimeout(drop, IDLE_MS).unref();
   const work = async (): Promise<void> => {
     running += 1;
-    for (let text = queue.shift(); text !== undefined && socket.readyState === OPEN; text = queue.shift()) {
+    for (let text = queue.shift(); text !== undefined && isConnected(); text = queue.shift()) {
       queued -= text.length;
-      const messages = await respond(text, handle);
+      const messages = await respond(text, (request) => handle({ ...request, isConnected }));
       if (socket.bufferedAmount > MAX_QUEUED) drop();
-      if (socket.readyState === OPEN) for (const message of messages) socket.send(message);
+      if (isConnected()) for (const message of messages) socket.send(message);
     }
     running -= 1;
   };

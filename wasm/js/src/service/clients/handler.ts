@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { QueryResult, ClientRequest, ClientResponse, ReadMode } from "../../client/protocol.js";
+import type { QueryResult, ClientResponse, ReadMode } from "../../client/protocol.js";
 import { ServiceError, isRejection, reason } from "../error.js";
 import { freezeJson } from "../json.js";
 import type { Service } from "../service.js";
+import type { Incoming } from "./connection.js";
 import { RecentResults } from "./recent-results.js";
 
 /** Answers a query from a state. */
@@ -26,6 +27,8 @@ export class RequestHandler<State, Command, Query> {
   readonly #recent = new RecentResults(CHECK_MS);
   /** The read for the watch requests that have arrived in this turn of the event loop. */
   #nextRead: Promise<boolean> | undefined;
+  /** The end of the queue of queries. */
+  #lastQueryTurn = Promise.resolve();
 
   constructor(service: Service<State, Command>, queryHandler: QueryHandler<State, Query> | undefined) {
     this.#service = service;
@@ -34,7 +37,7 @@ export class RequestHandler<State, Command, Query> {
   }
 
   /** Returns the response to a request. Never rejects. */
-  async handle(request: ClientRequest): Promise<ClientResponse> {
+  async handle(request: Incoming): Promise<ClientResponse> {
     try {
       return await this.#handle(request);
     } catch (error) {
@@ -45,7 +48,7 @@ export class RequestHandler<State, Command, Query> {
     }
   }
 
-  async #handle(request: ClientRequest): Promise<ClientResponse> {
+  async #handle(request: Incoming): Promise<ClientResponse> {
     const { role, isOutdated } = this.#service.status;
     if (role === "stopped" || isOutdated === true) return { failed: null };
     if ("write" in request) {
@@ -58,7 +61,7 @@ export class RequestHandler<State, Command, Query> {
       return this.#stateAfter(request.read.known) ?? { known: null };
     }
     if ("watch" in request) return this.#watch(() => this.#stateAfter(request.watch.known));
-    if ("query" in request) return this.#query(request.query.when, request.query.query as Query);
+    if ("query" in request) return this.#query(request.query.when, request.query.query as Query, request.isConnected);
     return { known: null }; // `end` releases a session's cached responses, and this node caches none.
   }
 
@@ -70,7 +73,7 @@ export class RequestHandler<State, Command, Query> {
     return { state: { index, value: checkJson(value, "the state", "connect with `state: false`, and use queries") } };
   }
 
-  async #query(when: ReadMode, query: Query): Promise<ClientResponse> {
+  async #query(when: ReadMode, query: Query, isConnected: () => boolean): Promise<ClientResponse> {
     const queryHandler = this.#queryHandler;
     if (queryHandler === undefined)
       return { invalid: "this node answers no queries: pass `query` to `clients(service, { query })`" };
@@ -87,7 +90,13 @@ export class RequestHandler<State, Command, Query> {
       return { found };
     };
     if (when === "fresh") await this.#service.read();
-    if (typeof when === "string") return deliver(find());
+    if (typeof when === "string") {
+      // With one query per turn of the event loop, responses and heartbeats keep flowing during a peak of slow queries.
+      this.#lastQueryTurn = this.#lastQueryTurn.then(() => nextTurn());
+      await this.#lastQueryTurn;
+      // The client sends its queries again on its next connection, where they would queue behind these.
+      return isConnected() ? deliver(find()) : { failed: null };
+    }
     // The client's result can be from another node, so a lagging node would go back to an older result.
     if (!(await this.#catchUp())) return { failed: null };
     let mustWait = this.#recent.has(this.#service.state, query, when.changed);
