@@ -12,7 +12,7 @@ pub fn print_line(line: impl Display) -> Result<(), Failure> {
     print(format_args!("{line}\n"))
 }
 
-/// Writes `text` to standard output, [`escaped_for`] it.
+/// Writes `text` to standard output, and flushes it. A terminal gets escape sequences in place of control characters.
 pub fn print(text: impl Display) -> Result<(), Failure> {
     print_raw(escaped_for(&stdout(), text))
 }
