@@ -1,7 +1,7 @@
 /** Decodes an inlined module. `Uint8Array.from` with a callback takes many times as long as either way here. */
 export function fromBase64(base64: string): BufferSource {
-  // For a plain `Buffer`, some bundlers would add a polyfill to the page.
-  if (globalThis.Buffer !== undefined) return globalThis.Buffer.from(base64, "base64");
+  // For a plain `Buffer`, some bundlers would add a polyfill to the page. A page may have its own `Buffer`, too.
+  if (globalThis.Buffer?.isEncoding?.("base64")) return globalThis.Buffer.from(base64, "base64");
   const text = atob(base64);
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);

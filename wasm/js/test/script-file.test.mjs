@@ -31,6 +31,18 @@ test("the guide's page runs from disk", { timeout: TIMEOUT }, async (t) => {
   assert.deepEqual([result, errors], [["leader", probe(api)], []]);
 });
 
+test("a page may have its own global named Buffer", { timeout: TIMEOUT }, async (t) => {
+  const file = join(directory, "buffer.html");
+  writeFileSync(
+    file,
+    `<script>function Buffer() {}</script>
+    <script src="raftbare.js"></script>
+    <script>globalThis.result = (${probe})(raftbare);</script>`,
+  );
+  const { result, errors } = await open(pathToFileURL(file).href, await newContext(t));
+  assert.deepEqual([result, errors], [probe(api), []]);
+});
+
 for (const [type, load] of [
   ["classic", 'importScripts("raftbare.js")'],
   ["module", 'import "./raftbare.js"'],
