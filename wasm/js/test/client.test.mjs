@@ -1,66 +1,36 @@
 // Clients of servers: the nodes are processes of `core/server/examples/poll.rs`.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { after, before } from "node:test";
 import { Client } from "raftbare/client";
 import { TIMEOUT, browser } from "./browser.mjs";
+import { Nodes } from "./nodes.mjs";
 import { here, reservePorts, serve, tool, until } from "./tools.mjs";
 
 const { WebSocket } = await tool("ws");
-const folder = mkdtempSync(join(here, "poll-"));
-const nodes = new Map();
+const cleanups = [];
+/** Stands for a test, in helpers whose servers all tests of this file share. */
+const file = { after: (cleanup) => cleanups.push(cleanup) };
+let nodes;
 let first;
 let urls;
 /** The website whose pages the nodes know. */
 let website;
-let endWebsite;
-
-async function start(id) {
-  const env = { ...process.env, TMPDIR: folder, TEMP: folder };
-  const node = spawn(process.env.RAFTBARE_POLL, [`${id}`, `${first}`, website], {
-    env,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  nodes.set(id, node);
-  await once(node.stdout, "data");
-}
-
-async function kill(id) {
-  const node = nodes.get(id);
-  const ended = once(node, "exit");
-  node.kill("SIGKILL");
-  await ended;
-}
 
 before(
   async () => {
     const html = readFileSync(join(process.env.RAFTBARE_JS, "examples/poll.html"), "utf8");
-    website = await serve(
-      {
-        after: (end) => {
-          endWebsite = end;
-        },
-      },
-      here,
-      { pages: { "/poll.html": html, "/favicon.ico": "" } },
-    );
+    website = await serve(file, here, { pages: { "/poll.html": html, "/favicon.ico": "" } });
     [first] = await reservePorts(6);
     urls = [0, 1, 2].map((more) => `ws://127.0.0.1:${first + more}`);
-    await Promise.all([1, 2, 3].map(start));
+    nodes = new Nodes(file, (id) => [process.env.RAFTBARE_POLL, `${id}`, `${first}`, website]);
+    await nodes.start(1, 2, 3);
   },
   { timeout: TIMEOUT },
 );
 
-after(
-  async () => {
-    endWebsite?.();
-    await Promise.all([...nodes.keys()].map(kill));
-  },
-  { timeout: TIMEOUT },
-);
+after(() => Promise.all(cleanups.map((cleanup) => cleanup())), { timeout: TIMEOUT });
 
 test("a program writes, reads and watches, and each node can die", { timeout: TIMEOUT }, async () => {
   const poll = await Client.connect(urls, { WebSocket, timeoutMs: 60_000 });
@@ -77,9 +47,9 @@ test("a program writes, reads and watches, and each node can die", { timeout: TI
   // The client is connected with the first node. The others go on, and each vote counts once.
   for (const id of [1, 2]) {
     const votes = Array.from({ length: 20 }, () => poll.write("no"));
-    await kill(id);
+    await nodes.kill(id);
     await Promise.all(votes);
-    await start(id);
+    await nodes.start(id);
   }
   assert.deepEqual(await poll.read(), { no: 40, yes: 2 });
   poll.close();
@@ -95,9 +65,9 @@ test("queries are answered and watched without the state", { timeout: TIMEOUT },
   poll.watchQuery("tea", (votes) => seen.push(votes));
   await until(() => seen.length === 1);
   await poll.write("coffee");
-  await kill(1);
+  await nodes.kill(1);
   await poll.write("tea");
-  await start(1);
+  await nodes.start(1);
   assert.deepEqual([await poll.query("tea"), await poll.queryOld("tea")], [1, 1]);
   await until(() => seen.includes(1));
   assert.deepEqual(seen, [0, 1]);

@@ -1,15 +1,16 @@
 // Servers in Node.js and their clients: the examples as processes, and the answers of one server.
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
 import { Client } from "raftbare/client";
 import { Rejection, Service, memory } from "raftbare/service";
 import { clients, relay } from "raftbare/service/node";
-import { here, installed, linkTool, reservePorts, tool, until } from "./tools.mjs";
+import { Nodes } from "./nodes.mjs";
+import { installed, linkTool, reservePorts, tool, until } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const ROUNDS = process.env.RAFTBARE_LONG === undefined ? 2 : 9;
@@ -43,7 +44,8 @@ test("three servers go on without any one of them, and each write of a client co
 }, async (t) => {
   linkTool("ws");
   const ports = await reservePorts(3);
-  const cwd = mkdtempSync(join(here, "folder-"));
+  const nodes = new Nodes(t, (id) => [process.execPath, "servers.mjs", `${id}`], { isSilent: true });
+  const cwd = nodes.directory;
   for (const name of ["servers.mjs", "client.mjs"]) {
     const program = readFileSync(join(installed, "examples", name), "utf8");
     writeFileSync(
@@ -51,13 +53,7 @@ test("three servers go on without any one of them, and each write of a client co
       program.replace(/808(\d)/g, (_, id) => ports[id - 1]),
     );
   }
-  const start = (id) => {
-    const server = spawn(process.execPath, ["servers.mjs", `${id}`], { cwd, stdio: "inherit" });
-    t.after(() => server.kill("SIGKILL"));
-    return server;
-  };
-  const kill = (server) => server.kill("SIGKILL") && once(server, "exit");
-  const servers = [1, 2, 3].map(start);
+  await nodes.start(1, 2, 3);
   const urls = ports.map((port) => `ws://127.0.0.1:${port}/`);
   const list = await connect(t, urls);
   const { stdout } = await promisify(execFile)(process.execPath, ["client.mjs"], { cwd });
@@ -65,23 +61,23 @@ test("three servers go on without any one of them, and each write of a client co
 
   const expected = ["milk"];
   for (let round = 0; round < ROUNDS; round += 1) {
-    const at = urls.indexOf(list.status.server);
+    const id = urls.indexOf(list.status.server) + 1;
     const texts = Array.from({ length: 100 }, (_, number) => `${round} ${number}`);
     const writes = texts.map((text) => list.write(text));
     await writes[0];
-    await kill(servers[at]);
+    await nodes.kill(id);
     await Promise.all([...writes, list.write(`without ${round}`)]);
     expected.push(...texts, `without ${round}`);
-    servers[at] = start(at + 1);
+    await nodes.start(id);
   }
   assert.deepEqual((await list.read()).toSorted(), expected.toSorted());
   assert.deepEqual(await list.query("mil"), ["milk"]);
 
   const codes = [];
   list.watchStatus(({ offline }) => codes.push(offline?.code));
-  await Promise.all(servers.map(kill));
+  await nodes.kill(1, 2, 3);
   await until(() => !list.status.isOnline);
-  start(1);
+  await nodes.start(1);
   await until(() => list.status.server === urls[0]);
   assert.deepEqual(codes, [undefined, "lost", undefined]);
 });
