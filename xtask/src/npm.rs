@@ -172,7 +172,8 @@ pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
 pub(crate) fn with_servers(node: &mut Command) -> Result<&mut Command> {
     Ok(node
         .env("RAFTBARE_POLL", workspace::example("poll")?)
-        .env("RAFTBARE_SHOP", workspace::example("shop")?))
+        .env("RAFTBARE_SHOP", workspace::example("shop")?)
+        .env("RAFTBARE_TALLY", workspace::example("tally")?))
 }
 
 /// Tells the tests to check the size limits of the package and the page, if the limits hold for this toolchain.
