@@ -1,5 +1,5 @@
 // A service under the load of many callers, and the watches that it serves. The network and the clock are simulated.
-import { ended, list, start, stop, until, wait } from "./simulated.mjs";
+import { ended, list, start, startMember, stop, until, wait } from "./simulated.mjs";
 import assert from "node:assert/strict";
 import test from "node:test";
 import { clients } from "raftbare/service/node";
@@ -56,6 +56,22 @@ test("a write beyond the limit of 4,096 calls is refused without a dry run", asy
   await stop(services);
 });
 
+test("a member refuses a client's write beyond that limit without a dry run", async () => {
+  let highest = 0;
+  const apply = (count, number) => {
+    highest = Math.max(highest, number);
+    return count + 1;
+  };
+  const service = await startMember({ machine: { initial: 0, apply, rejectOnError: true } });
+  const write = (number) => service.writeForClient(number, { session: 7, number, openFrom: 1 });
+  await ended(service.read());
+  const accepted = Array.from({ length: 4_096 }, (_, at) => write(at + 1));
+  await ended(Promise.all([...accepted, assert.rejects(write(4_097), { code: "busy" })]));
+  assert.equal(highest, 4_096);
+  assert.equal(service.state, 4_096);
+  await stop([service]);
+});
+
 test("a watch that moves to a lagging node does not go back", async (t) => {
   const { services, network } = await start({ machine: list });
   await ended(services[0].write("a"));
@@ -87,15 +103,37 @@ test("a result with the time in it arrives every two seconds, and at once after 
   await stop(services);
 });
 
-test("in a peak of queries, each response is sent before the next query runs", async (t) => {
+test("in a peak of slow queries, each response is sent before the next query runs", async (t) => {
   const { services } = await start({ machine: list });
   await ended(services[0].read());
   const watches = [];
   const sentBefore = [];
+  const simulatedNow = performance.now;
+  t.mock.method(performance, "now", () => simulatedNow() + 100 * sentBefore.length); // Each query takes 100 ms.
   const server = clients(services[0], { query: () => void sentBefore.push(watches.flat().length) });
   for (let count = 0; count < 5; count += 1) watches.push(watch(t, server));
   await until(() => watches.flat().length === 5);
   assert.deepEqual([...new Set(sentBefore)].slice(0, 5), [0, 1, 2, 3, 4]);
+  await stop(services);
+});
+
+test("fast queries share a turn of the event loop", async (t) => {
+  const { services } = await start({ machine: list });
+  await ended(services[0].read());
+  let turn = 0;
+  const query = () => {
+    setImmediate(() => {
+      turn += 1;
+    });
+    return turn;
+  };
+  const server = clients(services[0], { query });
+  const watches = Array.from({ length: 5 }, () => watch(t, server));
+  await until(() => watches.every((replies) => replies.length > 0));
+  assert.deepEqual(
+    watches.map((replies) => values(replies)[0]),
+    [0, 0, 0, 0, 0],
+  );
   await stop(services);
 });
 

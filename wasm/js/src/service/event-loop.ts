@@ -2,7 +2,7 @@ import { bytes } from "../check.js";
 import { ConsistencyCheck } from "./consistency-check.js";
 import type { ClientWrite, Engine } from "./engine.js";
 import { ServiceError, reason } from "./error.js";
-import { callError, stopError, storeError } from "./failures.js";
+import { callError, invalidCommand, stopError, storeError } from "./failures.js";
 import type { Changes, Item, Outcome } from "./items.js";
 import type { Encoded, MachineState } from "./machine.js";
 import { UNTAGGED } from "./rejections.js";
@@ -109,11 +109,6 @@ export class EventLoop<State, Command> {
 
   get status(): Status {
     return this.#status;
-  }
-
-  /** Whether the engine would refuse a further request. */
-  get isFull(): boolean {
-    return this.#requests.size >= MAX_REQUESTS;
   }
 
   /** The applied index. */
@@ -254,9 +249,15 @@ export class EventLoop<State, Command> {
     }
   }
 
-  /** Encodes a command that will follow the writes in flight. Throws if it must not be sent. */
+  /** Encodes a command that will follow the writes in flight. Throws a `ServiceError` if it must not be sent. */
   encode(command: Command): Encoded {
-    return this.#machine.encode(command, () => this.#waiters().flatMap((waiter) => waiter.command ?? []));
+    // Refuse before the dry run. Its copy would be ahead by a refused command, so each further write would rebuild it.
+    if (this.#requests.size >= MAX_REQUESTS) throw callError("busy");
+    try {
+      return this.#machine.encode(command, () => this.#waiters().flatMap((waiter) => waiter.command ?? []));
+    } catch (error) {
+      throw invalidCommand(error);
+    }
   }
 
   /** Returns the callers of all requests, the oldest first. */

@@ -2,7 +2,7 @@ import type { ClusterOperation, Backend } from "./backend.js";
 import { type ClientWrite, Engine } from "./engine.js";
 import { ServiceError } from "./error.js";
 import { EventLoop } from "./event-loop.js";
-import { callError, invalidCommand, storeError } from "./failures.js";
+import { callError, storeError } from "./failures.js";
 import { type Encoded, MachineState } from "./machine.js";
 import type { ServiceOptions, WriteOptions } from "./options.js";
 import { onPageCache } from "./page-lifecycle.js";
@@ -112,13 +112,11 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
   writeForClient(command: Command, client?: ClientWrite): Promise<State> {
     if (this.status.role === "stopped") return this.read();
     if (this.status.isOutdated) return Promise.reject(callError("outdated"));
-    // Refuse before the dry run. Its copy would be ahead by a refused command, so each further write would rebuild it.
-    if (this.#loop.isFull) return Promise.reject(callError("busy"));
     let encoded: Encoded;
     try {
       encoded = this.#loop.encode(command);
     } catch (error) {
-      return Promise.reject(invalidCommand(error));
+      return Promise.reject(error as ServiceError);
     }
     return this.#whenResumed(() => this.#loop.request(encoded, client));
   }

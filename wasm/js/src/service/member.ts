@@ -1,6 +1,6 @@
 import type { ClientWrite } from "./engine.js";
 import { ServiceError } from "./error.js";
-import { callError, storeError, invalidCommand } from "./failures.js";
+import { callError, storeError } from "./failures.js";
 import { type ClusterIdentity, newCluster } from "./members/cluster-identity.js";
 import { Supervisor, type MemberOptions } from "./members/supervisor.js";
 import { inspect } from "./members/bootstrap.js";
@@ -107,13 +107,7 @@ export class Member<State, Command> {
 
   /** Proposes a client's command once. The client does the retrying. */
   writeForClient(command: Command, client: ClientWrite): Promise<State> {
-    return this.#withNode(({ loop }) => {
-      try {
-        return loop.request(loop.encode(command), client);
-      } catch (error) {
-        throw invalidCommand(error);
-      }
-    });
+    return this.#withNode(({ loop }) => loop.request(loop.encode(command), client));
   }
 
   /** A linearizable read: resolves to a state with every command that was confirmed anywhere before this call. */

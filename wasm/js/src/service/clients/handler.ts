@@ -17,6 +17,8 @@ const WATCH_MS = 20_000;
  * query again, because the result can depend on the clock.
  */
 const CHECK_MS = 2_000;
+/** After queries have run for this long in total, the next query waits for a turn of the event loop. */
+const SLICE_MS = 50;
 
 /** Handles the requests of a service's clients. */
 export class RequestHandler<State, Command, Query> {
@@ -27,8 +29,9 @@ export class RequestHandler<State, Command, Query> {
   readonly #recent = new RecentResults(CHECK_MS);
   /** The read for the watch requests that have arrived in this turn of the event loop. */
   #nextRead: Promise<boolean> | undefined;
-  /** The end of the queue of queries. */
-  #lastQueryTurn = Promise.resolve();
+  /** How much of {@link SLICE_MS} the queries have used. */
+  #spentMs = 0;
+  #nextSlice: Promise<void> | undefined;
 
   constructor(service: Service<State, Command>, queryHandler: QueryHandler<State, Query> | undefined) {
     this.#service = service;
@@ -91,11 +94,8 @@ export class RequestHandler<State, Command, Query> {
     };
     if (when === "fresh") await this.#service.read();
     if (typeof when === "string") {
-      // With one query per turn of the event loop, responses and heartbeats keep flowing during a peak of slow queries.
-      this.#lastQueryTurn = this.#lastQueryTurn.then(() => nextTurn());
-      await this.#lastQueryTurn;
       // The client sends its queries again on its next connection, where they would queue behind these.
-      return isConnected() ? deliver(find()) : { failed: null };
+      return this.#inSlice(() => (isConnected() ? deliver(find()) : { failed: null }));
     }
     // The client's result can be from another node, so a lagging node would go back to an older result.
     if (!(await this.#catchUp())) return { failed: null };
@@ -109,6 +109,26 @@ export class RequestHandler<State, Command, Query> {
       const found = find();
       return found.digest === when.changed ? undefined : deliver(found);
     });
+  }
+
+  /**
+   * Runs queries in time slices, so that responses and heartbeats keep flowing during a peak of slow queries.
+   * Fast queries share a slice, because a turn of a busy event loop takes far longer than they do.
+   */
+  async #inSlice(evaluate: () => ClientResponse): Promise<ClientResponse> {
+    while (this.#spentMs >= SLICE_MS) {
+      this.#nextSlice ??= nextTurn().then(() => {
+        this.#nextSlice = undefined;
+        this.#spentMs = 0;
+      });
+      await this.#nextSlice;
+    }
+    const startMs = performance.now();
+    try {
+      return evaluate();
+    } finally {
+      this.#spentMs += performance.now() - startMs;
+    }
   }
 
   /**
