@@ -244,7 +244,7 @@
 //! | leadership transfer | [`transfer_leadership`](Replica::transfer_leadership), [`abort_transfer`](Replica::abort_transfer) |
 //! | a start without a store, with imported data, or after quorum loss | [`start`](Replica::start), [`bootstrap`](Replica::bootstrap), [`recover`](Replica::recover) |
 //! | a store on another thread | [`outputs`](Replica::outputs) |
-//! | a state on disk | [`compact_log`](Replica::compact_log), [`wants_copy`](Replica::wants_copy), [`bootstrap_on_disk`](Replica::bootstrap_on_disk) |
+//! | a state on disk | [`state_index`](Replica::state_index), [`compact_log`](Replica::compact_log), [`wants_copy`](Replica::wants_copy), [`bootstrap_on_disk`](Replica::bootstrap_on_disk) |
 //! | very slow links | [`handle_partial_envelope`](Replica::handle_partial_envelope) |
 //! | idle groups | [`shrink_to_fit`](Replica::shrink_to_fit) |
 //! | voters without the data | [Witnesses](Replica#witnesses) |
@@ -357,7 +357,8 @@
 //!
 //! - When you apply a command, use only the state and the command: no clock, no random numbers, no iteration order of a
 //!   hash table.
-//! - If you store the state, store its applied index with it in one step. If you do not, leave [`Stored::applied`] at 0.
+//! - If you store the state, store [`state_index`](Replica::state_index) with it in one step, when you have executed all outputs so
+//!   far, a load included. If you do not store the state, leave [`Stored::applied`] at 0.
 //! - Pass all bytes of a snapshot to [`NewSnapshot::write`], and make them durable before you call
 //!   [`finish_snapshot`](Replica::finish_snapshot). Delete them when you have stored a batch that names a newer snapshot.
 //! - Call [`abandon_snapshot`](Replica::abandon_snapshot) on each error path. An early `?` drops the [`NewSnapshot`], and
@@ -476,6 +477,8 @@ pub struct Replica<P> {
     /// Whether the newest batch left out an append, to let a broadcast go first.
     append_waits: bool,
     own_snapshot: OwnSnapshot,
+    /// The checksum of the snapshot at which the node's log begins. `output.snapshot` can be older until a batch is stored.
+    snapshot_checksum: u32,
     /// See [`set_max_log_during_transfer`](Self::set_max_log_during_transfer).
     max_log_during_transfer: Option<usize>,
     /// The snapshot that the leader is sending.

@@ -36,6 +36,7 @@ mod restarts;
 mod sending;
 mod snapshots;
 mod stable;
+mod state_index;
 mod store; // the harness: storage
 mod strange_chunks;
 mod taking_snapshots;

@@ -5,7 +5,7 @@ use raftbare::replica::{Replica, Snapshot, Stored, StoredError};
 use raftbare::{LogEntry, LogPosition};
 use raftbare_tests::values::{at, commands, config, entries, id, index, term};
 
-use crate::cluster::options;
+use crate::cluster::{Cluster, options};
 
 /// The record of one entry after `prev`.
 fn record(prev: LogPosition, entry: LogEntry, payload: &[u8]) -> Vec<u8> {
@@ -175,6 +175,27 @@ fn records_whose_snapshot_was_taken_away_are_refused() {
     for record in valid_records() {
         stored.push(&record).expect("it fits");
     }
+    stored.snapshot.take();
+    let expected = StoredError::Gap {
+        expected: at(0, 0),
+        found: at(1, 3),
+    };
+    assert_eq!(
+        Replica::restart(id(1), options(), stored).err(),
+        Some(expected)
+    );
+}
+
+#[test]
+fn a_store_without_records_whose_snapshot_was_taken_away_is_refused() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(1, &options());
+    cluster.propose(1, b"a");
+    cluster.settle();
+    assert!(cluster.snapshot(1));
+    let store = &cluster.member(1).store;
+    assert!(store.records.is_empty());
+    let mut stored = store.stored::<Vec<u8>>(index(0));
+    assert!(Replica::restart(id(1), options(), stored.clone()).is_ok());
     stored.snapshot.take();
     let expected = StoredError::Gap {
         expected: at(0, 0),

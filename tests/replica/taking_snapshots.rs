@@ -175,6 +175,44 @@ fn a_newer_snapshot_can_follow_an_abandoned_snapshot() {
 }
 
 #[test]
+fn a_second_snapshot_with_the_position_and_the_bytes_of_the_current_one_is_current() {
+    for is_asynchronous in [false, true] {
+        let mut options = options();
+        options.node.asynchronous_storage = is_asynchronous;
+        let mut replica = Replica::<Vec<u8>>::start(id(1), options);
+        replica.create_cluster(&[id(1)]);
+        while let Some(batch) = replica.next_batch() {
+            replica.persisted(batch).for_each(drop);
+        }
+        let contents = [b"same", b"same", b"same", b"same", b"else"];
+        let [first, before_batch, during_batch, after_batch, different] = contents.map(|bytes| {
+            let mut new = replica.begin_snapshot().expect("it is applied");
+            new.write(bytes);
+            new
+        });
+        assert!(replica.finish_snapshot(first));
+        assert!(replica.finish_snapshot(before_batch));
+        let batch = replica.next_batch().expect("the log must be compacted");
+        assert!(replica.finish_snapshot(during_batch));
+        replica.persisted(batch).for_each(drop);
+        assert!(replica.finish_snapshot(after_batch));
+        assert!(!replica.finish_snapshot(different));
+        assert!(replica.next_batch().is_none());
+        assert!(replica.snapshot().expect("it is stored").verify([b"same"]));
+    }
+}
+
+#[test]
+fn a_late_snapshot_does_not_count_as_the_marker_at_its_position() {
+    let mut cluster = with_commands(&["a"]);
+    let replica = cluster.replica(1);
+    let [late, abandoned] = [(); 2].map(|()| replica.begin_snapshot().expect("it is applied"));
+    replica.abandon_snapshot(abandoned);
+    assert!(replica.compact_log(late.position().index));
+    assert!(!replica.finish_snapshot(late));
+}
+
+#[test]
 fn finish_snapshot_refuses_the_snapshot_of_another_replica() {
     let mut cluster = with_commands(&["a", "b"]);
     let mut other = with_commands(&["a"]);

@@ -107,8 +107,8 @@ impl Server {
         })
     }
 
-    /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::applied`], or a load has
-    /// begun.
+    /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::state_index`], or a load
+    /// has begun.
     fn execute(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
         while let Some(batch) = self.replica.next_batch() {
             if let Err(error) = self.log.save(&batch) {
@@ -149,7 +149,7 @@ impl Server {
                 }
             }
             // Unlike the index of the last command, this counts Raft's own entries, at which compaction can end.
-            update.commit(self.replica.applied())?;
+            update.commit(self.replica.state_index())?;
         }
         Ok(())
     }
@@ -200,7 +200,7 @@ impl Server {
     fn compact(&mut self) -> Result<()> {
         // The log is about to lose the commands that would restore an unsynced state.
         self.sync_state()?;
-        self.replica.compact_log(self.replica.applied());
+        self.replica.compact_log(self.replica.state_index());
         Ok(())
     }
 

@@ -38,7 +38,8 @@ pub enum Output<'a, P> {
     LoadSnapshot(Snapshot),
     /// Apply the command to the state. Commands come in the order of the log, each once until the replica restarts.
     Apply {
-        /// Position of the command. If you store the state, store this with it.
+        /// Position of the command. If you store the state, store this index or
+        /// [`Replica::state_index`](super::Replica::state_index) with it.
         position: LogPosition,
         /// The command.
         payload: &'a P,
@@ -145,7 +146,7 @@ impl<'a, P: Payload> Outputs<'a, P> {
         {
             return Some(Output::SendChunk(to, chunk));
         }
-        if core::mem::take(&mut self.output.loads_snapshot) {
+        if self.output.index_before_load.take().is_some() {
             return self.output.snapshot.clone().map(Output::LoadSnapshot);
         }
         let end = self.output.applicable_index(node);
@@ -281,9 +282,9 @@ pub(crate) struct OutputState {
     /// The newest snapshot that is stored.
     pub(crate) snapshot: Option<Snapshot>,
     pub(crate) sending: Sending,
-    /// The state must be replaced by that of the snapshot.
-    pub(crate) loads_snapshot: bool,
-    /// The index of the last entry that was returned to be applied.
+    /// The index of the state, while the output that replaces it with the snapshot is pending.
+    pub(crate) index_before_load: Option<LogIndex>,
+    /// The index of the last entry that was returned to be applied, or of the snapshot if that is higher.
     pub(crate) applied: LogIndex,
     /// Number of bytes in the commands after the node's snapshot, up to `applied`.
     pub(crate) applied_bytes: usize,
@@ -308,7 +309,7 @@ impl OutputState {
                 && self.sending.is_due(&self.options)
                 && !self.has_marker())
             || self.witnesses.has_call(node)
-            || self.loads_snapshot
+            || self.index_before_load.is_some()
             || !self.answers.is_empty()
             || self.applied < self.applicable_index(node)
             || self.reads.first().is_some_and(is_read_decided)

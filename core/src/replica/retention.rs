@@ -29,9 +29,9 @@ impl<P: Payload> Replica<P> {
     /// #     for _output in replica.persisted(batch) {}
     /// # }
     /// // ... sync the state ...
-    /// replica.compact_log(replica.applied());
+    /// replica.compact_log(replica.state_index());
     /// replica.shrink_to_fit();
-    /// assert_eq!(replica.node().log_start().index, replica.applied());
+    /// assert_eq!(replica.node().log_start().index, replica.state_index());
     /// ```
     pub fn shrink_to_fit(&mut self) {
         let end = self.node.log().snapshot_position().index;

@@ -55,8 +55,8 @@ impl<P: Payload> Replica<P> {
 
     /// Applies the log up to `index` again after a [restart](Self::restart), without waiting for a leader.
     ///
-    /// Call this before any input. Precondition: [`applied`](Self::applied) has returned `index` for the same store, **while no
-    /// batch was being stored.** Otherwise the store can have an uncommitted entry at that index, which would be applied.
+    /// Call this before any input. Precondition: [`state_index`](Self::state_index) has returned `index` for the same store.
+    /// [`applied`](Self::applied) and the node's commit index can be ahead of the store, so uncommitted entries would be applied.
     pub fn restore_commit_index(&mut self, index: LogIndex) {
         let last = self.node.log().last_position().index;
         self.node.record_applied(index.min(last));

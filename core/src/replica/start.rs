@@ -60,7 +60,7 @@ impl<P: Payload> Replica<P> {
         replica.payloads = parts.payloads;
         replica.follow_log(|_| None);
         let snapshot_index = replica.node.log().snapshot_position().index;
-        replica.output.loads_snapshot = applied < snapshot_index;
+        replica.output.index_before_load = (applied < snapshot_index).then_some(applied);
         replica.output.applied = applied.max(snapshot_index);
         replica.recount_applied_bytes();
         Ok(replica)
@@ -73,6 +73,7 @@ impl<P: Payload> Replica<P> {
         let start = node.log().snapshot_position().index;
         Self {
             node,
+            snapshot_checksum: snapshot.as_ref().map_or(0, Snapshot::checksum),
             payloads: PayloadLog::new(start),
             output: OutputState {
                 options,
@@ -82,7 +83,7 @@ impl<P: Payload> Replica<P> {
                 witnesses: Witnesses::default(),
                 snapshot,
                 sending: Sending::default(),
-                loads_snapshot: false,
+                index_before_load: None,
                 applied: start,
                 applied_bytes: 0,
                 proposals: Proposals::new(),

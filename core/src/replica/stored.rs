@@ -32,8 +32,10 @@ pub struct Stored<P> {
     /// The newest [`Batch::snapshot`](super::Batch::snapshot). Set this before you add the first record, and leave it in place:
     /// the log begins there.
     pub snapshot: Option<Snapshot>,
-    /// The index up to which the stored state has applied the log. The log is known to be committed up to here. If the
-    /// state is in memory only, use 0: the replica then asks you to load the snapshot, and returns the commands after
+    /// The index up to which the stored state has applied the log: the [`state_index`](super::Replica::state_index) that you
+    /// have stored with it. The log is known to be committed up to here.
+    ///
+    /// If the state is in memory only, use 0: the replica then asks you to load the snapshot, and returns the commands after
     /// it again. After [`compact_log`](super::Replica::compact_log), this must be at least the index of that call.
     pub applied: LogIndex,
     /// Ignored, and kept for compatibility. Records and rows of any length are read, because they are already in the store.
@@ -43,6 +45,8 @@ pub struct Stored<P> {
     /// One slot for each of `entries`. The replica takes both over without a copy, so a restart needs no more memory
     /// for its log than the replica that wrote it.
     payloads: PayloadLog<P>,
+    /// The position of `snapshot` when the last row was added. Without records, only this shows that the snapshot was taken away.
+    loaded_base: LogPosition,
 }
 
 impl<P> Default for Stored<P> {
@@ -55,6 +59,7 @@ impl<P> Default for Stored<P> {
             limits: Limits::default(),
             entries: None,
             payloads: PayloadLog::new(LogIndex::ZERO),
+            loaded_base: LogPosition::ZERO,
         }
     }
 }
@@ -86,6 +91,7 @@ impl<P: Payload> Stored<P> {
         self.current_term = state.current_term;
         self.voted_for = state.voted_for;
         self.snapshot = state.snapshot;
+        self.loaded_base = self.base();
         Ok(())
     }
 
@@ -99,6 +105,7 @@ impl<P: Payload> Stored<P> {
             return Err(StoredError::NotOneEntry(one.last_position()));
         };
         let base = self.base();
+        self.loaded_base = base;
         let is_command = matches!(entry, LogEntry::Command);
         let payload = reader.rest();
         if !is_command && !payload.is_empty() {
@@ -165,14 +172,18 @@ impl<P: Payload> Stored<P> {
     /// Checks that the hard state, the snapshot, the log and the applied index are consistent.
     pub(crate) fn into_parts(mut self) -> Result<Parts<P>, StoredError> {
         let base = self.base();
-        let entries = match self.entries.take() {
-            // `push` refuses such records, so the program has changed `snapshot` since.
-            Some(entries) if entries.prev_position().index > base.index => {
-                return Err(StoredError::Gap {
-                    expected: base,
-                    found: entries.prev_position(),
-                });
-            }
+        let entries = self.entries.take();
+        let start = entries
+            .as_ref()
+            .map_or(self.loaded_base, LogEntries::prev_position);
+        // `load` and `push` leave no such gap, so the program has changed `snapshot` since.
+        if start.index > base.index {
+            return Err(StoredError::Gap {
+                expected: base,
+                found: start,
+            });
+        }
+        let entries = match entries {
             Some(entries) if entries.prev_position() != base => entries.since(base),
             entries => entries,
         };
@@ -230,7 +241,7 @@ pub enum StoredError {
     Gap {
         /// The position before the missing record.
         expected: LogPosition,
-        /// The position before the record that was found.
+        /// The position before the record that was found, or of the snapshot that was taken away.
         found: LogPosition,
     },
     /// The last entry has a later term than the stored one, so the stored term is out of date.

@@ -96,6 +96,7 @@ calls! {
     Replica::options(any());
     Replica::payload(any(), any());
     Replica::applied(any());
+    Replica::state_index(any());
     Replica::snapshot(any());
     Replica::snapshot_progress(any(), any());
     Replica::incoming_snapshot(any());

@@ -49,7 +49,7 @@ impl<P: Command> ReplicaServer<P> {
 
     fn dispatch_all(&mut self, outputs: Vec<OwnedOutput>, is_drained: bool) {
         let Some(replica) = &self.replica else { return };
-        let applied = replica.applied();
+        let applied = replica.state_index();
         let config = replica.node().config();
         self.monitor.retain(|id| config.contains(id));
         for next in outputs {
@@ -63,8 +63,7 @@ impl<P: Command> ReplicaServer<P> {
             }
         }
         self.has_drained_outputs = is_drained;
-        // Otherwise a snapshot that counts as applied may not have been returned yet.
-        if is_drained && !self.is_queued_through(applied) {
+        if !self.is_queued_through(applied) {
             self.apply_queue
                 .push_back(OwnedOutput::AppliedThrough(applied));
         }

@@ -28,8 +28,8 @@ pub struct VariedServer<P> {
     /// The highest node ID to add or remove; `None` without membership changes.
     last_id: Option<u64>,
     calls: BTreeMap<&'static str, u64>,
-    /// The applied index when the replica was last idle. At other times, it can be that of a snapshot that is not stored yet.
-    last_applied: LogIndex,
+    /// The state index after the last effect, as if it were stored at once.
+    stored_index: LogIndex,
     process: Process,
 }
 
@@ -90,7 +90,7 @@ pub fn world<P: Command>(
             call_rate,
             last_id,
             calls: BTreeMap::new(),
-            last_applied: LogIndex::ZERO,
+            stored_index: LogIndex::ZERO,
             process: Process::default(),
         }
     })

@@ -45,11 +45,11 @@ impl<P: Command> Integration for VariedServer<P> {
     fn next_effect(&mut self) -> Option<Effect<Vec<u8>>> {
         let effect = self.server.next_effect();
         self.end_changes();
-        if effect.is_none() && self.server.is_idle {
-            self.last_applied = self.server.commit_index();
-            if !self.process.has_just_given_way {
-                self.check_idle();
-            }
+        if let Some(replica) = &self.server.replica {
+            self.stored_index = replica.state_index();
+        }
+        if effect.is_none() && self.server.is_idle && !self.process.has_just_given_way {
+            self.check_idle();
         }
         effect
     }
@@ -92,7 +92,7 @@ impl<P: Command> Integration for VariedServer<P> {
         if let Some(replica) = &mut self.server.replica
             && self.random.chance(300)
         {
-            replica.restore_commit_index(self.last_applied);
+            replica.restore_commit_index(self.stored_index);
             self.count("restore_commit_index");
         }
     }
