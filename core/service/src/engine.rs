@@ -303,6 +303,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Returns the last applied index.
+    ///
+    /// Until the first [`outputs`](Self::outputs) after a restart, this counts the stored snapshot, which may not be loaded. From
+    /// then on, it is the index to store with the state. The indexes of the [replica](Self::replica) can be ahead of that state.
     pub fn applied(&self) -> u64 {
         self.driver.applied()
     }

@@ -82,7 +82,7 @@ impl<S: ReplicatedState> Applier<S> {
     pub(super) fn set_paused<P: Payload>(&mut self, is_paused: bool, replica: &Replica<P>) {
         self.is_paused = is_paused;
         if is_paused && !self.is_behind {
-            self.last_applied = replica.applied().get();
+            self.last_applied = replica.state_index().get();
             (self.is_behind, self.is_only_paused) = (true, true);
         }
     }
@@ -201,11 +201,13 @@ impl<S: ReplicatedState> Applier<S> {
         self.drop_tickets(emit);
     }
 
-    /// Returns whether [`apply_ahead`](Self::apply_ahead) must wait, because of a pause, a commit, or entries that the log has.
+    /// Returns whether [`apply_ahead`](Self::apply_ahead) must wait, because of a pause, a commit, or data that the store has.
     pub(super) fn must_wait_to_apply_ahead<P: Payload>(&self, replica: &Replica<P>) -> bool {
-        self.is_paused
-            || self.state.needs_commit()
-            || self.applied(replica) < replica.applied().get()
+        let state_index = match self.is_behind {
+            true => self.last_applied,
+            false => replica.state_index().get(),
+        };
+        self.is_paused || self.state.needs_commit() || state_index < replica.applied().get()
     }
 
     /// Applies a committed entry that the replica has not delivered. The state must have all earlier commands. Returns `false`
