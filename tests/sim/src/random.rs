@@ -27,9 +27,12 @@ impl Random {
         (product >> 64) as u64
     }
 
-    /// A number in `start..=end`.
+    /// A number in `start..=end`; `start` if that range is empty.
     pub fn between(&mut self, start: u64, end: u64) -> u64 {
-        start + self.below(end - start + 1)
+        match end.saturating_sub(start).checked_add(1) {
+            Some(count) => start + self.below(count),
+            None => self.next_u64(),
+        }
     }
 
     /// Returns `true` with this probability, in parts per thousand.
@@ -66,5 +69,14 @@ mod tests {
         assert_eq!(random.below(0), 0);
         assert!(!random.chance(0));
         assert!(random.chance(1_000));
+    }
+
+    #[test]
+    fn between_takes_any_range() {
+        let mut random = Random::new(1);
+        let any = random.clone().next_u64();
+        assert_eq!(random.between(0, u64::MAX), any);
+        assert_eq!(random.between(u64::MAX, u64::MAX), u64::MAX);
+        assert_eq!(random.between(7, 3), 7);
     }
 }
