@@ -19,6 +19,7 @@
 //! | Stored term never goes back | also across restarts |
 //! | Term never goes back, Commit index never goes back | between two restarts |
 //! | Committed entries can be applied | `apply_next` finds the entry and its command |
+//! | Each index is applied | `apply_next` advances `state` by one index, also for an entry without a command |
 //! | A command is stored as proposed, A command is sent as proposed | under its position, and without other commands |
 //! | Applied is what was committed | one by one, in the order of the log |
 //! | Committed is final, Rejected is final | the node never changes its answer about a proposal |
@@ -237,6 +238,13 @@ impl Checker {
                 self.digests.push(state.digest);
                 Ok(())
             }
+            None => violation(
+                "Each index is applied",
+                format!(
+                    "{id} has skipped index {}: apply entries one by one, also those without a command",
+                    self.digests.len() + 1
+                ),
+            ),
             digest => violation(
                 "State Machine Safety",
                 format!(

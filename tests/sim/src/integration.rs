@@ -18,6 +18,26 @@ use crate::violation::Violation;
 ///
 /// The simulator does the rest: it delivers packets, fires timers, causes faults and sends requests of clients. The
 /// power can fail between any two calls of [`next_effect`](Self::next_effect).
+///
+/// # A runtime on `Replica`
+///
+/// A [`Replica`](raftbare::replica::Replica) does not lend its node mutably, and that node can be ahead of the store. So
+/// the defaults of some methods do not fit. [`ReplicaServer`](crate::replica::ReplicaServer) is a complete example.
+///
+/// - Return `Replica::node` from [`node`](Self::node). Implement [`create_cluster`](Self::create_cluster),
+///   [`handle_timeout`](Self::handle_timeout), [`propose_config`](Self::propose_config) and
+///   [`begin_read`](Self::begin_read) with the replica's methods. `begin_read` returns `None`: report the end of a read
+///   in [`next_answer`](Self::next_answer).
+/// - Return `Replica::applied` from [`commit_index`](Self::commit_index), and `None` from
+///   [`commit_status`](Self::commit_status) for a position above that index. The defaults ask the node, whose commit
+///   index can include entries that a crash still undoes. The checker would then report a false violation.
+/// - Let [`apply_next`](Self::apply_next) advance the state by one index per call, unless it loads a snapshot. A replica
+///   has no output for some entries, such as a leader's first entry. Call [`State::apply`] with `None` for each index that
+///   is missing before an output, and, after the last output, for each index up to `Replica::applied`.
+/// - Use the bytes of an envelope as the packet. In [`content`](Self::content), `decode_envelope` returns the message.
+///   Bytes without a message belong to a snapshot transfer: return [`Content::Part`].
+///
+/// Run a few hundred seeds. A mistake such as a torn record at the end of the log shows in only a few of a hundred runs.
 pub trait Integration {
     /// A packet between two machines. Packets are moved often, so put a large one into a box.
     type Packet: Clone + core::fmt::Debug;
@@ -35,7 +55,7 @@ pub trait Integration {
     ///
     /// If your node is inside another type, implement [`create_cluster`](Self::create_cluster),
     /// [`handle_timeout`](Self::handle_timeout), [`propose_config`](Self::propose_config) and
-    /// [`begin_read`](Self::begin_read) instead.
+    /// [`begin_read`](Self::begin_read) instead. A `Replica` [needs more](Self#a-runtime-on-replica).
     fn node_mut(&mut self) -> Option<&mut Node> {
         None
     }
@@ -117,6 +137,8 @@ pub trait Integration {
 
     /// Applies the next committed entry to the state machine. Returns whether there was one, or an error if the entry
     /// or its command is missing.
+    ///
+    /// An entry without a command counts too: the checker needs the [`state`](Self::state) after each index.
     fn apply_next(&mut self) -> Result<bool, &'static str>;
 
     /// Cuts the power: removes the node and everything that is not durable. Of unsynced writes, keep a random part.

@@ -25,7 +25,11 @@ impl Default for State {
 impl State {
     /// Applies the next entry. An entry that is not a command changes only the index.
     pub fn apply(&mut self, index: LogIndex, command: Option<u64>) {
-        debug_assert_eq!(index, self.applied + LogIndex::new(1));
+        debug_assert_eq!(
+            index,
+            self.applied + LogIndex::new(1),
+            "apply entries one by one, also those without a command"
+        );
         self.applied = index;
         if let Some(command) = command {
             self.digest = mix(self.digest ^ mix(command));

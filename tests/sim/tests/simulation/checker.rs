@@ -191,6 +191,17 @@ fn state_machine_safety_of_the_states() {
 }
 
 #[test]
+fn a_skipped_index_is_not_reported_as_a_divergence() {
+    let state = State {
+        applied: LogIndex::new(2),
+        digest: 0,
+    };
+    let violation = Checker::default().check_applied(id(1), state).unwrap_err();
+    assert_eq!(violation.property, "Each index is applied");
+    assert!(violation.detail.contains("skipped index 1"), "{violation}");
+}
+
+#[test]
 fn disk_equals_memory_after_a_drain() {
     let mut stored = follower(1, "snapshot {} log 0/0[term(1) cmd]", 2);
     Checker::check_drained(&stored).expect("equal");
