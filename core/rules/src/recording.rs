@@ -26,7 +26,7 @@
 //! | `to` | the receiver. Write one `send` for each receiver of a broadcast. A `drop` without `to` means that `node` could not receive |
 //! | `message` | the `Display` text of the message, or `snapshot POSITION CONFIG` |
 //! | `text` | optional, for `propose` and `note` |
-//! | `durable` | optional: the index of the last entry on the node's disk |
+//! | `durable` | optional: the index of the last entry on the node's disk. Only the visualizer reads it: [`check`] does not notice a message that was sent before its fsync, unless a restart then loses the data |
 //! | `now` | optional: the `Display` text of the `Node` after the event |
 //! | `witness` | `true` beside each `now` of a witness, whose log is empty and begins at its stored position |
 //! | `alone` | beside `witness`: the leader that holds a grant. A `now` without this field ends the grant |
