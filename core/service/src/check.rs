@@ -9,7 +9,7 @@ use core::fmt;
 
 use crate::codec::format::{self, FormatError};
 use crate::codec::outline::{contrast, describe};
-use crate::machine::{Context, StateMachine};
+use crate::machine::{Context, Hooks, StateMachine};
 use crate::random::Random;
 use crate::raw::RawMachine;
 
@@ -58,7 +58,7 @@ impl fmt::Display for Difference {
             return write!(
                 f,
                 "command {command}, {details}, its answer or the state after it cannot be written as bytes and read again: \
-                 avoid serde attributes that leave fields out"
+                 avoid serde's `tag`, `untagged` and `flatten`, and attributes that leave fields out"
             );
         }
         write!(
@@ -84,8 +84,11 @@ impl core::error::Error for Difference {}
 /// Checks that a state machine is deterministic.
 ///
 /// Applies the commands to two machines. The second machine is saved and loaded after each command, as on a node that
-/// restarts. Responses and states must be equal after each command. Use a few thousand commands, as your clients would
-/// send them.
+/// restarts. Responses and states must be equal after each command, and a client must be able to decode each response.
+/// Use a few thousand commands, as your clients would send them.
+///
+/// Both machines apply a command at almost the same moment, so the check misses an `apply` that reads a clock with a
+/// coarse resolution, such as seconds. It never calls [`StateMachine::upgrade`].
 ///
 /// ```
 /// use raftbare_service::{Context, StateMachine, check};
@@ -148,6 +151,21 @@ pub fn test_calendar(time_ms: u64) -> u64 {
         .saturating_add(1_893_456_000_000)
 }
 
+/// A database stores the failure of a command as a response: these bytes, followed by the reason. This is a stored format.
+const FAILURE_MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xffraftbare failure";
+
+impl<M: StateMachine> Hooks<M> {
+    /// Decodes a response as a client gets it: the answer, or the reason why the command has failed in a database.
+    pub fn read_response(&self, bytes: &[u8]) -> Result<Result<M::Answer, String>, FormatError> {
+        match (self, bytes.strip_prefix(FAILURE_MARK)) {
+            (Self::Database { .. }, Some(reason)) => {
+                Ok(Err(String::from_utf8_lossy(reason).into()))
+            }
+            _ => format::read(bytes).map(Ok),
+        }
+    }
+}
+
 /// Applies a command to both machines, and restarts the second machine. Returns what differs.
 fn compare<M: StateMachine>(
     first: &mut M,
@@ -167,9 +185,12 @@ fn compare<M: StateMachine>(
         Ok((answer, state))
     };
     let (one, other) = (apply(first)?, apply(second)?);
+    let response = M::HOOKS.read_response(&one.0)?;
     if one.0 != other.0 {
-        let what =
-            contrast::<M::Answer>("answer", &format::read(&one.0)?, &format::read(&other.0)?);
+        let what = match (response, M::HOOKS.read_response(&other.0)?) {
+            (Ok(left), Ok(right)) => contrast("answer", &left, &right),
+            (left, right) => contrast("answer", &left, &right),
+        };
         return Ok(Some((Part::Answers, what)));
     }
     if one.1 != other.1 {

@@ -37,7 +37,7 @@ pub struct Context {
 ///
 /// The state starts as `Default`. It must be deterministic, that is, depend only on the commands and their [`Context`]:
 /// not on the clock, random numbers, files, or the order of a `HashMap` (use a `BTreeMap`). [`check`](crate::check())
-/// finds such mistakes.
+/// finds many such mistakes, but misses a clock with a coarse resolution, such as seconds.
 ///
 /// Commands, responses and the state are stored and sent in the `postcard` format. In commands and responses, you can
 /// add variants at the end of an `enum`. Do not remove, reorder or insert fields or variants there: nodes would misread
@@ -146,7 +146,9 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 
     /// Returns the [version](Self::VERSION) that introduced a command. Default: 0.
     ///
-    /// The command is refused until the cluster has finalized that version.
+    /// The command is refused until the cluster has finalized that version. On real nodes, a result above
+    /// [`VERSION`](Self::VERSION) counts as `VERSION`, so the command can reach nodes that do not know it. Such a result
+    /// fails a test with `raftbare_sim::simulate`.
     fn needs_version(command: &Self::Command) -> u32 {
         let _ = command;
         0
@@ -156,6 +158,8 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     ///
     /// Use [`decode`](crate::decode) with the old type. Each node calls this at a different log index. So give new
     /// fields their `Default` values, and do not change them in `apply` until their version is finalized.
+    ///
+    /// Neither [`check`](crate::check()) nor `raftbare_sim::simulate` runs this method on data, so test it yourself.
     #[must_use]
     #[doc(alias("migrate"))]
     fn upgrade(version: u32, state: &[u8]) -> Option<Self> {

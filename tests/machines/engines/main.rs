@@ -4,6 +4,7 @@ mod database;
 mod diary;
 mod divergence;
 mod fleet;
+mod job_queue;
 mod maintenance;
 mod members;
 mod migrations;

@@ -34,6 +34,7 @@ use core::ops::{Range, RangeInclusive};
 use core::panic::Location;
 use std::env;
 use std::fmt::Write;
+use std::io::{self, Write as _};
 use std::thread;
 
 use raftbare_service::{Context, StateMachine};
@@ -42,11 +43,14 @@ use crate::random::Random;
 
 #[doc(hidden)]
 pub mod cluster;
+mod commands;
 mod history;
 pub mod world;
 
+use commands::Tally;
+use history::AnswerCheck;
 pub use history::{Condition, Draw};
-use world::World;
+use world::{DrawFromState, World};
 
 /// Runs your state machine on simulated clusters, and checks everything that the clients see.
 ///
@@ -55,13 +59,17 @@ use world::World;
 ///
 /// The nodes run the same steps as a server, without its I/O: for example, they finalize a version, expire sessions, and
 /// check the consistency of their states. A server would also skip a poison command; here the panic fails the run.
+///
+/// All nodes run the same version from the start, so [`StateMachine::upgrade`] never runs on data.
 pub fn simulate<M: StateMachine>(
     next_command: impl FnMut(&mut Random) -> M::Command + 'static,
 ) -> Simulate<M> {
     Simulate {
         seeds: 0..20,
         next_command: Box::new(next_command),
+        state_draws: Vec::new(),
         conditions: Vec::new(),
+        answer_checks: Vec::new(),
     }
 }
 
@@ -70,6 +78,8 @@ pub fn simulate<M: StateMachine>(
 pub struct Simulate<M: StateMachine> {
     seeds: Range<u64>,
     next_command: Box<Draw<M::Command>>,
+    state_draws: Vec<DrawFromState<M>>,
+    answer_checks: Vec<AnswerCheck<M>>,
     /// The conditions of `always`, each with the location of its call.
     conditions: Vec<(&'static Location<'static>, Condition<M>)>,
 }
@@ -97,6 +107,35 @@ impl<M: StateMachine> Simulate<M> {
         self
     }
 
+    /// Adds a function that draws a command from the current state, for example with the ID of an existing job.
+    ///
+    /// The functions are asked in the order in which you add them. If all return `None`, the function that you gave to
+    /// [`simulate`] draws the command. That function also draws until a new cluster has finalized its version.
+    ///
+    /// `draw` sees the latest committed state. Other commands can be applied before the drawn command, as with real clients.
+    pub fn draw_from_state(
+        mut self,
+        draw: impl FnMut(&M, &mut Random) -> Option<M::Command> + 'static,
+    ) -> Self {
+        self.state_draws.push(Box::new(draw));
+        self
+    }
+
+    /// Adds a condition that every answer must meet. Call it once for each condition.
+    ///
+    /// `is_right` gets the state **before** the command, the command, its answer and its context. A timer that was due
+    /// has already run on that state. A command that fails in a database has no answer, and is not checked.
+    #[doc(alias("postcondition", "check_response"))]
+    #[track_caller]
+    pub fn check_answer(
+        mut self,
+        is_right: impl Fn(&M, &M::Command, &M::Answer, &Context) -> bool + 'static,
+    ) -> Self {
+        self.answer_checks
+            .push((Location::caller(), Box::new(is_right)));
+        self
+    }
+
     /// Runs a cluster for each seed.
     ///
     /// These properties are checked:
@@ -105,14 +144,20 @@ impl<M: StateMachine> Simulate<M> {
     /// - Writes and reads are linearizable, whichever node they are sent to.
     /// - All nodes have the same state after the same command, also after a restart or a snapshot.
     /// - The state machine does not panic.
-    /// - When all faults end, every request gets its answer.
+    /// - When all faults end, every request that a node has accepted gets a response.
+    /// - Nodes can encode and decode each command, and clients can decode each answer.
+    /// - [`StateMachine::needs_version`] is never above [`StateMachine::VERSION`].
+    /// - At least one seed applies a command.
+    ///
+    /// Simulated nodes refuse commands above about 32 kB, although servers accept 1 MiB by default. The number of such
+    /// commands is printed to stderr.
     ///
     /// # Panics
     ///
     /// Panics if a property is violated. The message names the seed, the last commands, and the command line that
     /// repeats this run alone. Also panics if there is no seed to run, or if `RAFTBARE_SEED` is not a number.
     pub fn run(mut self) {
-        let seeds = seeds_to_run(self.seeds, env::var(SEED).ok().as_deref());
+        let seeds = seeds_to_run(self.seeds.clone(), env::var(SEED).ok().as_deref());
         let violated = Rc::new(Cell::new(None));
         let last_violated = violated.clone();
         let always: Condition<M> = Box::new(move |state, context| {
@@ -123,8 +168,15 @@ impl<M: StateMachine> Simulate<M> {
             last_violated.set(first.map(|&(location, _)| location));
             first.is_none()
         });
-        for seed in seeds {
-            let mut world = World::new(seed, &mut *self.next_command, &always);
+        let mut tally = Tally::default();
+        // The seed in the variable can be one that applies nothing. That is a mistake only if the others do the same.
+        let other_seeds = self.seeds.filter(|seed| !seeds.contains(seed));
+        for seed in seeds.clone().chain(other_seeds) {
+            if tally.applied > 0 && !seeds.contains(&seed) {
+                break;
+            }
+            let world = World::new(seed, &mut *self.next_command, &always);
+            let mut world = world.with(&mut self.state_draws, &self.answer_checks, tally);
             if let Err(mut what) = world.run() {
                 if let Some(location) = violated.get() {
                     let _ = write!(what, "\nThe condition is at {location}");
@@ -132,6 +184,17 @@ impl<M: StateMachine> Simulate<M> {
                 let text = failure(seed, world.now_ms(), &what, world.last_commands());
                 panic!("{text}");
             }
+            tally = world.tally();
+        }
+        let notice = tally.too_long_notice();
+        assert!(
+            tally.applied > 0,
+            "no seed has applied a command. {}",
+            notice.as_deref().unwrap_or("Run more seeds")
+        );
+        if let Some(notice) = notice {
+            // The test harness would hide the output of `eprintln!` in a test that passes.
+            let _ = writeln!(io::stderr(), "simulate: {notice}");
         }
     }
 }

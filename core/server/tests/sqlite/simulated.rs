@@ -1,5 +1,7 @@
 //! The same types in `check` and `simulate`, with databases in memory.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use raftbare_server::sqlite::rusqlite::{Connection, Result};
@@ -44,6 +46,36 @@ fn no_money_gets_lost_in_simulated_clusters() {
         .seeds(0..2)
         .always(move |bank, context| context.version == 0 || sum(bank) == Ok(30))
         .run();
+}
+
+/// The second transfer violates the `CHECK` constraint. Its sender gets an error, which is not an undecodable answer.
+#[test]
+fn a_failed_command_passes_check() {
+    let transfers = [(0, 1, 5), (0, 1, 100), (1, 2, 5)];
+    assert_eq!(check::<Sqlite<Bank>>(transfers, 1), Ok(()));
+}
+
+#[test]
+fn a_failed_command_passes_a_simulation_and_has_no_answer_to_check() {
+    let balance = |bank: &Sqlite<Bank>, id: u64| -> u64 {
+        let query = "SELECT balance FROM accounts WHERE id = ?";
+        bank.query_one(query, [id], |row| row.get(0)).unwrap()
+    };
+    let answers = Rc::new(Cell::new(0));
+    let counter = Rc::clone(&answers);
+    simulate::<Sqlite<Bank>>(|_| (0, 1, 100))
+        .draw_from_state(move |bank, random| {
+            let from = random.below(3);
+            let amount = balance(bank, from) + random.below(2);
+            Some((from, (from + 1) % 3, amount))
+        })
+        .check_answer(move |before, &(from, _, amount), _, _| {
+            counter.set(counter.get() + 1);
+            amount <= balance(before, from)
+        })
+        .seeds(0..1)
+        .run();
+    assert!(answers.get() > 0);
 }
 
 struct Texts;

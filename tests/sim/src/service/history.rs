@@ -6,13 +6,14 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::Cell;
+use core::panic::Location;
 
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
     ADVICE, Error, Replicated, Written, command_in, contrast, describe, read_answer, read_command,
-    test_calendar,
+    read_state, test_calendar,
 };
-use raftbare_service::{Context, StateMachine};
+use raftbare_service::{Context, RawMachine, StateMachine};
 
 use super::cluster::{bytes_of, digest};
 use crate::random::Random;
@@ -22,6 +23,12 @@ pub type Draw<C> = dyn FnMut(&mut Random) -> C;
 
 /// A condition that must be true after every command.
 pub type Condition<M> = Box<dyn Fn(&M, &Context) -> bool>;
+
+/// A condition on an answer, with the location at which the test has added it.
+pub(super) type AnswerCheck<M> = (&'static Location<'static>, Box<IsRight<M>>);
+
+type IsRight<M> =
+    dyn Fn(&M, &<M as StateMachine>::Command, &<M as StateMachine>::Answer, &Context) -> bool;
 
 /// A request that has no response yet.
 #[derive(Debug, Clone, Copy)]
@@ -33,9 +40,10 @@ pub(super) struct Request {
 }
 
 /// The committed log, and the reference state that results from it.
-pub(super) struct History<'a, M> {
+pub(super) struct History<'a, M: StateMachine> {
     reference: Replicated<M>,
     always: &'a Condition<M>,
+    pub(super) answer_checks: &'a [AnswerCheck<M>],
     /// A digest of the state after each index, from 0 on.
     digests: Vec<u64>,
     /// The commands with their indexes, to find where a divergence began.
@@ -60,6 +68,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             reference,
             log: Vec::new(),
             always,
+            answer_checks: &[],
             writes: BTreeMap::new(),
             seen: 0,
             diverged_at: Cell::new(None),
@@ -79,6 +88,16 @@ impl<'a, M: StateMachine> History<'a, M> {
         self.digests.len() as u64 - 1
     }
 
+    /// The number of commands that the state machine has applied.
+    pub(super) fn applied_commands(&self) -> u64 {
+        self.writes.len() as u64
+    }
+
+    /// The latest committed state. `None` until the version is finalized, because a database has no tables before that.
+    pub(super) fn current_state(&self) -> Option<&M> {
+        (self.reference.version() == M::VERSION).then(|| self.reference.machine())
+    }
+
     /// Returns the number of sessions that have written and are no longer in the state.
     pub(super) fn expired_sessions(&self) -> usize {
         let opened: BTreeSet<_> = self.writes.keys().map(|&(session, _)| session).collect();
@@ -92,6 +111,7 @@ impl<'a, M: StateMachine> History<'a, M> {
         if let Some(payload) = payload {
             let wakes_at = self.reference.machine().wakes_at();
             let version = self.reference.version();
+            let before = (!self.answer_checks.is_empty()).then(|| self.copy_of_state());
             let written = self.reference.apply(index, payload);
             let written = written.map_err(|error| format!("command {index}: {error}"))?;
             self.log.push((index, payload.to_vec()));
@@ -102,9 +122,15 @@ impl<'a, M: StateMachine> History<'a, M> {
             // With a calendar, a timer that is due waits for an entry with a date.
             let awaits_date =
                 M::CALENDAR_TIME_SINCE.is_some() && wakes_at == self.reference.machine().wakes_at();
-            let has_run = written.as_ref().is_some_and(is_new)
+            let is_new_write = written.as_ref().is_some_and(is_new);
+            let has_run = is_new_write
                 || wakes_at.is_some_and(|it| it <= self.reference.time_ms() && !awaits_date)
                 || version != self.reference.version();
+            let mut context = Context::default();
+            context.index = index;
+            context.time_ms = self.reference.time_ms();
+            context.version = self.reference.version();
+            context.unix_time_ms = M::CALENDAR_TIME_SINCE.map(|_| test_calendar(context.time_ms));
             if let Some(written) = written
                 && let Some(answer) = written.answer
             {
@@ -118,22 +144,82 @@ impl<'a, M: StateMachine> History<'a, M> {
                         "the write at {first_index} was applied again at {index}"
                     ));
                 }
+                if is_new_write {
+                    self.check_answer(before.transpose()?, payload, &answer, &context)?;
+                }
             }
-            let mut context = Context::default();
-            context.index = index;
-            context.time_ms = self.reference.time_ms();
-            context.version = self.reference.version();
-            context.unix_time_ms = M::CALENDAR_TIME_SINCE.map(|_| test_calendar(context.time_ms));
             if has_run && !(self.always)(self.reference.machine(), &context) {
                 let command = command_text::<M>(payload);
                 let state = describe(self.reference.machine());
+                let change = self.last_change().unwrap_or_default();
+                let time_ms = context.time_ms;
                 return Err(format!(
-                    "a condition of `always` is false after command {index}, {command}. The state is {state}"
+                    "a condition of `always` is false after command {index}, {command}. The state is {state}\n\
+                     {change}The cluster time is {time_ms} ms"
                 ));
             }
         }
         self.digests.push(digest_of(&self.reference));
         Ok(())
+    }
+
+    /// Copies the reference state through its bytes, because a state machine need not implement `Clone`.
+    fn copy_of_state(&self) -> Result<M, String> {
+        let mut bytes = Vec::new();
+        let saved = self.reference.machine().save(&mut bytes);
+        let copy = saved.and_then(|()| read_state(&bytes));
+        copy.map_err(|_| {
+            format!("the state cannot be written as bytes and read again: {SERDE_ADVICE}")
+        })
+    }
+
+    /// Checks that a client can decode a response, and that the answer meets the conditions of the test. `before` is
+    /// the state before the entry, or `None` if the test has no such conditions.
+    fn check_answer(
+        &self,
+        before: Option<M>,
+        payload: &[u8],
+        response: &[u8],
+        context: &Context,
+    ) -> Result<(), String> {
+        let Context { index, time_ms, .. } = *context;
+        let response = M::HOOKS.read_response(response).map_err(|_| {
+            let command = command_text::<M>(payload);
+            format!("no client can decode the answer to command {index}, {command}: {SERDE_ADVICE}")
+        })?;
+        // A command that has failed in a database has no answer.
+        let (Some(mut before), Ok(answer)) = (before, response) else {
+            return Ok(());
+        };
+        // A timer that is due runs in the same entry, so the command has seen its effects.
+        if before.wakes_at().is_some_and(|due_ms| due_ms <= time_ms) {
+            before.wake(context);
+        }
+        let command = command_of::<M>(payload).expect("the command was applied");
+        for (location, is_right) in self.answer_checks {
+            if !is_right(&before, &command, &answer, context) {
+                return Err(format!(
+                    "a condition of `check_answer` is false for the answer {} to command {index}, {}. The state before \
+                     the command is {}\nThe cluster time is {time_ms} ms\nThe condition is at {location}",
+                    describe(&answer),
+                    describe(&command),
+                    describe(&before)
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a line with the first part of the state that the last entry has changed, which a long state would hide.
+    fn last_change(&self) -> Option<String> {
+        let mut before = Replicated::<M>::default();
+        for (index, payload) in self.log.split_last()?.1 {
+            before.apply(*index, payload).ok()?;
+        }
+        let change = contrast("state", before.machine(), self.reference.machine())?;
+        Some(format!(
+            "The first difference between this state and the previous state: {change}\n"
+        ))
     }
 
     /// Compares the state of a node with the log.
@@ -251,8 +337,16 @@ impl<'a, M: StateMachine> History<'a, M> {
     }
 }
 
+/// The usual causes of a value that does not survive its encoding.
+const SERDE_ADVICE: &str = "remove serde's `tag`, `untagged`, `flatten` and `skip_serializing_if` from its type, and keep \
+     JSON in a `String`";
+
+fn command_of<M: StateMachine>(payload: &[u8]) -> Option<M::Command> {
+    read_command::<M>(command_in(payload)?).ok()
+}
+
 pub(super) fn command_text<M: StateMachine>(payload: &[u8]) -> String {
-    let command = command_in(payload).and_then(|it| read_command::<M>(it).ok());
+    let command = command_of::<M>(payload);
     command.map_or_else(|| "a timer or an internal entry".into(), |it| describe(&it))
 }
 

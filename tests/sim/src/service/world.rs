@@ -1,5 +1,6 @@
 //! [`World`]: a cluster with one seed, its clients and its faults, in simulated time.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -12,7 +13,13 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ADVICE, Engine, RequestId};
 
 use super::cluster::{Cluster, Config, bytes_of, panic_message};
-use super::history::{Condition, Draw, History, Request, command_text};
+use super::commands::Tally;
+use super::history::{AnswerCheck, Condition, Draw, History, Request, command_text};
+use crate::random::Random;
+
+/// Draws a command that fits the current state, or leaves the draw to the next function.
+pub(super) type DrawFromState<M> =
+    Box<dyn FnMut(&M, &mut Random) -> Option<<M as StateMachine>::Command>>;
 
 /// A simulated cluster.
 pub struct World<'a, M: StateMachine> {
@@ -22,7 +29,9 @@ pub struct World<'a, M: StateMachine> {
     /// The index at which the state of each node was compared last.
     checked: BTreeMap<u64, u64>,
     next_command: &'a mut Draw<M::Command>,
+    state_draws: &'a mut [DrawFromState<M>],
     history: History<'a, M>,
+    tally: Tally,
 }
 
 impl<M: StateMachine> core::fmt::Debug for World<'_, M> {
@@ -84,10 +93,32 @@ impl<'a, M: StateMachine> World<'a, M> {
             requests: BTreeMap::new(),
             checked: BTreeMap::new(),
             next_command,
+            state_draws: &mut [],
             history: History::new(always),
+            tally: Tally::default(),
         };
         this.ids().for_each(|id| this.start(id));
         this
+    }
+
+    /// Adds the optional parts of a test, and continues the tally of its earlier seeds.
+    pub(super) fn with(
+        mut self,
+        state_draws: &'a mut [DrawFromState<M>],
+        answer_checks: &'a [AnswerCheck<M>],
+        tally: Tally,
+    ) -> Self {
+        self.state_draws = state_draws;
+        self.history.answer_checks = answer_checks;
+        self.tally = tally;
+        self
+    }
+
+    /// The tally of this run and of the earlier seeds.
+    pub(super) fn tally(&self) -> Tally {
+        let mut tally = self.tally;
+        tally.applied += self.history.applied_commands();
+        tally
     }
 
     fn ids(&self) -> core::ops::RangeInclusive<u64> {
@@ -160,7 +191,7 @@ impl<'a, M: StateMachine> World<'a, M> {
         while self.now_ms() < Self::FAULTS_MS {
             self.inject_fault();
             if self.cluster.random.chance(50) {
-                self.send_client_request();
+                self.send_client_request()?;
             }
             self.tick()?;
         }
@@ -189,23 +220,35 @@ impl<'a, M: StateMachine> World<'a, M> {
         self.cluster.random.between(1, *self.ids().end())
     }
 
-    fn send_client_request(&mut self) {
+    fn draw_command(&mut self) -> M::Command {
+        let random = &mut self.cluster.random;
+        let mut draws = self.state_draws.iter_mut();
+        let state = self.history.current_state();
+        let command = state.and_then(|state| draws.find_map(|draw| draw(state, random)));
+        command.unwrap_or_else(|| (self.next_command)(random))
+    }
+
+    fn send_client_request(&mut self) -> Result<(), String> {
         let id = self.random_node();
         if self.cluster.running(id).is_none() {
-            return;
+            return Ok(());
         }
-        let random = &mut self.cluster.random;
-        let command = random.chance(750).then(|| (self.next_command)(random));
+        let is_write = self.cluster.random.chance(750);
+        let command = is_write.then(|| self.draw_command());
         let started = self.cluster.call(id, |engine, now_ms| match &command {
             Some(command) => engine.write_command(command, now_ms),
             None => engine.read(now_ms),
         });
+        if let Some(command) = &command {
+            self.tally.record::<M>(command, started.err())?;
+        }
         if let Ok(request) = started {
             let write_id = self.cluster.engine(id).session_and_seq(request);
             let after = self.history.seen();
             self.requests
                 .insert((id, request), Request { write_id, after });
         }
+        Ok(())
     }
 
     fn inject_fault(&mut self) {
@@ -253,7 +296,8 @@ impl<'a, M: StateMachine> World<'a, M> {
         }
 
         // The log is the order of all events. The first node that applies an entry defines it.
-        let applied = (process.panic.as_ref()).map_or(engine.applied(), |(index, _)| index - 1);
+        let applied =
+            (process.panic.as_ref()).map_or(engine.applied(), |(index, _)| index.saturating_sub(1));
         while history.end() < applied {
             history.commit(payload(engine, history.end() + 1))?;
         }
