@@ -152,7 +152,7 @@ pub fn test_calendar(time_ms: u64) -> u64 {
 }
 
 /// A database stores the failure of a command as a response: these bytes, followed by the reason. This is a stored format.
-const FAILURE_MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xffraftbare failure";
+pub const FAILURE_MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xffraftbare failure";
 
 impl<M: StateMachine> Hooks<M> {
     /// Decodes a response as a client gets it: the answer, or the reason why the command has failed in a database.

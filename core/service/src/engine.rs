@@ -101,9 +101,9 @@ mod write_origins;
 mod write_queue;
 
 #[doc(hidden)]
-pub use crate::check::{ADVICE, test_calendar};
+pub use crate::check::{ADVICE, FAILURE_MARK, test_calendar};
 #[doc(hidden)]
-pub use crate::codec::outline::{contrast, describe};
+pub use crate::codec::outline::{contrast, describe, describe_state};
 #[doc(hidden)]
 pub use crate::codec::round_trip;
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};

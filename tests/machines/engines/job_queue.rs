@@ -147,7 +147,8 @@ fn a_wrong_answer_is_reported_with_its_command_state_and_time() {
 fn a_false_condition_shows_the_time_and_the_change_in_a_long_state() {
     let test = simulate::<Queue>(|_| add(1)).always(|queue, _| queue.jobs.len() < 50);
     let change = "and the previous state: `state.jobs[";
-    assert_fails_with(test, &[change, "The cluster time is "]);
+    let end_of_state = "} }\n";
+    assert_fails_with(test, &[end_of_state, change, "The cluster time is "]);
 }
 
 /// One command in ten is the one with the mistake.

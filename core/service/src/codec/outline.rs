@@ -17,6 +17,12 @@ pub fn describe(value: &impl Serialize) -> String {
         .map_or_else(|_| "?".into(), |it| it.text())
 }
 
+/// Like [`describe`], with room for a whole state, any part of which can be the cause of a failed test.
+pub fn describe_state(state: &impl Serialize) -> String {
+    let outline = state.serialize(Outliner);
+    outline.map_or_else(|_| "?".into(), |outline| outline.text_up_to(100 * MAX_TEXT))
+}
+
 /// Describes where two values first differ. `name` is the root of the path in the description.
 pub fn contrast<T: Serialize>(name: &str, one: &T, other: &T) -> Option<String> {
     one.serialize(Outliner)
@@ -68,14 +74,18 @@ impl Outline {
     }
 
     fn text(&self) -> String {
+        self.text_up_to(MAX_TEXT)
+    }
+
+    fn text_up_to(&self, max_chars: usize) -> String {
         let parts = self
             .parts
             .iter()
-            .take(MAX_TEXT)
+            .take(max_chars)
             .map(|(step, part)| match step {
-                Step::Element(_) | Step::TupleField(_) => part.text(),
-                Step::Field(name) => format!("{name}: {}", part.text()),
-                Step::Key(key) => format!("{key}: {}", part.text()),
+                Step::Element(_) | Step::TupleField(_) => part.text_up_to(max_chars),
+                Step::Field(name) => format!("{name}: {}", part.text_up_to(max_chars)),
+                Step::Key(key) => format!("{key}: {}", part.text_up_to(max_chars)),
             });
         let (open, close) = self.brackets;
         let text = format!(
@@ -83,8 +93,8 @@ impl Outline {
             self.head,
             parts.collect::<Vec<_>>().join(", ")
         );
-        match text.chars().nth(MAX_TEXT) {
-            Some(_) => text.chars().take(MAX_TEXT).chain(['…']).collect(),
+        match text.chars().nth(max_chars) {
+            Some(_) => text.chars().take(max_chars).chain(['…']).collect(),
             None => text,
         }
     }

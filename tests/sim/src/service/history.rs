@@ -10,8 +10,8 @@ use core::panic::Location;
 
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
-    ADVICE, Error, Replicated, Written, command_in, contrast, describe, read_answer, read_command,
-    read_state, test_calendar,
+    ADVICE, Error, Replicated, Written, command_in, contrast, describe, describe_state,
+    read_answer, read_command, read_state, test_calendar,
 };
 use raftbare_service::{Context, RawMachine, StateMachine};
 
@@ -150,7 +150,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             }
             if has_run && !(self.always)(self.reference.machine(), &context) {
                 let command = command_text::<M>(payload);
-                let state = describe(self.reference.machine());
+                let state = describe_state(self.reference.machine());
                 let change = self.last_change().unwrap_or_default();
                 let time_ms = context.time_ms;
                 return Err(format!(
@@ -203,7 +203,7 @@ impl<'a, M: StateMachine> History<'a, M> {
                      the command is {}\nThe cluster time is {time_ms} ms\nThe condition is at {location}",
                     describe(&answer),
                     describe(&command),
-                    describe(&before)
+                    describe_state(&before)
                 ));
             }
         }

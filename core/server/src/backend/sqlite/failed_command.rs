@@ -4,7 +4,7 @@ use super::authorizer;
 use crate::error::sqlite_failure;
 
 /// The prefix of a failure, followed by the reason. A command whose own answer begins with these bytes also fails.
-pub(super) const MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xffraftbare failure";
+pub(super) const MARK: &[u8] = raftbare_service::engine::FAILURE_MARK;
 
 /// Returns the answer to a command, or the reason why the command has failed.
 pub(super) fn open(answer: Vec<u8>) -> Result<Vec<u8>, String> {
