@@ -13,6 +13,7 @@ mod narrow;
 mod panics;
 mod quorum_time;
 mod refusals;
+mod restarts;
 mod rollbacks;
 mod rules;
 mod versions;
