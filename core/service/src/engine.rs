@@ -435,6 +435,12 @@ pub fn command_in(payload: &[u8]) -> Option<&[u8]> {
     }
 }
 
+/// Returns the calendar time that the leader has added to a log entry.
+#[doc(hidden)]
+pub fn date_in(payload: &[u8]) -> Option<u64> {
+    Entry::date_in(payload)
+}
+
 /// Decodes a command.
 pub fn read_command<M: StateMachine>(bytes: &[u8]) -> Result<M::Command, FormatError> {
     format::read(bytes)

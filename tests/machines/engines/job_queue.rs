@@ -151,6 +151,39 @@ fn a_false_condition_shows_the_time_and_the_change_in_a_long_state() {
     assert_fails_with(test, &[end_of_state, change, "The cluster time is "]);
 }
 
+/// Answers with the date that `apply` has seen, and keeps it with the index of the command.
+#[derive(Default, Serialize, Deserialize)]
+struct LastDate {
+    index: u64,
+    date: Option<u64>,
+}
+
+impl StateMachine for LastDate {
+    type Command = ();
+    type Answer = Option<u64>;
+    const VERSION: u32 = 1;
+    const CALENDAR_TIME_SINCE: Option<u32> = Some(1);
+
+    fn apply(&mut self, (): (), context: &Context) -> Option<u64> {
+        self.index = context.index;
+        self.date = context.unix_time_ms;
+        self.date
+    }
+}
+
+#[test]
+fn conditions_see_the_date_that_apply_has_seen() {
+    simulate::<LastDate>(|_| ())
+        .check_answer(|_, (), date, context| *date == context.unix_time_ms)
+        .always(|last, context| {
+            let has_dated_command = last.index == context.index && last.date.is_some();
+            !has_dated_command || last.date == context.unix_time_ms
+        })
+        .always(|_, context| context.unix_time_ms.is_some())
+        .seeds(0..4)
+        .run();
+}
+
 /// One command in ten is the one with the mistake.
 fn sometimes(mistake: fn() -> Command) -> Simulate<Queue> {
     simulate(move |random| match random.below(10) {

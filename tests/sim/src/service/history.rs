@@ -10,7 +10,7 @@ use core::panic::Location;
 
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
-    ADVICE, Error, Replicated, Written, command_in, contrast, describe, describe_state,
+    ADVICE, Error, Replicated, Written, command_in, contrast, date_in, describe, describe_state,
     read_answer, read_command, read_state, test_calendar,
 };
 use raftbare_service::{Context, RawMachine, StateMachine};
@@ -130,7 +130,8 @@ impl<'a, M: StateMachine> History<'a, M> {
             context.index = index;
             context.time_ms = self.reference.time_ms();
             context.version = self.reference.version();
-            context.unix_time_ms = M::CALENDAR_TIME_SINCE.map(|_| test_calendar(context.time_ms));
+            // The date does not follow from the cluster time: a new leader's clock can be behind that time.
+            context.unix_time_ms = date_in(payload);
             if let Some(written) = written
                 && let Some(answer) = written.answer
             {
@@ -147,6 +148,10 @@ impl<'a, M: StateMachine> History<'a, M> {
                 if is_new_write {
                     self.check_answer(before.transpose()?, payload, &answer, &context)?;
                 }
+            }
+            // Conditions of `always` can rely on a date, also before the version that adds dates to entries.
+            if M::CALENDAR_TIME_SINCE.is_some() && context.unix_time_ms.is_none() {
+                context.unix_time_ms = Some(test_calendar(context.time_ms));
             }
             if has_run && !(self.always)(self.reference.machine(), &context) {
                 let command = command_text::<M>(payload);
