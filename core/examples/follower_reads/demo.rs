@@ -61,7 +61,7 @@ impl Process for Server {
         if let Some(Outgoing { to, message }) = reads.next_request(&counter.replica, io.now) {
             io.send(to, Message::Read(message));
         }
-        while let Some(query) = reads.next_ready(counter.replica.applied()) {
+        while let Some(query) = reads.next_ready(counter.replica.state_index()) {
             assert!(counter.value >= query.at_least, "a stale read");
             self.answers.push(counter.value);
         }

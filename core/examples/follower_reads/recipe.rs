@@ -138,7 +138,7 @@ impl<Q> FollowerReads<Q> {
     }
 
     /// Takes the next query that you can answer from your state. Once you have executed all outputs, `applied` is
-    /// [`Replica::applied`]. The index of the last command is too low, because a read index can name an entry of Raft's own.
+    /// [`Replica::state_index`]. The index of the last command is too low, because a read index can name an entry of Raft's own.
     pub(crate) fn next_ready(&mut self, applied: LogIndex) -> Option<Q> {
         if self.queue.front()?.index? > applied {
             return None;

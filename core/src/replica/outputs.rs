@@ -38,8 +38,8 @@ pub enum Output<'a, P> {
     LoadSnapshot(Snapshot),
     /// Apply the command to the state. Commands come in the order of the log, each once until the replica restarts.
     Apply {
-        /// Position of the command. If you store the state, store this index or
-        /// [`Replica::state_index`](super::Replica::state_index) with it.
+        /// Position of the command. If you store the state after each command, store this index with it.
+        /// [`Replica::state_index`](super::Replica::state_index) also counts the later outputs that you have taken.
         position: LogPosition,
         /// The command.
         payload: &'a P,

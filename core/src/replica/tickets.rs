@@ -49,7 +49,7 @@ impl ReadTicket {
     }
 
     /// thesis §6.4: the read index. Once [`ReadReady`](super::Output::ReadReady) has returned this ticket, any member that has
-    /// [applied](super::Replica::applied) the log up to here can answer the read.
+    /// [applied](super::Replica::state_index) the log up to here can answer the read.
     ///
     /// The commit index at the start of the read is not a substitute: that of a new leader can lag behind acknowledged writes.
     #[must_use]

@@ -33,7 +33,7 @@ use crate::violation::Violation;
 ///   index can include entries that a crash still undoes. The checker would then report a false violation.
 /// - Let [`apply_next`](Self::apply_next) advance the state by one index per call, unless it loads a snapshot. A replica
 ///   has no output for some entries, such as a leader's first entry. Call [`State::apply`] with `None` for each index that
-///   is missing before an output, and, after the last output, for each index up to `Replica::applied`.
+///   is missing before an output, and, after the last output, for each index up to `Replica::state_index`.
 /// - Use the bytes of an envelope as the packet. In [`content`](Self::content), `decode_envelope` returns the message.
 ///   Bytes without a message belong to a snapshot transfer: return [`Content::Part`].
 ///
