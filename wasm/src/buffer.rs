@@ -8,9 +8,16 @@ use alloc::vec::Vec;
 pub(crate) struct Buffer(Vec<u8>);
 
 impl Buffer {
+    /// A buffer of up to this many bytes is reused, so that a message needs no allocation. The next argument frees a
+    /// larger buffer.
+    const MAX_REUSED_BYTES: usize = 256;
+
     /// Reserves space for an argument, and returns its address.
     pub(crate) fn reserve(&mut self, len: usize) -> *mut u8 {
-        self.0 = vec![0; len];
+        match len.max(self.0.capacity()) > Self::MAX_REUSED_BYTES {
+            true => self.0 = vec![0; len],
+            false => self.0.resize(len, 0),
+        }
         self.0.as_mut_ptr()
     }
 

@@ -210,6 +210,23 @@ impl RawNode {
         })
     }
 
+    /// [`Node::commit_index`]. A loop reads it after each input, so it has a function of its own.
+    #[wasm_bindgen(js_name = commitIndex)]
+    #[must_use]
+    pub fn commit_index(&self) -> u64 {
+        self.node.commit_index().get()
+    }
+
+    /// [`Node::peers`]. The result is each node ID as an optional value, followed by `None`.
+    pub fn peers(&mut self) -> *const u8 {
+        self.result(|node, result| {
+            for id in node.peers() {
+                result.optional(Some(id.get()));
+            }
+            result.optional(None);
+        })
+    }
+
     /// A leader's knowledge about a node: [`Node::match_index`], [`Node::has_lost_tail`].
     pub fn member(&mut self, id: u64) -> *const u8 {
         let id = NodeId::new(id);

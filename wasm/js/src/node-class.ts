@@ -402,7 +402,7 @@ export class Node {
 
   /** The highest index that this node knows to be committed. Apply all entries up to here, in order. */
   get commitIndex(): bigint {
-    return this.#state().commitIndex;
+    return this.#live().raw.commitIndex();
   }
 
   /** The index up to which a node is known to have this leader's log; `undefined` if this node is not the leader. */
@@ -451,8 +451,11 @@ export class Node {
 
   /** All members except this node, ascending: the receivers of a broadcast. */
   get peers(): bigint[] {
-    const id = this.id;
-    return this.config.uniqueNodes().filter((other) => other !== id);
+    const handle = this.#live();
+    const wire = handle.at(handle.raw.peers());
+    const peers: bigint[] = [];
+    while (wire.boolean()) peers.push(wire.integer());
+    return peers;
   }
 
   /**
