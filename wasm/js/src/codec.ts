@@ -1,7 +1,7 @@
 import type { Bytes } from "./bytes.js";
 import { bytes as checkBytes, count, describe, isArrayBuffer, isBytes, object, u64 } from "./check.js";
-import { type Limits, Reader } from "./codec/reader.js";
-import { Writer } from "./codec/writer.js";
+import { DEFAULT_LIMITS, type Limits, Reader } from "./codec/reader.js";
+import { write } from "./codec/writer.js";
 import { type ClusterConfig, checkConfig } from "./config.js";
 import { type LogEntries, checkEntries } from "./entries.js";
 import { type Message, checkMessage } from "./message.js";
@@ -152,12 +152,6 @@ export function decodeHardState(bytes: Uint8Array | ArrayBuffer, limits?: Limits
   return read(bytes, limits, (reader) => reader.hardState());
 }
 
-function write(what: (writer: Writer) => void): Bytes {
-  const writer = new Writer();
-  what(writer);
-  return writer.take();
-}
-
 function read<T>(bytes: Uint8Array | ArrayBuffer, limits: Limits | undefined, what: (reader: Reader) => T): T {
   const reader = new Reader(checkInput(bytes), checkLimits(limits));
   const value = what(reader);
@@ -172,14 +166,15 @@ function checkInput(value: unknown): Uint8Array {
   throw new TypeError(`bytes must be a Uint8Array or an ArrayBuffer, got ${describe(value)} (${hint})`);
 }
 
-function checkLimits(value: unknown): Limits {
-  if (value === undefined) return {};
+function checkLimits(value: unknown): Required<Limits> {
+  if (value === undefined) return DEFAULT_LIMITS;
   const limits = object(value, "limits");
   const names = ["bytes", "entries", "termsAndConfigs", "members"];
   warnOfUnknown("a decoder", limits, names);
   const given = names.filter((name) => limits[name] !== undefined);
   const checked = (name: string, limit: unknown) => (limit === Infinity ? Infinity : count(limit, name));
-  return Object.fromEntries(given.map((name) => [name, checked(`limits.${name}`, limits[name])]));
+  const overrides = Object.fromEntries(given.map((name) => [name, checked(`limits.${name}`, limits[name])]));
+  return { ...DEFAULT_LIMITS, ...overrides };
 }
 
 function commandsOf(message: Message): bigint {

@@ -299,6 +299,7 @@ export class LogEntries {
 
   /** The entries other than commands, in ascending order of indexes. */
   #others(): { index: bigint; item: Item }[] {
+    if (this.#terms.length === 0 && this.#configs.length === 0) return [];
     const terms = this.#terms.map(({ index, term }) => ({ index, item: { type: "term", term } as Item }));
     const configs = this.#configs.map(({ index, config }) => ({
       index,

@@ -61,20 +61,18 @@ export type Message = RequestVoteCall | RequestVoteReply | AppendEntriesCall | A
 export function checkMessage(value: unknown): Message {
   const message = object(value, "message");
   const type = message.type;
-  const header = {
-    from: u64(message.from, "message.from"),
-    term: u64(message.term, "message.term"),
-    seqno: u64(message.seqno, "message.seqno"),
-  };
+  const from = u64(message.from, "message.from");
+  const term = u64(message.term, "message.term");
+  const seqno = u64(message.seqno, "message.seqno");
   switch (type) {
     case "requestVoteCall":
     case "appendEntriesReply":
-      return { type, ...header, lastPosition: checkPosition(message.lastPosition, "message.lastPosition") };
+      return { type, from, term, seqno, lastPosition: checkPosition(message.lastPosition, "message.lastPosition") };
     case "requestVoteReply":
-      return { type, ...header, voteGranted: boolean(message.voteGranted, "message.voteGranted") };
+      return { type, from, term, seqno, voteGranted: boolean(message.voteGranted, "message.voteGranted") };
     case "appendEntriesCall": {
       const commitIndex = u64(message.commitIndex, "message.commitIndex");
-      return { type, ...header, commitIndex, entries: checkEntries(message.entries, "message.entries") };
+      return { type, from, term, seqno, commitIndex, entries: checkEntries(message.entries, "message.entries") };
     }
     default:
       throw new TypeError(

@@ -1,6 +1,6 @@
 import { type Binding, put } from "./binding.js";
 import { u64 } from "./check.js";
-import { Writer } from "./codec/writer.js";
+import { type Writer, write } from "./codec/writer.js";
 import { type Log, checkLog } from "./log.js";
 import type { RawNode } from "./wasm/classes.js";
 import { Wire } from "./wire.js";
@@ -15,10 +15,8 @@ export class NodeHandle {
     this.raw = new binding.RawNode(u64(id, "id"));
   }
 
-  put(write: (writer: Writer) => void): void {
-    const writer = new Writer();
-    write(writer);
-    put(this.binding, this.raw, writer.take());
+  put(what: (writer: Writer) => void): void {
+    put(this.binding, this.raw, write(what));
   }
 
   at(address: number): Wire {

@@ -36,9 +36,9 @@ export class Reader {
   readonly #limits: Required<Limits>;
   #at = 0;
 
-  constructor(bytes: Uint8Array, limits: Limits = {}) {
+  constructor(bytes: Uint8Array, limits: Required<Limits>) {
     this.#bytes = bytes;
-    this.#limits = { ...DEFAULT_LIMITS, ...limits };
+    this.#limits = limits;
     this.#checkLimit("bytes", bytes.length);
   }
 
@@ -117,21 +117,21 @@ export class Reader {
   message(): Message {
     const { value, kind } = this.tag();
     if (value >= tag.stored) this.#wrongTag();
-    const header = this.#header(BigInt(kind));
+    const { from, term, seqno } = this.#header(BigInt(kind));
     switch (value) {
       case tag.requestVoteCall:
-        return { type: "requestVoteCall", ...header, lastPosition: this.#position(header.term) };
+        return { type: "requestVoteCall", from, term, seqno, lastPosition: this.#position(term) };
       case tag.voteRefused:
-        return { type: "requestVoteReply", ...header, voteGranted: false };
+        return { type: "requestVoteReply", from, term, seqno, voteGranted: false };
       case tag.voteGranted:
-        return { type: "requestVoteReply", ...header, voteGranted: true };
+        return { type: "requestVoteReply", from, term, seqno, voteGranted: true };
       case tag.appendEntriesCall: {
-        const prev = this.#position(header.term);
+        const prev = this.#position(term);
         const commitIndex = wrap(prev.index + this.signed());
-        return { type: "appendEntriesCall", ...header, commitIndex, entries: this.#items(prev) };
+        return { type: "appendEntriesCall", from, term, seqno, commitIndex, entries: this.#items(prev) };
       }
       default:
-        return { type: "appendEntriesReply", ...header, lastPosition: this.#position(header.term) };
+        return { type: "appendEntriesReply", from, term, seqno, lastPosition: this.#position(term) };
     }
   }
 

@@ -10,9 +10,11 @@ export class Writer {
   #buffer = new Uint8Array(64);
   #length = 0;
 
-  /** The written bytes. */
+  /** Returns a copy of the written bytes, and empties the writer. */
   take(): Uint8Array {
-    return this.#buffer.slice(0, this.#length);
+    const bytes = this.#buffer.slice(0, this.#length);
+    this.#length = 0;
+    return bytes;
   }
 
   get length(): number {
@@ -135,6 +137,22 @@ export class Writer {
       set.forEach((id, at) => this.number(id - (set[at - 1] ?? 0n)));
     }
   }
+}
+
+/** An empty writer for the next value. Allocating and growing a buffer for each message is slow. */
+let spare: Writer | undefined;
+
+/** After a longer value, the writer is dropped, so that its large buffer is freed. */
+const MAX_SPARE_BYTES = 1 << 16;
+
+/** Returns the bytes that `what` writes, in an array of their own. */
+export function write(what: (writer: Writer) => void): Uint8Array {
+  const writer = spare ?? new Writer();
+  // `what` can throw, or run a getter that encodes another value.
+  spare = undefined;
+  what(writer);
+  if (writer.length <= MAX_SPARE_BYTES) spare = writer;
+  return writer.take();
 }
 
 function tagOf(message: Message): number {
