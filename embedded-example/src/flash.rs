@@ -17,7 +17,8 @@ use core::cell::Cell;
 use embassy_futures::select::{Either, select};
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
 use embassy_sync::channel::Channel;
-use embassy_time::{Duration, Instant, Timer};
+use embassy_sync::signal::Signal;
+use embassy_time::{Duration, Instant, Timer, with_timeout};
 use embedded_storage_async::nor_flash::NorFlash;
 use raftbare::NodeId;
 use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Payload, Snapshot, Stored};
@@ -38,6 +39,9 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The pause between two steps of a pass.
 const STEP_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Time for the links to pass a response to their UARTs, before an erase halts the chip.
+const RESPONSE_TIME: Duration = Duration::from_millis(2);
 
 /// A job for the flash.
 #[allow(
@@ -83,6 +87,8 @@ pub(crate) struct Opened<P> {
 pub(crate) struct Jobs<P> {
     jobs: Channel<NoopRawMutex, Job<P>, 1>,
     done: Channel<NoopRawMutex, Done<P>, 1>,
+    /// Set when the event loop waits for a further result, so it has finished the turn for the last result.
+    handled: Signal<NoopRawMutex, ()>,
     laps: Cell<u32>,
     is_damaged: Cell<bool>,
 }
@@ -92,6 +98,7 @@ impl<P: Payload> Jobs<P> {
         Self {
             jobs: Channel::new(),
             done: Channel::new(),
+            handled: Signal::new(),
             laps: Cell::new(0),
             is_damaged: Cell::new(false),
         }
@@ -112,8 +119,11 @@ impl<P: Payload> Jobs<P> {
         self.is_damaged.get()
     }
 
-    /// Waits for the end of the job.
+    /// Waits for the end of the job. Precondition: the responses that waited for the last result are sent.
     pub(crate) async fn done(&self) -> Done<P> {
+        if self.done.is_empty() {
+            self.handled.signal(());
+        }
         self.done.receive().await
     }
 
@@ -176,10 +186,15 @@ impl<P: Payload> Jobs<P> {
                 }
                 Job::Format(identity) => Done::Opened(format(&mut store, id, identity).await),
             };
+            self.handled.reset();
             self.done.send(done).await;
-            // Erase ahead while the peers process the response, because an erase may halt the whole chip. A sector
-            // that fails is skipped, and a write reports it when none is left.
-            let _ = store.tidy().await;
+            self.handled.wait().await;
+            // Erase ahead only between jobs: the driver would count the erase as the latency of a job that waits.
+            let next_job = with_timeout(RESPONSE_TIME, self.jobs.ready_to_receive());
+            if next_job.await.is_err() {
+                // A sector that fails is skipped, and a write reports it when none is left.
+                let _ = store.tidy().await;
+            }
         }
     }
 }
@@ -205,6 +220,8 @@ async fn format<P: Payload, F: NorFlash>(
 ) -> Result<Opened<P>, OpenError> {
     store.format(id).await?;
     let mut opened = open(store, id).await?;
+    // Otherwise the first batch would wait for this erase.
+    store.begin_sector().await?;
     if identity != Identity::NONE {
         opened.metadata = identity.into();
         store.save_metadata(opened.metadata).await?;

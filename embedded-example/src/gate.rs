@@ -34,6 +34,9 @@ use crate::link::{Kind, Network, NodeSet, Stamp};
 use announcement::Announcement;
 use sightings::Sightings;
 
+/// What a board announces whose store is unusable. A node that takes part in a cluster has a higher term.
+const STOPPED: Subject = Subject::Term(0);
+
 pub(crate) struct Gate<'a, N> {
     network: &'a N,
     address: u8,
@@ -87,7 +90,7 @@ impl<'a, N: Network> Gate<'a, N> {
             generation: 0,
         };
         let gate = Self::new(network, address, seed, identity);
-        boards.iter().for_each(|to| gate.tell(to, Subject::Term(0)));
+        boards.iter().for_each(|to| gate.tell(to, STOPPED));
     }
 
     /// Like [`Sightings::tick`], and renews the sightings of strangers, which may speak only when they are asked.
@@ -179,6 +182,10 @@ impl<'a, N: Network> Gate<'a, N> {
                     self.confirmed.insert(from);
                 }
                 Received::Announced(raft_id(from, generation), subject)
+            }
+            STOPPED => {
+                self.sightings.record_stop(from);
+                Received::Nothing
             }
             _ => Received::Nothing,
         }

@@ -199,6 +199,12 @@ impl<F: NorFlash> Store<F> {
         }
     }
 
+    /// Like [`settle`](Self::settle), even if the head sector is empty.
+    pub(crate) async fn begin_sector(&mut self) -> Result<(), StoreError> {
+        self.check_open()?;
+        self.ring.advance().await
+    }
+
     /// Reads bytes of the snapshot.
     pub async fn read_snapshot(&mut self, offset: u64, bytes: &mut [u8]) -> Result<(), StoreError> {
         self.check_open()?;

@@ -25,6 +25,8 @@ pub(crate) struct Sightings {
     ticks_left: [u8; MAX_ADDRESS as usize + 1],
     /// The same for a peer's report that its store is damaged.
     damage_ticks_left: [u8; MAX_ADDRESS as usize + 1],
+    /// The strangers whose last message was that of a stopped board.
+    stopped: NodeSet,
     next_tick_ms: u64,
 }
 
@@ -33,6 +35,7 @@ impl Sightings {
         last: [Sighting::Stranger; _],
         ticks_left: [0; _],
         damage_ticks_left: [0; _],
+        stopped: NodeSet::EMPTY,
         next_tick_ms: 0,
     };
 
@@ -40,7 +43,13 @@ impl Sightings {
         if address <= MAX_ADDRESS {
             self.last[usize::from(address)] = sighting;
             self.ticks_left[usize::from(address)] = LIFE;
+            self.stopped = self.stopped.without(NodeSet(1 << address));
         }
+    }
+
+    /// Notes that the stranger which was just recorded cannot use its store.
+    pub(super) fn record_stop(&mut self, address: u8) {
+        self.stopped.insert(address);
     }
 
     pub(super) fn record_damage(&mut self, address: u8) {
@@ -81,6 +90,11 @@ impl Sightings {
 
     pub(crate) fn strangers(&self) -> NodeSet {
         self.matching(|sighting| matches!(sighting, Sighting::Stranger))
+    }
+
+    /// Returns whether any stranger is a running node, and not just a board that cannot use its store.
+    pub(crate) fn has_running_stranger(&self) -> bool {
+        !self.strangers().without(self.stopped).is_empty()
     }
 
     pub(crate) fn damaged(&self) -> NodeSet {

@@ -154,6 +154,8 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
             let mut reported = None;
             let mut waiting = Debounced::new(None);
             let mut members = Debounced::new(Members::UNKNOWN);
+            // A terminal that is opened late shows old alarms, so their end must be printed too.
+            let mut has_alarm = false;
             let mut wiring = WiringReporter::default();
             // A `format yes` that was typed during `replace` is meant for the spare, but no spare is refused any more.
             let mut is_typed_ahead = false;
@@ -161,9 +163,14 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 let status = self.status();
                 if waiting.update(status.waiting) {
                     say_waiting(&console, &status);
+                    has_alarm |= status.waiting.is_some();
                 }
                 if members.update(status.members) {
                     say_members(&console, &status, self.version_problem());
+                    if has_alarm && status.members.is_healthy() {
+                        console.say(format_args!("* {}", status.members));
+                    }
+                    has_alarm = !status.members.is_healthy();
                 }
                 let has_waited_long = status.waiting.is_some() && waiting.due.is_none();
                 wiring.report(&console, status.id, &status.wiring, has_waited_long);

@@ -94,7 +94,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             return Some(Waiting::Excluded);
         }
         if self.bootstrap_state() == BootstrapState::New {
-            let hears_cluster = !self.gate.sightings.strangers().is_empty();
+            let hears_cluster = self.gate.sightings.has_running_stranger();
             return match &self.bootstrap {
                 _ if hears_cluster && first_nodes.contains(own) => Some(Waiting::ToJoin),
                 Some(bootstrap) => bootstrap.waiting(),

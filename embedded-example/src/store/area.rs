@@ -139,6 +139,23 @@ impl<F: NorFlash> Area<F> {
         Ok(bytes)
     }
 
+    /// Returns whether the area holds only what a power cut in its very first erase can leave: many chips program a
+    /// sector to zeros before they erase it. A sector with data has other bytes, even if its header is lost.
+    pub(super) async fn has_only_torn_erase(&mut self) -> bool {
+        for steps in 0..self.sectors() {
+            let sector = self.after(self.layout.start, steps);
+            let is_empty = |&byte: &u8| byte == 0xff || (byte == 0 && steps == 0);
+            for offset in (0..self.layout.sector_len).step_by(header::LEN as usize) {
+                let block = self.block(sector + offset).await;
+                if !block.is_ok_and(|block| block == header::ERASED || block.iter().all(is_empty)) {
+                    return false;
+                }
+            }
+            yield_now().await;
+        }
+        true
+    }
+
     pub(super) async fn header(&mut self, sector: u32) -> Result<Option<Header>, StoreError> {
         Ok(Header::decode(&self.block(sector).await?))
     }

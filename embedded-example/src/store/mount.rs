@@ -82,6 +82,7 @@ impl<F: NorFlash> Ring<F> {
         let is_blank = self.area.block(self.area.layout.start).await? == ERASED;
         match self.head.owner {
             _ if !is_found && is_blank => Err(OpenError::Blank),
+            _ if !is_found && self.area.has_only_torn_erase().await => Err(OpenError::Blank),
             _ if !is_found => Err(OpenError::Foreign),
             Owner::NOBODY => Err(OpenError::Blank),
             other if other.node != owner.node => {

@@ -223,8 +223,10 @@ impl<F: NorFlash> Ring<F> {
             false => 0,
         };
         let last = self.last.as_ref().map_or(self.end, |last| last.address);
+        // Without a last item, the ring may be unstarted, and then its tail is outside the area.
+        let has_last = self.last.is_some();
         // Leave room for the last item, unless the ring is so full that this head must release a sector.
-        let limit = match self.area.distance(sector, self.head.tail) > sector_len {
+        let limit = match has_last && self.area.distance(sector, self.head.tail) > sector_len {
             true => sector + sector_len - (self.end - last),
             false => sector + sector_len,
         };

@@ -86,6 +86,17 @@ fn a_store_is_opened_only_by_its_node_and_in_its_layout() {
     assert_eq!(opened.map(drop), Err(OpenError::OtherLayout));
 }
 
+/// Without `--release`, an arithmetic overflow panics.
+#[test]
+fn a_store_at_the_end_of_a_large_flash_can_be_formatted() {
+    let start = 4 * LAYOUT.len();
+    let flash = Flash::erased(5 * LAYOUT.sectors());
+    let mut store = Store::new(flash, Layout { start, ..LAYOUT });
+    assert_eq!(block_on(store.format(NodeId::new(1))), Ok(()));
+    let opened = block_on(store.open::<Bytes>(NodeId::new(1), Limits::default()));
+    assert_eq!(opened.map(drop), Ok(()));
+}
+
 #[test]
 fn foreign_contents_are_an_error_and_stay_as_they_are() {
     let mut random = Random::new(5);
@@ -112,6 +123,36 @@ fn a_first_format_that_was_cut_off_leaves_no_store() {
         left.0.borrow_mut().perform(&step);
     }
     assert_eq!(open(&left, 1), Ok(()));
+}
+
+#[test]
+fn zeros_in_the_first_sector_are_blank_only_if_nothing_else_is_written() {
+    // The ring has one sector before the layout, and one after it.
+    let open = |flash: &Flash| {
+        let layout = Layout {
+            start: 4096,
+            ..LAYOUT
+        };
+        let mut store = Store::new(flash.clone(), layout).spread_over(0..LAYOUT.len() + 8192);
+        block_on(store.open::<Bytes>(NodeId::new(1), Limits::default())).map(drop)
+    };
+    for zeros in [1, 32, 1000, 4096] {
+        let mut torn = vec![0xff; LAYOUT.len() as usize + 8192];
+        torn[4096..][..zeros].fill(0);
+        assert_eq!(open(&Flash::holding(torn.clone())), Err(OpenError::Blank));
+        for (address, byte) in [
+            (8191, 0xfe),
+            (0, 0),
+            (4095, 0),
+            (8192, 0),
+            (torn.len() - 1, 0),
+        ] {
+            let mut bytes = torn.clone();
+            bytes[address] = byte;
+            let opened = open(&Flash::holding(bytes));
+            assert_eq!(opened, Err(OpenError::Foreign), "{zeros} {address}");
+        }
+    }
 }
 
 #[test]

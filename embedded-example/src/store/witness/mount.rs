@@ -6,7 +6,7 @@
 //! | a damaged last item, and nothing at that place in the other sector | a torn write, which was not acknowledged |
 //! | an item that is damaged in both sectors | the record is lost: the board does not vote until `format yes` |
 //! | a node's store, or unknown data | nothing is erased until `format yes` |
-//! | erased flash | a new witness, which servers do not accept in place of the old witness |
+//! | erased flash, or only zeros from a torn erase of the first sector | a new witness, which servers do not accept in place of the old witness |
 //!
 //! The board skips a sector that it cannot write, and stops if a sector keeps its first item after an erase.
 
@@ -84,7 +84,7 @@ impl<F: NorFlash> WitnessStore<F> {
         match pair {
             _ if has_node => Err(WitnessError::Foreign),
             Some(pair) => self.replay(pair).await,
-            None if self.is_blank().await => Ok(()),
+            None if self.is_blank().await || self.area.has_only_torn_erase().await => Ok(()),
             None if has_witness => Err(WitnessError::Lost),
             None => Err(WitnessError::Foreign),
         }

@@ -1,5 +1,8 @@
 //! Bits that flip in the flash of a running board.
 
+use raftbare_embedded::service::{Error, Stop};
+use raftbare_embedded::store::OpenError;
+
 use super::Cluster;
 
 impl Cluster {
@@ -41,6 +44,22 @@ fn a_board_is_healthy_exactly_if_it_would_start_again() {
         // A boot takes damage in the last item for a torn write, but only until another item follows.
         let starts = cluster.read(1) == numbers && end - address >= 12;
         assert_eq!(is_healthy, starts, "at {address}");
+    }
+}
+
+#[test]
+fn a_store_of_one_sector_with_a_damaged_header_is_refused_and_kept() {
+    let mut cluster = Cluster::started(1, 6);
+    let intact = cluster.boards.image(1);
+    // The first sector has only a header. The second sector has the log.
+    for (sector, zeros) in [(0, 1), (1, 1), (1, 32)] {
+        let mut image = vec![0xff; intact.len()];
+        image[..4096].copy_from_slice(&intact[sector * 4096..][..4096]);
+        image[..zeros].fill(0);
+        cluster.swap(1, Some(image.clone()));
+        let refusal = Error::Stopped(Stop::Open(OpenError::Foreign));
+        assert_eq!(cluster.read(1), Err(refusal));
+        assert_eq!(cluster.boards.image(1), image);
     }
 }
 

@@ -69,6 +69,47 @@ fn a_power_cut_during_an_erase_leaves_the_whole_store_or_none() {
     assert!(outcomes.iter().all(|&count| count > 0), "{outcomes:?}");
 }
 
+/// Three new boards. One has lost power in its first erase, which has left this byte all over the sector.
+fn with_torn_first_erase(id: usize, byte: u8) -> Cluster {
+    let mut cluster = Cluster::new(3, 67);
+    (1..=3).for_each(|id| cluster.attach(id));
+    cluster.boards.run(30);
+    cluster.assert_says(id, "status", "formatting its store");
+    let mut image = cluster.boards.image(id);
+    image[..4096].fill(byte);
+    cluster.swap(id, Some(image));
+    cluster
+}
+
+#[test]
+fn a_first_erase_that_left_zeros_needs_no_operator() {
+    for id in 1..=3 {
+        assert_eq!(with_torn_first_erase(id, 0).write(id, 1), Ok(1));
+    }
+}
+
+#[test]
+fn after_any_other_torn_first_erase_the_consoles_lead_to_that_board() {
+    for torn in 1..=3 {
+        let mut cluster = with_torn_first_erase(torn, 0x55);
+        cluster.boards.run(4_000);
+        cluster.assert_says(torn, "status", "contains unknown data");
+        for id in (1..=3).filter(|&id| id != torn) {
+            // Node 1 creates the cluster, so the others wait for node 1.
+            let awaited = if id == 1 { torn } else { 1 };
+            let status = cluster.ask(id, "status");
+            assert!(!status.contains("at a member"), "{status}");
+            assert!(
+                status.contains(&format!("waits for node {awaited}:")),
+                "{status}"
+            );
+        }
+        cluster.assert_says(torn, "format yes", "\nok erased");
+        cluster.attach(torn);
+        assert_eq!(cluster.write(torn, 1), Ok(1));
+    }
+}
+
 #[test]
 fn a_survivor_that_hears_a_used_spare_is_erased_only_without_its_links() {
     let [other_node, used, _] = Cluster::used_spares(0, 2);

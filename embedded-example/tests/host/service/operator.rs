@@ -194,3 +194,22 @@ fn boards_that_are_healthy_a_day_after_bits_have_flipped_survive_the_next_failur
         }
     }
 }
+
+#[test]
+fn a_console_takes_back_its_alarm_once_the_cluster_is_healthy() {
+    const HEALTHY: &str = "* members 1 2 3 healthy";
+    let mut cluster = Cluster::with_consoles(3, 71);
+    let output = cluster.listen(1, 8_000);
+    assert!(!output.contains(HEALTHY), "{output}");
+    for (missing, alarm) in [(&[3][..], "node 3 is absent"), (&[2, 3], "waits for nodes")] {
+        missing.iter().for_each(|&id| cluster.boards.power_off(id));
+        let output = cluster.listen(1, 10_000);
+        assert!(
+            output.contains(alarm) && !output.contains(HEALTHY),
+            "{output}"
+        );
+        missing.iter().for_each(|&id| cluster.attach(id));
+        let output = cluster.listen(1, 15_000);
+        assert_eq!(output.matches(HEALTHY).count(), 1, "{output}");
+    }
+}

@@ -190,6 +190,18 @@ fn foreign_data_stays_until_a_format() {
 }
 
 #[test]
+fn a_first_erase_that_left_zeros_is_repeated() {
+    let mut torn = vec![0xff; SECTORS as usize * SECTOR];
+    torn[..SECTOR / 2].fill(0);
+    assert_eq!(open::<4>(torn.clone()), Ok(None));
+    for address in [SECTOR - 1, SECTOR] {
+        let mut bytes = torn.clone();
+        bytes[address] = 0xfe;
+        assert_eq!(open::<4>(bytes), Err(WitnessError::Foreign));
+    }
+}
+
+#[test]
 fn a_weak_sector_is_left_out_and_one_that_keeps_a_record_stops_the_store() {
     let flash = Flash::<4>::erased(SECTORS);
     flash.0.borrow_mut().worn.insert(3, Wear::WeakByte(300));
