@@ -3,6 +3,8 @@
 //! While no host reads, output waits in a pipe. Output beyond the buffers is lost.
 #![no_std]
 
+mod stage_timeout;
+
 use core::convert::Infallible;
 
 use embassy_futures::join::join;
@@ -14,6 +16,8 @@ use embassy_usb::driver::Driver;
 use embassy_usb::{Builder, Config};
 use embedded_io_async::{ErrorType, Read, Write};
 use static_cell::StaticCell;
+
+use stage_timeout::StageTimeout;
 
 /// Size of a packet on a full-speed endpoint.
 const PACKET: usize = 64;
@@ -89,6 +93,7 @@ async fn serve_as<D: Driver<'static>>(
     static BUFFERS: StaticCell<([u8; 256], [u8; 64], [u8; 64])> = StaticCell::new();
     let (descriptors, bos, control) = BUFFERS.init(([0; 256], [0; 64], [0; 64]));
     static STATE: StaticCell<State<'static>> = StaticCell::new();
+    let driver = StageTimeout(driver);
     let mut builder = Builder::new(driver, config, descriptors, bos, &mut [], control);
     let size = u16::try_from(PACKET).unwrap_or(u16::MAX);
     let class = CdcAcmClass::new(&mut builder, STATE.init(State::new()), size);
