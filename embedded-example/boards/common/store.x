@@ -16,7 +16,7 @@ _store_len = LENGTH(STORE);
 memory_x_must_include_store_x = _store_start;
 
 ASSERT(_store_ring_start >= ORIGIN(FLASH) + LENGTH(FLASH) || _store_ring_end <= ORIGIN(FLASH),
-  "memory.x: the region STORE overlaps FLASH, so the store would erase the program: make FLASH shorter, or move STORE");
+  "memory.x: the region STORE, with _store_before and _store_after, overlaps FLASH, so the store would erase the program: make FLASH shorter. Moving or shrinking the store loses the data of boards that have run");
 ASSERT(_store_start % _store_sector_len == 0 && _store_len % _store_sector_len == 0,
   "memory.x: the region STORE must begin and end with a sector of the flash: see _store_sector_len");
 ASSERT(_store_before % _store_sector_len == 0 && _store_after % _store_sector_len == 0 && _store_before <= _store_start,

@@ -11,7 +11,7 @@ use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
 use embassy_futures::join::join5;
 use embassy_rp::gpio::{Input, Level, Output, Pull};
-use embassy_time::{Duration, with_timeout};
+use embassy_time::{Duration, block_for, with_timeout};
 use pico::Pico;
 use raftbare_embedded::service::{Config, Service};
 use raftbare_embedded::{Context, StateMachine};
@@ -56,7 +56,11 @@ async fn wait_for_press(button: &mut Input<'_>) {
     while with_timeout(SETTLE, button.wait_for_low()).await.is_ok() {
         button.wait_for_high().await;
     }
-    button.wait_for_falling_edge().await;
+    while button.is_high() {
+        button.wait_for_low().await;
+        // Let a spike pass. With `await`, a flash erase could delay the second look until a press is over.
+        block_for(Duration::from_millis(1));
+    }
 }
 
 #[embassy_executor::main]

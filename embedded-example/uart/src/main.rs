@@ -27,8 +27,9 @@ use embassy_rp::peripherals::{FLASH, UART0, UART1};
 use embassy_rp::uart::{self, BufferedInterruptHandler, BufferedUart};
 use embassy_rp::watchdog::Watchdog;
 use embassy_rp::{binary_info, bind_interrupts, pac};
-use embassy_time::{Duration, Instant, Timer, with_timeout};
+use embassy_time::{Duration, Instant, Timer, block_for, with_timeout};
 use embedded_alloc::LlffHeap;
+use raftbare_embedded::link::NodeSet;
 use raftbare_embedded::service::{Config, Members, Service};
 use raftbare_embedded::store::{Layout, Store};
 use raftbare_embedded::{Board, Context, StateMachine};
@@ -38,7 +39,7 @@ use static_cell::StaticCell;
 const FLASH_LEN: usize = 2 * 1024 * 1024;
 const WATCHDOG_PERIOD: Duration = Duration::from_secs(8);
 
-/// The store begins where `memory.x` ends the program.
+/// The store begins at `STORE` of `memory.x`, counted from the start of the flash.
 const LAYOUT: Layout = Layout {
     start: 1024 * 1024,
     sector_len: 4096,
@@ -166,7 +167,11 @@ async fn wait_for_press(button: &mut Input<'_>) {
     while with_timeout(SETTLE, button.wait_for_low()).await.is_ok() {
         button.wait_for_high().await;
     }
-    button.wait_for_falling_edge().await;
+    while button.is_high() {
+        button.wait_for_low().await;
+        // Let a spike pass. With `await`, a flash erase could delay the second look until a press is over.
+        block_for(Duration::from_millis(1));
+    }
 }
 
 #[embassy_executor::task]
@@ -233,6 +238,8 @@ async fn report() {
                 damaged,
                 ..
             } = status.members;
+            // Without a leader, the members are "unconfirmed", and none is known to be absent.
+            let absent = absent.unwrap_or(NodeSet::from_iter([]));
             info!(
                 "{}: absent [{}] joining [{}] refused [{}] damaged [{}]",
                 status.members, absent, joining, refused, damaged

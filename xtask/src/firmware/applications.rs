@@ -1,6 +1,6 @@
 //! Applications in packages of their own, outside of this repository: made and built as the tutorial says.
 
-use super::{boards::find, build};
+use super::{boards::find, build, emulate};
 use crate::util::{
     long::LONG,
     process::{cargo, root, run},
@@ -93,6 +93,23 @@ pub(super) fn check_heap_limit() -> Result<()> {
     Ok(())
 }
 
+/// Types `cargo run` without `--release` in the standalone packages. Emulated Picos take the place of the debug probe.
+pub(super) fn run_in_dev_profile() -> Result<()> {
+    let target = find(BOARD)?.target;
+    let emulator = emulate::emulator()?.join(emulate::MAIN);
+    let runner = [Path::new("node"), &emulator];
+    for (name, script) in [(UART, "replace.txt"), (LIGHTS, "lights.txt")] {
+        run(build::dev_cargo_for("run", target)?
+            .arg(format!("--config=target.{target}.runner={runner:?}"))
+            .arg("--manifest-path")
+            .arg(package(name)?)
+            // The number of boards, and the seed.
+            .args(["--", "3", "1"])
+            .arg(standalone(name).join(script)))?;
+    }
+    Ok(())
+}
+
 /// Checks the formatting of the standalone packages.
 pub(super) fn fmt() -> Result<()> {
     STANDALONE.into_iter().try_for_each(|name| {
@@ -136,6 +153,13 @@ pub(crate) fn tutorial_cargo() -> Result<String> {
 
 /// Makes the package of an application. Returns a cargo command for the package, and the directory of its binary.
 fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
+    let (mut cargo, binaries) = build::cargo_for(subcommand, find(BOARD)?.target)?;
+    cargo.arg("--manifest-path").arg(package(name)?);
+    Ok((cargo, binaries))
+}
+
+/// Makes the package of an application. Returns the path of its manifest.
+fn package(name: &str) -> Result<PathBuf> {
     let program = if STANDALONE.contains(&name) {
         example(&standalone(name).join("src/main.rs"))?
     } else if EXAMPLES.contains(&name) {
@@ -149,10 +173,7 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
         true => format!("{manifest}\n{}", fs::read_to_string(additions)?),
         false => manifest,
     };
-    let manifest = write_package(&root(), name, &program, &manifest)?;
-    let (mut cargo, binaries) = build::cargo_for(subcommand, find(BOARD)?.target)?;
-    cargo.arg("--manifest-path").arg(manifest);
-    Ok((cargo, binaries))
+    write_package(&root(), name, &program, &manifest)
 }
 
 /// Extracts an example from this repository, with its modules: those beside it, and those from other directories.

@@ -195,18 +195,38 @@ fn cargo_for_packages(
 
 /// A cargo command for a board, without a manifest yet, and its output directory. All packages share their dependencies.
 pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, PathBuf)> {
+    let (mut cargo, directory) = cargo_without_profile(subcommand, target)?;
+    // The code is the same without line tables, and compiles faster.
+    cargo.env("CARGO_PROFILE_RELEASE_DEBUG", "false");
+    cargo.arg("--release");
+    Ok((cargo, directory.join("release")))
+}
+
+/// Like [`cargo_for`], without `--release`. A standard library that cargo builds gets the settings of the one from rustup.
+pub(super) fn dev_cargo_for(subcommand: &str, target: &str) -> Result<Command> {
+    let (mut cargo, _) = cargo_without_profile(subcommand, target)?;
+    for package in ["core", "alloc", "compiler_builtins"] {
+        for setting in [
+            "opt-level=3",
+            "debug-assertions=false",
+            "overflow-checks=false",
+        ] {
+            cargo.arg(format!("--config=profile.dev.package.{package}.{setting}"));
+        }
+    }
+    Ok(cargo)
+}
+
+fn cargo_without_profile(subcommand: &str, target: &str) -> Result<(Command, PathBuf)> {
     let directory = target_dir().join("boards");
     let mut cargo = Toolchain::for_target(target)?.cargo(subcommand);
     cargo
-        .arg("--release")
-        // The code is the same without line tables, and compiles faster.
-        .env("CARGO_PROFILE_RELEASE_DEBUG", "false")
         .env("DEFMT_LOG", "info")
         // This keeps the firmware's size independent of the build directory.
         .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"))
         .arg("--target-dir")
         .arg(&directory);
-    Ok((cargo, directory.join(target).join("release")))
+    Ok((cargo, directory.join(target)))
 }
 
 /// `cargo build` with the profile of the boards, so that the standard library is not built again.

@@ -20,6 +20,9 @@ use std::{
 /// The exit code for a wrong argument, as in clap and in the emulator.
 const BAD_INPUT: i32 = 2;
 
+/// The emulator's command, in the directory of [`emulator`].
+pub(super) const MAIN: &str = "dist/src/emulate/main.js";
+
 /// The directories with the tests. Everything else beside them belongs to npm.
 const SOURCES: [&str; 3] = ["scripts", "src", "test"];
 const MANIFESTS: [&str; 4] = [
@@ -61,7 +64,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let file = file(&options.program)?;
     let status = program("node")
         .current_dir(env::current_dir()?)
-        .arg(emulator()?.join("dist/src/emulate/main.js"))
+        .arg(emulator()?.join(MAIN))
         .arg(file)
         .args([options.boards.to_string(), options.seed.to_string()])
         .args(&options.script)

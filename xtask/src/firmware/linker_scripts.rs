@@ -4,7 +4,7 @@ use crate::{
     setup::rustc::linker,
     util::process::{program, root, target_dir},
 };
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use std::{fs, path::Path};
 
 /// The regions of a memory map, and the expected linker error, which is empty for a valid map.
@@ -23,7 +23,7 @@ const MAPS: [(&str, &str); 6] = [
     ),
     (
         "FLASH : ORIGIN = 0, LENGTH = 1M \n STORE : ORIGIN = 980K, LENGTH = 44K",
-        "the region STORE overlaps FLASH",
+        "overlaps FLASH",
     ),
     (
         "FLASH : ORIGIN = 0, LENGTH = 1M \n STORE : ORIGIN = 1M + 256, LENGTH = 44K",
@@ -43,27 +43,59 @@ const SPREAD: [(&str, &str, &str); 4] = [
     (MAPS[0].0, "_store_after = 1K;", "whole sectors"),
 ];
 
+/// The packages with a store in their flash, and the address at which the releases have it.
+const STORES: [(&str, u32); 5] = [
+    ("boards/pico", 0x101f_0000),
+    ("boards/pico2", 0x103f_0000),
+    ("boards/nrf52840-dk", 0xf_0000),
+    ("boards/nucleo-g474re", 0x0804_0000),
+    ("uart", 0x1010_0000),
+];
+
 pub(crate) fn check() -> Result<()> {
     let directory = target_dir().join("memory-maps");
     fs::create_dir_all(&directory)?;
     fs::write(directory.join("program"), "a program")?;
     let plain = MAPS.map(|(regions, expected)| (regions, "", expected));
     for (regions, settings, expected) in plain.into_iter().chain(SPREAD) {
-        let said = link(&directory, regions, settings)?;
-        ensure!(
-            said.contains(expected) && said.is_empty() == expected.is_empty(),
-            "the linker says about {regions:?} {settings}: {said:?}, not {expected:?}"
-        );
+        let map = format!("MEMORY {{ {regions} }}\n{settings}\nINCLUDE store.x");
+        expect(&directory, &map, expected)?;
     }
+    STORES
+        .into_iter()
+        .try_for_each(|(package, address)| check_store(&directory, package, address))
+}
+
+/// Checks that a package's store stays at its address when `FLASH` shrinks, and that `FLASH` cannot grow into the store.
+fn check_store(directory: &Path, package: &str, address: u32) -> Result<()> {
+    let script = fs::read_to_string(root().join(format!("embedded-example/{package}/memory.x")))?;
+    // The rest of the script needs the sections of a real program.
+    let lines = script.lines();
+    let lines = lines.take_while(|line| !["INCLUDE stack.x", "SECTIONS"].contains(line));
+    let map = lines.collect::<Vec<_>>().join("\n");
+    let flash = map.lines().find(|line| line.starts_with("  FLASH"));
+    let flash = flash.with_context(|| format!("{package} has no region FLASH"))?;
+    let resized = |change: &str| map.replace(flash, &format!("{flash}{change}"));
+    expect(directory, &resized(" + 4K"), "overlaps FLASH")?;
+    let assertion = format!("\nASSERT(ORIGIN(STORE) == {address}, \"the store has moved\");");
+    expect(directory, &(resized("") + &assertion), "")?;
+    expect(directory, &(resized(" - 4K") + &assertion), "")
+}
+
+/// Fails unless the linker's errors contain this text. An empty text means no errors.
+fn expect(directory: &Path, map: &str, expected: &str) -> Result<()> {
+    let said = link(directory, map)?;
+    ensure!(
+        said.contains(expected) && said.is_empty() == expected.is_empty(),
+        "the linker says {said:?}, not {expected:?}, about:\n{map}"
+    );
     Ok(())
 }
 
 /// Links a file to the flash; returns the errors.
-fn link(directory: &Path, regions: &str, settings: &str) -> Result<String> {
-    let map = format!(
-        "MEMORY {{ {regions} }}\n{settings}\nINCLUDE store.x\nSECTIONS {{ .data : {{ *(.data) }} > FLASH }}\n"
-    );
-    fs::write(directory.join("memory.x"), map)?;
+fn link(directory: &Path, map: &str) -> Result<String> {
+    let script = format!("{map}\nSECTIONS {{ .data : {{ *(.data) }} > FLASH }}\n");
+    fs::write(directory.join("memory.x"), script)?;
     let output = program(linker())
         .current_dir(directory)
         .args([

@@ -1,9 +1,16 @@
 //! `cargo xtask pico`: runs the exact image that users copy to a Raspberry Pi Pico, on chips emulated in Node.js.
 
-use super::{applications::check_heap_limit, build::erasing_image, uf2::Family};
+use super::{
+    applications::{check_heap_limit, run_in_dev_profile},
+    build::erasing_image,
+    uf2::Family,
+};
 use crate::{
     firmware,
-    util::process::{program, root, run},
+    util::{
+        long::LONG,
+        process::{program, root, run},
+    },
 };
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -17,6 +24,10 @@ pub(crate) fn tests() -> Result<()> {
     let applications = firmware::applications()?.into_iter();
     check_heap_limit()?;
     play_the_readme()?;
+    // Another profile compiles every dependency again.
+    if env::var_os(LONG).is_some() {
+        run_in_dev_profile()?;
+    }
     let directory = firmware::pico_emulator()?;
     run(program("node")
         .current_dir(&directory)

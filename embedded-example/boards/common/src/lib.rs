@@ -11,7 +11,7 @@
 //! MEMORY
 //! {
 //!   FLASH : ORIGIN = 0x00027000, LENGTH = 776K
-//!   STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH), LENGTH = 44K
+//!   STORE : ORIGIN = 0x000E9000, LENGTH = 44K
 //!   RAM   : ORIGIN = 0x20000000, LENGTH = 240K
 //! }
 //!
@@ -35,8 +35,8 @@
 //! | Nucleo-G474RE | 256 KiB | 256 KiB |
 //! | ESP32-C3 (`store` and `spread` in `partitions.csv`) | 960 KiB | 1,024 KiB |
 //!
-//! For a larger program, choose a smaller `_store_before`. **Decide this before the first boot: later firmware can extend
-//! the store, but must not shrink or move it.**
+//! For a larger program, lengthen `FLASH`, and shorten `_store_before` by as much. **Decide this before the first boot:
+//! later firmware can extend the store, but must not shrink or move it.**
 #![no_std]
 
 mod allocator;
