@@ -1,6 +1,6 @@
 import { AFTER_LOADER, Chip, type RetainedState, type Restart } from "./chip.js";
 import { Console } from "./console.js";
-import { FLASH_LENGTH, type OperationKind, PAGE } from "./flash.js";
+import { type EraseModel, FLASH_LENGTH, type OperationKind, PAGE, TYPICAL_ERASE } from "./flash.js";
 import { Pins } from "./pins.js";
 import type { Random } from "./random.js";
 import { canBoot } from "./rom.js";
@@ -58,6 +58,7 @@ export class Board {
   private bootTime = 0;
   private isFreshlyFlashed = true;
   private isHung = false;
+  private eraseModel = TYPICAL_ERASE;
   private led = { isOn: false, since: 0, total: 0 };
 
   constructor(
@@ -93,6 +94,11 @@ export class Board {
   writeFlash(offset: number, bytes: Uint8Array): void {
     this.powerOff();
     this.flash.set(bytes, offset);
+  }
+
+  setEraseModel(model: EraseModel): void {
+    this.eraseModel = model;
+    if (this.chip !== undefined) this.chip.flash.eraseModel = model;
   }
 
   get hasPower(): boolean {
@@ -152,6 +158,16 @@ export class Board {
   type(line: string): void {
     if (this.console === undefined) throw new Error(`node ${this.id} has ${this.downReason}: nobody can type there`);
     this.console.type(line);
+  }
+
+  /** Whether its firmware has yet to take a line that was typed. */
+  get hasUnreadInput(): boolean {
+    return this.console?.hasUnreadInput ?? false;
+  }
+
+  /** Sends a request to its USB port, and never completes the transfer. */
+  abandonUsbRequest(): void {
+    this.console?.abandonRequest();
   }
 
   /** Requests the serial number of its USB port. */
@@ -249,6 +265,7 @@ export class Board {
           this.onByte(port as Port, byte, this.bootTime + chip.clock.nanos);
       };
     });
+    chip.flash.eraseModel = this.eraseModel;
     chip.flash.onBegin = (operation) => this.wear.record(operation, this.bootTime + chip.clock.nanos);
     this.pins.connect(chip.rp);
     this.onBoot(chip);

@@ -7,11 +7,15 @@ const AVAILABLE = 1 << 10;
 
 /** GET_DESCRIPTOR for string 3, which is the serial number in this firmware, in US English and up to 64 bytes. */
 const GET_SERIAL_NUMBER = Uint8Array.of(0x80, 6, 3, 3, 0x09, 0x04, 64, 0);
+/** SET_CONTROL_LINE_STATE without DTR, which a host sends when a terminal closes. */
+const HANG_UP = Uint8Array.of(0x21, 0x22, 0, 0, 0, 0, 0, 0);
 /** Nanoseconds from a packet to the response of the host. */
 const LATENCY = 125e3;
 
 /** The USB host of a board's serial console: it sends input, and splits the output into lines. */
 export class Console {
+  /** From `type` until the firmware has taken the last packet, and asks for more. */
+  hasUnreadInput = false;
   private readonly input: number[] = [];
   private line = "";
   /** The endpoint at which the firmware waits for input, and the size of its buffer. */
@@ -40,6 +44,7 @@ export class Console {
     usbCtrl.onEndpointRead = (endpoint, size) => {
       if (endpoint === 0) return;
       this.pendingRead = { endpoint, size };
+      this.hasUnreadInput = this.input.length > 0;
       this.setAvailable(endpoint, true);
       this.pollAlarm.schedule(LATENCY);
     };
@@ -47,6 +52,7 @@ export class Console {
 
   type(line: string): void {
     this.input.push(...Buffer.from(`${line}\r`));
+    this.hasUnreadInput = true;
     this.pollAlarm.schedule(LATENCY);
   }
 
@@ -54,6 +60,18 @@ export class Console {
   readSerialNumber(onDescriptor: (text: string) => void): void {
     this.onDescriptor = onDescriptor;
     this.chip.rp.usbCtrl.sendSetupPacket(GET_SERIAL_NUMBER);
+  }
+
+  /** Sends a request, and leaves out its status stage, as macOS does when a terminal closes. */
+  abandonRequest(): void {
+    const { usbCtrl } = this.chip.rp;
+    const transfer = usbCtrl.DPRAMUpdated.bind(usbCtrl);
+    usbCtrl.DPRAMUpdated = (address, word) => {
+      // The first control word is that of endpoint 0, IN. Its buffer stays available, because the host never fetches it.
+      if (address === BUFFERS && (word & AVAILABLE) !== 0) usbCtrl.DPRAMUpdated = transfer;
+      else transfer(address, word);
+    };
+    usbCtrl.sendSetupPacket(HANG_UP);
   }
 
   private sendInput(): void {

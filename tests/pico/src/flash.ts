@@ -7,9 +7,20 @@ export const FLASH_LENGTH = 2 * 1024 * 1024;
 export const SECTOR = 4096;
 export const PAGE = 256;
 
-/** Time to erase a sector and to write a page, in nanoseconds: typical values of the data sheet. */
-const ERASE_TIME = 45e6;
+/** Time to write a page, in nanoseconds: the typical value of the data sheet. */
 const PROGRAM_TIME = 0.4e6;
+
+/** How a flash chip erases. */
+export interface EraseModel {
+  /** Nanoseconds for a sector. */
+  readonly time: number;
+  /** Whether a torn erase leaves zeros. Many chips program the whole sector before they erase it. */
+  readonly leavesZeros: boolean;
+}
+
+/** The typical and the longest erase time of the data sheet. */
+export const TYPICAL_ERASE: EraseModel = { time: 45e6, leavesZeros: false };
+export const SLOWEST_ERASE: EraseModel = { ...TYPICAL_ERASE, time: 400e6 };
 
 export type OperationKind = "erase" | "program";
 
@@ -25,13 +36,14 @@ export interface Operation {
 export class Flash {
   private operation: Operation | undefined;
   readonly counts: Record<OperationKind, number> = { erase: 0, program: 0 };
+  eraseModel = TYPICAL_ERASE;
   onBegin: (operation: Operation) => void = () => {};
 
   constructor(private readonly bytes: Uint8Array) {}
 
   erase(start: number, length: number, now: number): void {
     check(start, length, SECTOR);
-    const time = (ERASE_TIME * length) / SECTOR;
+    const time = (this.eraseModel.time * length) / SECTOR;
     this.begin({ kind: "erase", start, after: new Uint8Array(length).fill(0xff), end: now + time });
   }
 
@@ -60,7 +72,12 @@ export class Flash {
   /** Simulates a power failure: the current operation changes a random subset of its bits. */
   tear(random: Random): void {
     if (this.operation === undefined) return;
-    const { start, after } = this.operation;
+    const { kind, start, after } = this.operation;
+    this.operation = undefined;
+    if (kind === "erase" && this.eraseModel.leavesZeros) {
+      this.bytes.fill(0, start, start + 1 + random.below(after.length));
+      return;
+    }
     // The probability that a bit has changed, in 256ths.
     const progress = random.below(256);
     after.forEach((byte, at) => {
@@ -69,7 +86,6 @@ export class Flash {
       for (let bit = 0; bit < 8; bit += 1) if (random.below(256) < progress) changed |= 1 << bit;
       this.bytes[start + at] = (before & ~changed) | (byte & changed);
     });
-    this.operation = undefined;
   }
 
   private begin(operation: Operation): void {

@@ -31,8 +31,16 @@ export class Button {
     this.board.press(isPressed, this.pin);
   }
 
-  /** Checks that each kind of press raises the number of `commands` by one. */
+  /** Pulls the pin low for moments, as the edges on a neighbouring wire do. */
+  spike(): void {
+    for (const ms of [50e-6, 0.02, 0.5]) this.press(ms, []);
+  }
+
+  /** Checks that each kind of press raises the number of `commands` by one, and that no spike does. */
   assertOneCommandPerPress(commands: () => number): void {
+    const atStart = commands();
+    this.spike();
+    assert.equal(commands() - atStart, 0, "commands for spikes");
     for (const bounces of [TYPICAL, WORN]) {
       for (const ms of [250, 1000, 20]) {
         const before = commands();

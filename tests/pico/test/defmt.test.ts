@@ -31,7 +31,9 @@ test("the log has starts, elections, members and stops, and is silent in between
   assert.ok(two().includes("follower of {} in term {}"), `${two()}`);
 
   const before = two().length;
-  new Button(cluster, cluster.board(2)).press(250);
+  const button = new Button(cluster, cluster.board(2));
+  button.spike();
+  button.press(250);
   cluster.run(1600);
   assert.deepEqual(two().slice(before), ["press {}: {}"]);
 

@@ -1,48 +1,10 @@
 // The tutorial's `lights` as it goes on a desk: with buttons, wires and plugs that make poor contact, and a slow user.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Board } from "../src/board.js";
-import { Cluster } from "../src/cluster.js";
-import { Button } from "./button.js";
+import { Desk, LED, LIGHTS } from "./desk.js";
 import { image, LONG } from "./image.js";
 
-const LIGHTS = image("RAFTBARE_LIGHTS_UF2");
-const LED = 15;
-
-class Desk extends Cluster {
-  constructor(seed: number) {
-    super(LIGHTS, 3, seed);
-  }
-
-  button(id: number): Button {
-    return new Button(this, this.board(id));
-  }
-
-  waitUntilHealthy(): void {
-    this.until("a healthy cluster", () => {
-      this.run(500);
-      return this.boards.every((board) => this.ask(board, "status").endsWith("members 1 2 3 healthy"));
-    });
-  }
-
-  assertLights(state: "on" | "off"): void {
-    this.waitUntilHealthy();
-    assert.equal(this.ask(this.board(1), "get"), `ok ${state}`);
-    this.until(`all LEDs ${state}`, () => this.boards.every((board) => board.isHigh(LED) === (state === "on")));
-  }
-
-  /** Interrupts the power five times within a second. */
-  flicker(boards: readonly Board[]): void {
-    for (let cut = 0; cut < 5; cut += 1) {
-      this.run(this.random.below(180));
-      for (const board of boards) this.powerOff(board);
-      this.run(this.random.below(20));
-      for (const board of boards) this.powerOn(board);
-    }
-  }
-}
-
-test("a press toggles the lights once, however long it is and however it bounces", () => {
+test("a press toggles the lights once, however long it is and however it bounces, and a spike does not", () => {
   const desk = new Desk(91);
   desk.waitUntilHealthy();
   let toggles = 0;
@@ -116,6 +78,21 @@ test("power that comes and goes neither stops the bootstrap nor loses a press", 
   }
   desk.button(3).press();
   desk.assertLights("off");
+});
+
+test("the USB port responds again after the host has abandoned a request", () => {
+  const desk = new Desk(97);
+  const board = desk.board(1);
+  desk.waitUntilHealthy();
+  for (let terminal = 0; terminal < 2; terminal += 1) {
+    board.abandonUsbRequest();
+    desk.run(10);
+    let serialNumber: string | undefined;
+    board.readSerialNumber((text) => (serialNumber = text));
+    desk.run(200);
+    assert.equal(serialNumber, "node1");
+    assert.equal(desk.ask(board, "get"), "ok off");
+  }
 });
 
 test("boards that are flashed minutes apart say whom they wait for, and count an early press once", LONG, () => {

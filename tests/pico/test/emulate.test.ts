@@ -44,6 +44,13 @@ test("a script uses the console, and the store survives other firmware", () => {
   assert.match(run(1, readFileSync(imageFile()), script), /error: script:11: .* board 1 has no new line with/);
 });
 
+test("a script that ends with `type` waits until the board has the line, but needs no console", () => {
+  const line = `put key ${"v".repeat(80)}`;
+  const output = run(0, readFileSync(imageFile()), `type 1 status\ntype 1 ${line}\ntype 1 ${line}\ntype 1 ${line}`);
+  assert.match(output, /1> ok .*\n *\S+ ok$/s);
+  assert.match(run(0, SENSOR, "type 1 status"), /has not read its console\n *\S+ ok$/);
+});
+
 test("the consoles of a service name wrong straps and wrong wires", () => {
   const script = `set 3 GP3 open
     cut 1 to 2

@@ -1,4 +1,4 @@
-import type { Ring } from "../ring.js";
+import { MS, type Ring } from "../ring.js";
 import type { Page } from "../uf2.js";
 import { Expectations } from "./expectations.js";
 import { Selection, type Selector } from "./selection.js";
@@ -15,12 +15,17 @@ export interface Step {
 /** A board with this many unexpected restarts counts as in a boot loop, which ends the run early. */
 const MAX_UNEXPECTED_RESTARTS = 10;
 
+/** How long the end of a script waits for a board to read its console. Firmware without a console never does. */
+const INPUT_TIMEOUT_MS = 5000;
+
 /** Executes the steps of a script. */
 export class ScriptRunner {
   /** File and line of the command that is running. */
   location: string | undefined;
   readonly selection: Selection;
   readonly expectations: Expectations;
+  /** The time of the last `type`. */
+  private typedAt: number | undefined;
 
   constructor(
     readonly cluster: Ring,
@@ -43,6 +48,15 @@ export class ScriptRunner {
     this.play(steps);
     this.location = undefined;
     for (const board of this.cluster.boards) this.expectations.checkRestarts(board);
+    if (this.typedAt === this.cluster.now) this.deliverInput();
+  }
+
+  private deliverInput(): void {
+    const { cluster } = this;
+    const end = cluster.now + INPUT_TIMEOUT_MS * MS;
+    const behind = () => cluster.boards.filter((board) => board.hasUnreadInput);
+    while (behind().length > 0 && cluster.now < end) cluster.step(end);
+    for (const board of behind()) this.timeline.event(board, "has not read its console");
   }
 
   play(steps: readonly Step[]): void {
@@ -51,6 +65,11 @@ export class ScriptRunner {
       this.timeline.log(`$ ${line}`);
       action(this);
     }
+  }
+
+  type(selector: Selector, line: string): void {
+    for (const board of this.selection.boards(selector)) board.type(line);
+    this.typedAt = this.cluster.now;
   }
 
   press(selector: Selector, pin: number, ms: number): void {

@@ -84,7 +84,7 @@ class Parser {
       case "type": {
         const selector = this.selector(tokens);
         const text = tokens.text("a line for the console");
-        return (runner) => runner.selection.boards(selector).forEach((board) => board.type(text));
+        return (runner) => runner.type(selector, text);
       }
       case "expect":
         return this.expectation(tokens);
