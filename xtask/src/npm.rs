@@ -111,14 +111,14 @@ pub(crate) struct Options {
     /// Build the package and show how to install it, without testing it
     #[arg(long)]
     pack: bool,
-    /// Measure the time of a write with several tabs, instead of testing
+    /// Time three `Node`s, and a write with several tabs, instead of testing
     #[arg(long, conflicts_with = "pack")]
     measure: bool,
 }
 
 pub(crate) fn run_with(options: &Options) -> Result<()> {
     if options.measure {
-        return run(consumer("consumer", &pack_all()?)?.1.arg("tabs-times.mjs"));
+        return measure();
     }
     if !options.pack {
         return test();
@@ -129,6 +129,13 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
         packed.display()
     ));
     Ok(())
+}
+
+/// Packs the package, and runs its benchmarks, one at a time.
+fn measure() -> Result<()> {
+    let (consumer, mut tests) = consumer("consumer", &pack_all()?)?;
+    run(program("node").current_dir(consumer).arg("node-times.mjs"))?;
+    run(tests.arg("tabs-times.mjs"))
 }
 
 /// Packs the package, and tests the packed file.
