@@ -260,6 +260,73 @@ fn a_non_canonical_encoding_is_refused_with_its_offset() {
     }
 }
 
+/// Decodes the varint at the start of `bytes` as the layout defines it. Returns its value or its problem, and the bytes read.
+fn plain_varint(bytes: &[u8]) -> (Result<u64, DecodeProblem>, usize) {
+    let mut value = 0_u128;
+    for (position, &byte) in bytes.iter().enumerate() {
+        let len = position + 1;
+        value += u128::from(byte % 128) * 128_u128.pow(position as u32);
+        let is_last = byte < 128;
+        let is_padded = byte == 0 && len > 1;
+        match u64::try_from(value) {
+            Ok(value) if is_last && !is_padded => return (Ok(value), len),
+            _ if is_last || len == 10 => return (Err(DecodeProblem::NotCanonical), len),
+            _ => {}
+        }
+    }
+    (Err(DecodeProblem::Truncated), bytes.len())
+}
+
+/// Compares the codec with `plain_varint`, for `varint` as the term of a hard state.
+fn assert_plain_varint(varint: &[u8]) {
+    let (value, len) = plain_varint(varint);
+    let mut bytes = [&[0x25], varint].concat();
+    if value.is_ok() {
+        bytes.push(0); // No vote.
+    }
+    let offset = 1 + len;
+    let expected = value
+        .map(|term| (Term::new(term), None))
+        .map_err(|problem| DecodeError { offset, problem });
+    let decoded = decode_hard_state(&bytes, &Limits::default());
+    assert_eq!(decoded, expected, "{varint:02x?}");
+    if let Ok((term, vote)) = decoded {
+        let mut encoded = Vec::new();
+        encode_hard_state(term, vote, &mut encoded).expect("a vector has room");
+        assert_eq!(encoded, bytes);
+    }
+}
+
+#[test]
+fn all_varints_of_up_to_three_bytes_match_a_plain_decoder() {
+    assert_plain_varint(&[]);
+    for last in 0..=u8::MAX {
+        assert_plain_varint(&[last]);
+        for first in 0x80..=u8::MAX {
+            assert_plain_varint(&[first, last]);
+            for second in 0x80..=u8::MAX {
+                assert_plain_varint(&[first, second, last]);
+            }
+        }
+    }
+}
+
+#[test]
+fn long_varints_with_any_last_two_bytes_match_a_plain_decoder() {
+    for len in 4..=11 {
+        for filler in [0x80, 0xd5, 0xff] {
+            let mut varint = vec![filler; len];
+            for before_last in 0x80..=u8::MAX {
+                varint[len - 2] = before_last;
+                for last in 0..=u8::MAX {
+                    varint[len - 1] = last;
+                    assert_plain_varint(&varint);
+                }
+            }
+        }
+    }
+}
+
 #[test]
 fn limits_are_checked_before_allocation() {
     let entries = |text: &str| parse_entries(text).expect("in the notation");

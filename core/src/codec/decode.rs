@@ -204,31 +204,16 @@ impl<'a> Reader<'a> {
     /// Reads an unsigned LEB128 varint.
     #[inline]
     pub(crate) fn number(&mut self) -> Result<u64> {
-        if let [byte @ ..0x80, rest @ ..] = self.rest {
-            self.rest = rest;
-            return Ok(u64::from(*byte));
-        }
-        self.multi_byte_varint()
-    }
-
-    fn multi_byte_varint(&mut self) -> Result<u64> {
-        let mut value = 0_u64;
-        for shift in (0..u64::BITS).step_by(7) {
-            let byte = self.byte()?;
-            let bits = u64::from(byte & 0x7f);
-            let is_last = byte < 0x80;
-            // The tenth byte has room for one bit; a last byte of zero would have been left out.
-            if bits.wrapping_shl(shift).wrapping_shr(shift) != bits
-                || (is_last && bits == 0 && shift > 0)
-            {
-                return Err(self.error(DecodeProblem::NotCanonical));
+        let (value, rest) = match self.rest {
+            [byte @ ..0x80, rest @ ..] => (Ok(u64::from(*byte)), rest),
+            // The lengths of most payloads.
+            [low, high @ 1..0x80, rest @ ..] => {
+                (Ok(u64::from(low & 0x7f) | u64::from(*high) << 7), rest)
             }
-            value |= bits.wrapping_shl(shift);
-            if is_last {
-                return Ok(value);
-            }
-        }
-        Err(self.error(DecodeProblem::NotCanonical))
+            bytes => long_varint(bytes),
+        };
+        self.rest = rest;
+        value.map_err(|problem| self.error(problem))
     }
 
     /// Reads a varint that must fit in 32 bits, such as a checksum.
@@ -423,4 +408,26 @@ impl<'a> Reader<'a> {
         }
         Ok(ids)
     }
+}
+
+/// Decodes a varint whose first byte is not its last. Also returns the bytes after it, or after the problem.
+///
+/// It takes no `Reader`, so that the callers can keep theirs in registers.
+fn long_varint(mut bytes: &[u8]) -> (core::result::Result<u64, DecodeProblem>, &[u8]) {
+    let mut value = 0_u64;
+    for shift in (0..u64::BITS).step_by(7) {
+        let [byte, rest @ ..] = bytes else {
+            return (Err(DecodeProblem::Truncated), bytes);
+        };
+        bytes = rest;
+        value |= u64::from(byte & 0x7f).wrapping_shl(shift);
+        match *byte {
+            // A last byte of zero would have been left out; the tenth byte has room for one bit.
+            0 => break,
+            2.. if shift == 63 => break,
+            1..0x80 => return (Ok(value), bytes),
+            _ => {}
+        }
+    }
+    (Err(DecodeProblem::NotCanonical), bytes)
 }
