@@ -93,7 +93,7 @@ impl Format for LogEntries {
             }
             let Some((_, entry)) = walk.next() else { break };
             write_separator(f, &mut is_first);
-            write!(f, "{}", entry);
+            write!(f, "{}", entry.cloned());
         }
         write!(f, "]");
     }

@@ -137,6 +137,7 @@ impl LogEntries {
     /// ```
     pub fn iter_with_positions(&self) -> impl Iterator<Item = (LogPosition, LogEntry)> {
         self.walk()
+            .map(|(position, entry)| (position, entry.cloned()))
     }
 
     /// Returns whether `position` is that of one of these entries, with the same term, or

@@ -127,7 +127,7 @@ impl Display for LogEntries {
             let Some((_, entry)) = walk.next() else {
                 return f.write_str("]");
             };
-            write!(f, "{}{entry}", take_separator(&mut separator))?;
+            write!(f, "{}{}", take_separator(&mut separator), entry.cloned())?;
         }
     }
 }

@@ -355,7 +355,7 @@ fn each_item(entries: &LogEntries, mut take: impl FnMut(Item<'_>) -> Result) -> 
             0 => {}
             commands => take(Item::Commands(commands))?,
         }
-        match walk.next_ref() {
+        match walk.next() {
             Some((_, entry)) => take(Item::Entry(entry))?,
             None => return Ok(()),
         }

@@ -27,3 +27,13 @@ pub(crate) enum EntryRef<'a> {
     ClusterConfig(&'a ClusterConfig),
     Command,
 }
+
+impl EntryRef<'_> {
+    pub(crate) fn cloned(self) -> LogEntry {
+        match self {
+            Self::Term(term) => LogEntry::Term(term),
+            Self::ClusterConfig(config) => LogEntry::ClusterConfig(config.clone()),
+            Self::Command => LogEntry::Command,
+        }
+    }
+}

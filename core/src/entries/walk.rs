@@ -1,6 +1,6 @@
 //! [`Walk`]: an iterator over log entries that can skip runs of commands.
 
-use super::entry::{EntryRef, LogEntry};
+use super::entry::EntryRef;
 use crate::{ClusterConfig, LogIndex, LogPosition, Term};
 
 /// Iterates over the entries, advancing through the lists of terms and configurations in step.
@@ -11,7 +11,7 @@ pub(crate) struct Walk<'a> {
     pub(super) configs: core::slice::Iter<'a, (LogIndex, ClusterConfig)>,
 }
 
-impl<'a> Walk<'a> {
+impl Walk<'_> {
     /// Moves to the next entry that is not a command, or to the end. Returns the number of skipped commands.
     pub(crate) fn skip_commands(&mut self) -> u64 {
         let term = self.terms.as_slice().first().map(|&(index, _)| index);
@@ -23,9 +23,22 @@ impl<'a> Walk<'a> {
         skipped
     }
 
-    /// The next entry, borrowed.
+    /// The position of the next command.
     #[inline]
-    pub(crate) fn next_ref(&mut self) -> Option<(LogPosition, EntryRef<'a>)> {
+    pub(crate) fn next_command(&mut self) -> Option<LogPosition> {
+        loop {
+            if let (position, EntryRef::Command) = self.next()? {
+                return Some(position);
+            }
+        }
+    }
+}
+
+impl<'a> Iterator for Walk<'a> {
+    type Item = (LogPosition, EntryRef<'a>);
+
+    #[inline]
+    fn next(&mut self) -> Option<Self::Item> {
         if self.position.index == self.last_index {
             return None;
         }
@@ -43,31 +56,6 @@ impl<'a> Walk<'a> {
             return Some((self.position, EntryRef::ClusterConfig(config)));
         }
         Some((self.position, EntryRef::Command))
-    }
-
-    /// The position of the next command. Unlike `next`, it clones no configuration.
-    #[inline]
-    pub(crate) fn next_command(&mut self) -> Option<LogPosition> {
-        loop {
-            if let (position, EntryRef::Command) = self.next_ref()? {
-                return Some(position);
-            }
-        }
-    }
-}
-
-impl Iterator for Walk<'_> {
-    type Item = (LogPosition, LogEntry);
-
-    #[inline]
-    fn next(&mut self) -> Option<Self::Item> {
-        let (position, entry) = self.next_ref()?;
-        let entry = match entry {
-            EntryRef::Term(term) => LogEntry::Term(term),
-            EntryRef::ClusterConfig(config) => LogEntry::ClusterConfig(config.clone()),
-            EntryRef::Command => LogEntry::Command,
-        };
-        Some((position, entry))
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {

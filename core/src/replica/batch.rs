@@ -1,6 +1,7 @@
 //! [`Batch`]: data to store before anything that depends on it can be sent, as records or as changes to a table.
 //! [`Store`] and [`Stall`] track the batch that is being written.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
@@ -10,6 +11,7 @@ use super::envelope::ChunkReply;
 use super::snapshot::Snapshot;
 use super::stored::{STATE_KEY, State};
 use crate::codec::{self, NoRoom, Output, Writer};
+use crate::entries::EntryRef;
 use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
 
 /// Data to store durably, either all of it or nothing. When you have done so, return the batch to
@@ -47,7 +49,7 @@ pub struct Batch<P> {
 
 /// Each batch is moved several times, and a box keeps it small.
 #[cfg(not(target_os = "none"))]
-pub(crate) type Rare = alloc::boxed::Box<RareParts>;
+pub(crate) type Rare = Box<RareParts>;
 /// Not boxed on bare metal, where heap memory is scarcer than CPU time.
 #[cfg(target_os = "none")]
 pub(crate) type Rare = RareParts;
@@ -120,14 +122,14 @@ impl<P> Batch<P> {
         let mut payloads = self.payloads.iter();
         let mut prev = entries.prev_position();
         entries.walk().map(move |(position, entry)| {
-            let payload = match entry {
-                LogEntry::Command => payloads.next(),
-                _ => None,
+            let (non_command, payload) = match entry {
+                EntryRef::Command => (None, payloads.next()),
+                _ => (Some(Box::new(entry.cloned())), None),
             };
             Record {
                 prev: core::mem::replace(&mut prev, position),
                 position,
-                entry,
+                non_command,
                 payload,
             }
         })
@@ -139,7 +141,8 @@ impl<P> Batch<P> {
 pub struct Record<'a, P> {
     prev: LogPosition,
     position: LogPosition,
-    entry: LogEntry,
+    /// The entry, unless it is a command. Each record is moved several times, and a box keeps it small.
+    non_command: Option<Box<LogEntry>>,
     payload: Option<&'a P>,
 }
 
@@ -159,7 +162,7 @@ impl<P> Record<'_, P> {
     /// The entry.
     #[must_use]
     pub fn entry(&self) -> &LogEntry {
-        &self.entry
+        self.non_command.as_deref().unwrap_or(&LogEntry::Command)
     }
 }
 
@@ -175,7 +178,7 @@ impl<P: AsRef<[u8]>> Record<'_, P> {
     #[inline]
     pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
         let Some(payload) = self.payload() else {
-            let one = LogEntries::from_iter(self.prev, [self.entry.clone()]);
+            let one = LogEntries::from_iter(self.prev, [self.entry().clone()]);
             return codec::encode_entries(&one, output);
         };
         let mut writer = Writer::new(output);

@@ -241,8 +241,7 @@ pub(crate) fn fitting_entries<P: Payload>(
         bytes: codec::len_of(|writer| writer.message(&empty)),
         ..Size::default()
     };
-    let mut walk = entries.walk();
-    while let Some((position, entry)) = walk.next_ref() {
+    for (position, entry) in entries.walk() {
         let before = size.entries;
         match entry {
             EntryRef::Command => size.add_command(payloads.get(position)?.as_ref()),
