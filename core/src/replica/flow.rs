@@ -91,6 +91,11 @@ impl Flows {
     /// Number of heartbeats without a reply after which a follower counts as restarted.
     const RESTART_SILENCE: u8 = 4;
 
+    /// Returns whether the flows are those of this term and of exactly these peers, which are in ascending order.
+    pub(crate) fn are_for(&self, term: Term, peers: impl Iterator<Item = NodeId>) -> bool {
+        self.term == Some(term) && self.flows.iter().map(|flow| flow.id).eq(peers)
+    }
+
     /// Adds a flow for each of `peers` that has none. A new term first discards all flows.
     ///
     /// A repair can outlive its flow, if the follower is removed and added again. `repair_start` returns the index before

@@ -132,7 +132,10 @@ impl<'a, P: Payload> Outputs<'a, P> {
                 return send(to, Content::Message(message, self.payloads));
             }
         }
-        while let Some((to, message)) = self.output.outbox.sends.pop_first() {
+        // An empty B-tree that has kept its node is slow to find that it is empty.
+        while !self.output.outbox.sends.is_empty()
+            && let Some((to, message)) = self.output.outbox.sends.pop_first()
+        {
             if let Some(message) = self.output.fit(to, message, self.payloads) {
                 return send(to, Content::Message(message, self.payloads));
             }

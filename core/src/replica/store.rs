@@ -243,13 +243,20 @@ impl<P: Payload> Replica<P> {
         let actions = self.node.actions_mut();
         let outbox = &mut self.output.outbox;
         outbox.set_timer |= core::mem::take(&mut actions.set_election_timeout);
-        outbox.broadcast = actions.broadcast_message.take();
+        // Mostly, there is nothing to move. Testing that is cheaper than moving an empty value.
+        if outbox.broadcast.is_some() || actions.broadcast_message.is_some() {
+            outbox.broadcast = actions.broadcast_message.take();
+        }
         // Unlike `clear`, this keeps the memory of the map, which the node gets in exchange.
         while !outbox.sends.is_empty() {
             outbox.sends.pop_first();
         }
-        if !self.append_waits {
+        if !self.append_waits && !actions.send_messages.is_empty() {
             core::mem::swap(&mut outbox.sends, &mut actions.send_messages);
+        }
+        let has_snapshots =
+            !outbox.snapshots_to.is_empty() || !actions.install_snapshots.is_empty();
+        if !self.append_waits && has_snapshots {
             core::mem::swap(&mut outbox.snapshots_to, &mut actions.install_snapshots);
         }
         while let Some((to, call)) = self.output.witnesses.next_call(&mut self.node) {
@@ -319,7 +326,9 @@ impl<P: Payload> Replica<P> {
     #[inline]
     fn release(&mut self) {
         self.output.broadcast_to = None;
-        if let Some(message) = &self.output.outbox.broadcast {
+        if let Some(message) = &self.output.outbox.broadcast
+            && !self.output.flows.are_for(message.term(), self.node.peers())
+        {
             let config = self.node.config();
             let own = self.node.id();
             let repair_start = |id| {
