@@ -436,6 +436,7 @@ impl LogEntries {
     }
 
     /// The last configuration, with its index.
+    #[inline]
     pub(crate) fn last_config(&self) -> Option<&(LogIndex, ClusterConfig)> {
         self.terms_and_configs.configs().last()
     }

@@ -93,6 +93,7 @@ impl Log {
     /// assert!(node.log().latest_config().voters.contains(&NodeId::new(1)));
     /// ```
     #[must_use]
+    #[inline]
     pub fn latest_config(&self) -> &ClusterConfig {
         self.entries
             .last_config()

@@ -27,11 +27,13 @@ impl TermsAndConfigs {
     }
 
     /// The indexes of the `Term` entries, with their terms.
+    #[inline]
     pub(crate) fn terms(&self) -> &[(LogIndex, Term)] {
         self.0.as_ref().map_or(&[], |lists| &lists.terms)
     }
 
     /// The indexes of the `ClusterConfig` entries, with their configurations.
+    #[inline]
     pub(crate) fn configs(&self) -> &[(LogIndex, ClusterConfig)] {
         self.0.as_ref().map_or(&[], |lists| &lists.configs)
     }

@@ -120,6 +120,7 @@ impl Node {
     /// assert_eq!(node.commit_index(), LogIndex::new(2)); // the configuration and the `Term` entry
     /// ```
     #[must_use]
+    #[inline]
     pub fn commit_index(&self) -> LogIndex {
         match &self.role {
             RoleState::Leader(leader) => self.commit_index_of(leader),

@@ -8,6 +8,7 @@ use crate::{LogPosition, MessageSeqNo, NodeId};
 impl Node {
     /// §6: returns whether this node is the leader, but not a member of the final configuration in force. It steps down
     /// when that configuration is committed.
+    #[inline]
     pub(crate) fn is_leaving(&self) -> bool {
         match &self.role {
             RoleState::Leader(leader) => {

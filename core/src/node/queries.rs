@@ -114,6 +114,7 @@ impl Node {
     /// assert_eq!(node.leader_id(), Some(NodeId::new(1)));
     /// ```
     #[must_use]
+    #[inline]
     pub fn leader_id(&self) -> Option<NodeId> {
         match self.role {
             RoleState::Leader(_) => Some(self.id),
@@ -140,6 +141,7 @@ impl Node {
     /// assert_eq!(node.config(), node.log().latest_config());
     /// ```
     #[must_use]
+    #[inline]
     pub fn config(&self) -> &ClusterConfig {
         self.log.latest_config()
     }

@@ -260,6 +260,7 @@ pub(crate) fn fitting_entries<P: Payload>(
 }
 
 /// The message with the first `len` of its entries.
+#[inline]
 pub(crate) fn cut(mut message: Message, len: usize) -> Message {
     if let Message::AppendEntriesCall { entries, .. } = &mut message {
         entries.truncate(len);

@@ -114,6 +114,7 @@ impl Witnesses {
 
     /// Returns whether this node is a witness.
     #[must_use]
+    #[inline]
     pub fn contains(&self, id: NodeId) -> bool {
         self.ids().any(|witness| witness == id)
     }
