@@ -204,11 +204,14 @@ impl<'a, O: Output> Writer<'a, O> {
     /// Writes an unsigned LEB128 varint.
     #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn number(&mut self, mut value: u64) -> Result {
-        while value >= 0x80 {
+        if value < 0x80 {
+            return self.bytes(&[value as u8]);
+        }
+        while value >= 0x4000 {
             self.bytes(&[value as u8 | 0x80])?;
             value >>= 7;
         }
-        self.bytes(&[value as u8])
+        self.bytes(&[value as u8 | 0x80, (value >> 7) as u8])
     }
 
     /// Writes a two's complement difference as a zigzag varint.
