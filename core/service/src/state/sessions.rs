@@ -3,6 +3,7 @@
 //! A sender numbers the writes of its session, and retries each write until it has the response. The session caches the
 //! responses, so a duplicate gets the original response. Each write also acknowledges earlier responses, which frees them.
 
+mod response;
 mod sorted_list;
 #[cfg(test)]
 mod tests;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::codec::format::FormatError;
 use crate::predecessor::LastWrite;
+use response::CachedResponse;
 use sorted_list::{Keyed, SortedList};
 use use_index::{IndexEntry, Use, UseIndex};
 
@@ -52,7 +54,7 @@ pub(super) struct Session {
     /// The sender has acknowledged all lower sequence numbers. Never decreases.
     pub(super) first_unacked: u64,
     /// The cached responses, sorted by sequence number. No sequence number is below `first_unacked`.
-    pub(super) responses: Vec<(u64, Vec<u8>)>,
+    pub(super) responses: Vec<(u64, CachedResponse)>,
     /// The total length of the responses. The table computes it when it takes the session.
     #[serde(skip)]
     pub(super) cached_bytes: usize,
@@ -142,12 +144,13 @@ impl Sessions {
                 Ok(position) => session
                     .responses
                     .get(position)
-                    .map(|(_, bytes)| bytes.clone()),
+                    .map(|(_, bytes)| bytes.to_vec()),
                 Err(position) => {
                     let mut response = Vec::new();
                     apply(&mut response)?;
                     session.cached_bytes += response.len();
-                    session.responses.insert(position, (seq, response.clone()));
+                    let cached = CachedResponse::new(&response);
+                    session.responses.insert(position, (seq, cached));
                     Some(response)
                 }
             };
@@ -226,7 +229,7 @@ impl Sessions {
         self.update(last.session, now_ms, |session| {
             session.cached_bytes += last.answer.len();
             session.first_unacked = last.number;
-            session.responses.push((last.number, last.answer));
+            session.responses.push((last.number, last.answer.into()));
         });
     }
 

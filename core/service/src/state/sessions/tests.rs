@@ -21,7 +21,7 @@ fn apply_plainly(table: &mut Vec<Session>, mut new: Session) -> Option<Written> 
         responses.sort_by_key(|(seq, _)| *seq);
         responses.dedup_by_key(|(seq, _)| *seq);
         responses.retain(|(seq, _)| *seq >= session.first_unacked);
-        answer = Some(responses.iter().find(|(seq, _)| *seq == number)?.1.clone());
+        answer = Some(responses.iter().find(|(seq, _)| *seq == number)?.1.to_vec());
     }
     Some(Written {
         session: new.id,
@@ -106,7 +106,7 @@ fn results_and_snapshots_match_a_reference_model() {
                 6..=7 => now_ms += 1,
                 _ => {
                     let id = random.below(8 + seed / 8);
-                    let response = alloc::vec![step; random.below(3) as usize];
+                    let response = alloc::vec![step; 4 * random.below(3) as usize];
                     let seq = random.below(7);
                     let first_unacked = random.below(4);
                     let written = sessions.apply_once((id, seq), first_unacked, now_ms, |bytes| {
@@ -117,7 +117,7 @@ fn results_and_snapshots_match_a_reference_model() {
                         id,
                         used_ms: now_ms,
                         first_unacked,
-                        responses: alloc::vec![(seq, response)],
+                        responses: alloc::vec![(seq, response.into())],
                         cached_bytes: 0,
                     };
                     assert_eq!(written, Ok(apply_plainly(&mut plain, new)), "seed {seed}");
@@ -135,5 +135,17 @@ fn results_and_snapshots_match_a_reference_model() {
                 "seed {seed}"
             );
         }
+    }
+}
+
+#[test]
+fn a_cached_response_is_encoded_like_a_vector() {
+    for len in 0..=200 {
+        let plain: Vec<u8> = (0..len).map(|byte| !byte).collect();
+        let encoded = postcard::to_allocvec(&plain).expect("a vector has room");
+        let cached = CachedResponse::new(&plain);
+        assert_eq!(*cached, *plain);
+        assert_eq!(postcard::to_allocvec(&cached).as_ref(), Ok(&encoded));
+        assert_eq!(postcard::from_bytes(&encoded), Ok(cached));
     }
 }
