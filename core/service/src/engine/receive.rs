@@ -91,6 +91,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 seq,
                 response,
             } => {
+                let response = response.map(<[u8]>::to_vec);
                 self.requests
                     .on_write_result(session, seq, response, &mut self.responses);
             }

@@ -322,14 +322,20 @@ impl Requests {
         &mut self,
         session: u64,
         seq: u64,
-        response: Option<&[u8]>,
+        mut response: Option<Vec<u8>>,
         responses: &mut Vec<Response>,
     ) {
         while let Some(write) = self.take_write(session, seq) {
             let is_own = write.is_own();
             self.is_open |= is_own && response.is_some();
             let has_lost_session = is_own && response.is_none();
-            let response = response.map(<[u8]>::to_vec).ok_or(match is_own {
+            // If a client retries a large command, all its requests share one entry.
+            let is_shared = write.command.len() > SMALL_COMMAND_BYTES;
+            let response = match is_shared {
+                true => response.clone(),
+                false => response.take(),
+            };
+            let response = response.ok_or(match is_own {
                 true => Error::TimedOut,
                 false => Error::UnknownSession,
             });
@@ -337,8 +343,7 @@ impl Requests {
             if has_lost_session {
                 self.abandon_session(responses);
             }
-            // If a client retries a large command, all its requests share one entry.
-            if write.command.len() <= SMALL_COMMAND_BYTES {
+            if !is_shared {
                 break;
             }
         }

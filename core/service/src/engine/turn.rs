@@ -395,7 +395,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             }
             return;
         }
-        let response = response.as_deref();
+        if let Some(from) = origin.filter(|_| !self.leader_state.withholds_results) {
+            let frame = Frame::WriteResult {
+                session,
+                seq,
+                response: response.as_deref(),
+            };
+            self.send(from, &frame);
+        }
         // A remote client's command can be older than this process. If it has panicked in an earlier process, the leader may
         // be skipping it on that evidence. So a follower passes on only the leader's result. Without maintenance, `upgrade`
         // is `None`, and the node reports no such evidence.
@@ -404,14 +411,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if may_use_own_result {
             self.requests
                 .on_write_result(session, seq, response, &mut self.responses);
-        }
-        if let Some(from) = origin.filter(|_| !self.leader_state.withholds_results) {
-            let frame = Frame::WriteResult {
-                session,
-                seq,
-                response,
-            };
-            self.send(from, &frame);
         }
     }
 }
