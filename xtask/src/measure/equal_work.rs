@@ -19,11 +19,11 @@ struct Limit {
 /// 5 % above the last release on x86-64. Writes of 10 KiB have no limit, because they mostly count the C library's `memcpy`.
 #[rustfmt::skip]
 const LIMITS: [Limit; 5] = [
-    Limit { workload: "write 100 B",              replica: 15_600, engine: 27_300 },
-    Limit { workload: "write 100 B, batch of 64", replica: 3_550,  engine: 9_500 },
-    Limit { workload: "read",                     replica: 12_000, engine: 14_000 },
-    Limit { workload: "read, 64 with tickets",    replica: 920,    engine: 380 },
-    Limit { workload: "round of heartbeats",      replica: 11_000, engine: 12_900 },
+    Limit { workload: "write 100 B",              replica: 13_400, engine: 24_700 },
+    Limit { workload: "write 100 B, batch of 64", replica: 2_800,  engine: 7_900 },
+    Limit { workload: "read",                     replica: 10_700, engine: 13_200 },
+    Limit { workload: "read, 64 with tickets",    replica: 845,    engine: 360 },
+    Limit { workload: "round of heartbeats",      replica: 10_000, engine: 12_200 },
 ];
 
 /// A workload on one library.
