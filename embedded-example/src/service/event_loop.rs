@@ -361,7 +361,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let identity = self.gate.unsaved().or_else(|| {
             // A store without a cluster ID stays readable for 0.1.6.
             let stored = Some(self.gate.identity()).filter(|identity| identity.cluster.is_some());
-            // Unlike the node's commit index, the applied index covers only entries that are in this flash.
+            // Unlike the node's commit index, the applied index covers only entries that are in this flash: the driver's
+            // storage is asynchronous, so a snapshot counts only once it is stored.
             stored.filter(|_| {
                 self.commit_mark
                     .advance(replica.applied().get(), has_leader, now_ms)
