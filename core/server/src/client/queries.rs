@@ -94,8 +94,9 @@ pub struct WatchQuery<'a, M> {
 impl<M: Queries> WatchQuery<'_, M> {
     /// The first call is a linearizable query. Later calls wait for a different result, and may skip intermediate results.
     ///
-    /// Results are compared as bytes, so a result with a `HashMap` differs after every write. Without a write, the node evaluates
-    /// the query again every 20 seconds, for a result that depends on the clock.
+    /// Without a write, the node evaluates the query again at each call and every 20 seconds, for a result that depends on the
+    /// clock. Results are compared as bytes, so a result with a `HashMap` differs each time. From an unchanged state, you get at
+    /// most one result in two seconds.
     ///
     /// If the node loses contact with a quorum or with this client, the watch moves to another node: within two seconds,
     /// with the default [election timeout](crate::Builder::election_timeout). It fails if no node can serve it for the

@@ -116,22 +116,23 @@ impl Connections {
             .find(&query, when != When::Old, format, max_delay)
             .await;
         let results = &self.readers.results;
-        let mut held_until = match (when, &response) {
-            (When::Changed(known), Response::Found { digest, .. }) if known != *digest => {
-                results.current_until(&query, known, seen, Instant::now())
-            }
-            _ => None,
-        };
-        let end = held_until.unwrap_or(begun + WATCH_TIMEOUT);
-        let end = end.min(begun + WATCH_TIMEOUT);
-        let mut pace = WatchPace::new();
-        while held_until.take().is_some()
-            || matches!(response, Response::Found { digest, .. } if when == When::Changed(digest))
+        let left = || WATCH_TIMEOUT.saturating_sub(begun.elapsed());
+        // Another result from the same state waits, or the watch would spin.
+        if let (When::Changed(known), Response::Found { digest, .. }) = (when, &response)
+            && known != *digest
+            && let Some(delay) = results.delay_after(&query, known, seen, Instant::now())
         {
+            drop(response);
+            if timeout(delay.min(left()), self.index_after(seen)).await == Ok(None) {
+                return Response::Failed;
+            }
+            (response, seen) = self.find(&query, false, format, left()).await;
+        }
+        let mut pace = WatchPace::new();
+        while matches!(response, Response::Found { digest, .. } if when == When::Changed(digest)) {
             drop(response);
             pace.spend(Instant::now());
             pace.ready().await;
-            let left = || end.saturating_duration_since(Instant::now());
             match timeout(left(), self.index_after(seen)).await {
                 Ok(Some(_)) if !left().is_zero() => {}
                 Ok(None) => return Response::Failed,

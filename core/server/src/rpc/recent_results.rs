@@ -2,15 +2,17 @@
 //!
 //! That happens if the result has a `HashMap`, or the time. A request names only the digest that its client has, so the
 //! node remembers from which state each digest came. While that state is current, the watch gets another result at most
-//! once per [`WATCH_TIMEOUT`]. A result that depends on the clock is thus never later than the renewal of a long poll.
+//! once per [`INTERVAL`].
 
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 use std::sync::Mutex;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::protocol::WATCH_TIMEOUT;
 use crate::util::lock::lock;
+
+/// Short, because it also delays a result that has changed with the clock. Nodes in Node.js have the same interval.
+const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The number of results at which the node forgets them all. That can cost a watch one needless response.
 const MAX_RESULTS: usize = 1 << 14;
@@ -30,18 +32,19 @@ impl RecentResults {
         results.insert(key, (index, now));
     }
 
-    /// Returns until when the result with this digest stands for the state at `index`, if it still does.
-    pub(crate) fn current_until(
+    /// Returns how long another result from the state at `index` must wait, if the client has the result with this digest.
+    pub(crate) fn delay_after(
         &self,
         query: &[u8],
         digest: u64,
         index: u64,
         now: Instant,
-    ) -> Option<Instant> {
+    ) -> Option<Duration> {
         let results = lock(&self.0);
         let key = results.hasher().hash_one((query, digest));
         let &(source, sent) = results.get(&key)?;
-        Some(sent + WATCH_TIMEOUT).filter(|end| source >= index && now < *end)
+        let end = sent + INTERVAL;
+        (source >= index && now < end).then(|| end - now)
     }
 }
 
@@ -50,15 +53,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_result_is_current_until_the_state_changes_or_a_long_poll_has_passed() {
+    fn another_result_waits_until_the_state_changes_or_the_interval_has_passed() {
         let results = RecentResults::default();
         let sent = Instant::now();
-        let end = sent + WATCH_TIMEOUT;
+        let end = sent + INTERVAL;
         results.record(b"query", 1, 7, sent);
-        assert_eq!(results.current_until(b"query", 1, 7, sent), Some(end));
-        assert_eq!(results.current_until(b"query", 1, 7, end), None);
-        assert_eq!(results.current_until(b"query", 1, 8, sent), None);
-        assert_eq!(results.current_until(b"query", 2, 7, sent), None);
-        assert_eq!(results.current_until(b"other", 1, 7, sent), None);
+        assert_eq!(results.delay_after(b"query", 1, 7, sent), Some(INTERVAL));
+        assert_eq!(results.delay_after(b"query", 1, 7, end), None);
+        assert_eq!(results.delay_after(b"query", 1, 8, sent), None);
+        assert_eq!(results.delay_after(b"query", 2, 7, sent), None);
+        assert_eq!(results.delay_after(b"other", 1, 7, sent), None);
     }
 }

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use raftbare_kit::Cluster;
-use raftbare_kit::wait::{self, TIMEOUT};
+use raftbare_kit::{Cluster, wait};
 use tokio::time::timeout;
 
 use crate::machines::{Counter, InMemory, InSqlite, UNSTABLE, UNSTABLE_FACTOR};
@@ -57,7 +56,8 @@ async fn a_result_that_changes_without_a_write_arrives() {
     // A node also appends entries of its own, soon after its start.
     let mut last_applied = None;
     wait::until_some("two results come from one state", async || {
-        timeout(TIMEOUT, watch.next()).await.unwrap().unwrap();
+        let result = timeout(BEFORE_RENEWAL, watch.next()).await;
+        result.expect("no long poll must end first").unwrap();
         let applied = cluster[1].status().applied;
         last_applied
             .replace(applied)
