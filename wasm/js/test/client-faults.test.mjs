@@ -342,6 +342,23 @@ test("watches share connections, and the places of ended watches are used again"
   assert.deepEqual([seen.length, sockets.map(({ isClosed }) => isClosed)], [143, [undefined, undefined, true]]);
 });
 
+test("watches that a page keeps replacing do not pile up beside a watch that stays", async (t) => {
+  const polls = [];
+  const { pass, connect } = simulate(t, (ask, socket) => {
+    if (ask.query?.when.changed === 0) polls.push({ query: ask.query.query, socket });
+    return idle(ask);
+  });
+  const client = await connect({ state: false });
+  client.watchQuery("stays", () => {});
+  for (let keystroke = 0; keystroke < 40; keystroke += 1) {
+    const end = client.watchQuery(keystroke, () => {});
+    await pass(100);
+    end();
+  }
+  const running = polls.filter(({ socket }) => !socket.isClosed).map(({ query }) => query);
+  assert.deepEqual([polls.length, running], [41, ["stays", 0, 1]]);
+});
+
 test("a watch and an idle subscription leave a frozen node, and a client without listeners sends no pings", async (t) => {
   let isFrozen = false;
   let pings = 0;

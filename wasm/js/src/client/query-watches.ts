@@ -40,7 +40,7 @@ export class QueryWatches {
     void run(watch, group.endpoints).then(() => group.watches.delete(watch));
     return () => {
       watch.ended.abort();
-      if (![...group.watches].every(({ ended }) => ended.signal.aborted)) return;
+      if (countEnded(group) < group.watches.size) return;
       this.#groups.delete(group);
       group.endpoints.close(); // This cancels the requests on the node.
     };
@@ -51,13 +51,26 @@ export class QueryWatches {
   }
 
   #groupWithRoom(): Group {
-    const existing = [...this.#groups].find(({ watches }) => watches.size < WATCHES_PER_CONNECTION);
+    const existing = [...this.#groups].find(hasRoom);
     if (existing !== undefined) return existing;
     const group = { endpoints: this.#nodes.fork(), watches: new Set<Watch>() };
     group.endpoints.heartbeat.add(group);
     this.#groups.add(group);
     return group;
   }
+}
+
+function countEnded({ watches }: Group): number {
+  return [...watches].filter(({ ended }) => ended.signal.aborted).length;
+}
+
+/**
+ * The node still evaluates ended watches, until their connection closes. So a group with mostly ended watches takes no
+ * more: a page that replaces a watch at each keystroke would pile them up beside one watch that stays.
+ */
+function hasRoom(group: Group): boolean {
+  const { size } = group.watches;
+  return size < WATCHES_PER_CONNECTION && countEnded(group) <= size / 2;
 }
 
 /** Polls until the watch has ended, or the client is closed. */
