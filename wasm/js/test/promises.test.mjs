@@ -175,6 +175,20 @@ const ROWS = {
       assert.ok(results.length < 3 + (performance.now() - startMs) / 1_000, `${results.length} results`);
     },
   },
+};
+
+/** These rows would disturb the others, or be disturbed by them. */
+const SOLITARY_ROWS = {
+  "a short timeout holds for a call, but not for the connection": {
+    size: 1,
+    async run({ members: [{ clientLink }], connect }) {
+      clientLink.delayMs = 100;
+      const caller = await connect({ timeoutMs: 50 });
+      // The response comes before a client would try another node.
+      clientLink.delayMs = 1_800;
+      assert.equal((await caller.call({ query: {} })).code, "timed-out");
+    },
+  },
   "ten watches back off in an outage, and resume after it": {
     size: 1,
     async run(cluster) {
@@ -190,20 +204,6 @@ const ROWS = {
       await cluster.nodes.start(1);
       await cluster.write();
       await reach(1, ...watches);
-    },
-  },
-};
-
-/** These rows would disturb the others, or be disturbed by them. */
-const SOLITARY_ROWS = {
-  "a short timeout holds for a call, but not for the connection": {
-    size: 1,
-    async run({ members: [{ clientLink }], connect }) {
-      clientLink.delayMs = 100;
-      const caller = await connect({ timeoutMs: 50 });
-      // The response comes before a client would try another node.
-      clientLink.delayMs = 1_800;
-      assert.equal((await caller.call({ query: {} })).code, "timed-out");
     },
   },
   "a burst of 10,000 writes is a queue, within half of 1,024 files": {
