@@ -220,10 +220,7 @@ test("the rings are rendered on a server, hydrate under StrictMode, and keep pla
 });
 
 test("two copies of a server's module share one service, which the first request starts", async (t) => {
-  // The example's data directory is beside the project, in which the server's process runs.
   const directory = join(root, "counter");
-  process.chdir(join(root, "react"));
-  t.after(() => process.chdir(here));
   const { build } = await tool("esbuild");
   const bundle = async (name) => {
     const outfile = join(root, "dist", name);
@@ -237,6 +234,10 @@ test("two copies of a server's module share one service, which the first request
     return import(pathToFileURL(outfile));
   };
   const [page, route] = [await bundle("page.mjs"), await bundle("route.mjs")];
+  // A server can change its working directory, even to one that each build deletes.
+  process.env.COUNTER_DIR = "counter";
+  assert.throws(() => page.getCounter(), /absolute path/);
+  process.env.COUNTER_DIR = directory;
   assert.deepEqual([existsSync(directory), globalThis.counter], [false, undefined]);
 
   const machine = { initial: 0, apply: (sum, add) => sum + add };

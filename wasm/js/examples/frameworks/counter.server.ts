@@ -1,4 +1,5 @@
 // A service in the server of a framework. It is not a part of the booking page.
+import { isAbsolute } from "node:path";
 import { Service } from "raftbare/service";
 import { folder } from "raftbare/service/node";
 
@@ -9,7 +10,9 @@ declare global {
 }
 
 export function getCounter() {
-  globalThis.counter ??= Service.start({ name: "counter", machine, store: folder("../counter") }).catch((error) => {
+  const directory = process.env.COUNTER_DIR ?? "";
+  if (!isAbsolute(directory)) throw new Error("set COUNTER_DIR to an absolute path outside the project");
+  globalThis.counter ??= Service.start({ name: "counter", machine, store: folder(directory) }).catch((error) => {
     globalThis.counter = undefined; // The next request tries again.
     throw error;
   });
