@@ -110,7 +110,7 @@ tool("next", "server and client components", async (t) => {
   await run(process.execPath, file, "build", "next");
   const html = readFileSync(join(here, "next/.next/server/app/index.html"), "utf8");
   assert.match(html, /<p id="server">leader<\/p>/);
-  assert.match(html, new RegExp(`<p id="entries">${browserEntries.length}</p><div class="ring">`));
+  assert.match(html, new RegExp(`<p id="entries">${browserEntries.length}</p><div class="raft-ring">`));
   const server = spawn(process.execPath, [file, "start", "next", "-H", "127.0.0.1", "-p", "0"], { cwd: here, env });
   t.after(() => server.kill());
   let output = "";
@@ -119,7 +119,7 @@ tool("next", "server and client components", async (t) => {
   });
   await until(() => /127\.0\.0\.1:\d+/.test(output));
   const { page, result, errors } = await open(`http://${output.match(/127\.0\.0\.1:\d+/)[0]}/`);
-  await page.locator(".ring .leader").waitFor({ state: "attached", timeout: TIMEOUT });
+  await page.locator(".raft-ring .leader").waitFor({ state: "attached", timeout: TIMEOUT });
   assert.deepEqual([result, errors], ["leader", []]);
 });
 

@@ -49,12 +49,12 @@ async function use(t, url) {
   const count = (selector) => page.locator(selector).count();
   const committed = async () => Number(/\d+/.exec(await page.getByText("Commit index").textContent())[0]);
 
-  await page.locator(".ring .leader").waitFor({ state: "attached", timeout: TIMEOUT });
+  await page.locator(".raft-ring .leader").waitFor({ state: "attached", timeout: TIMEOUT });
   await until(async () => (await committed()) > 0);
   const before = await committed();
   await page.getByText("Propose a command").click({ delay: PRESS_MS });
   await until(async () => (await committed()) > before);
-  await page.locator(".ring .leader").click({ delay: PRESS_MS });
+  await page.locator(".raft-ring .leader").click({ delay: PRESS_MS });
   assert.deepEqual([await count(".down"), await count(".leader")], [1, 0]);
   await page.getByLabel("Time").fill("0");
   await until(async () => (await count(".down")) === 0 && (await count(".follower")) === 5);

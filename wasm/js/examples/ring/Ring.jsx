@@ -10,7 +10,7 @@ export function Ring() {
   const shown = useSyncExternalStore(cluster.subscribe, cluster.snapshot, cluster.snapshot);
   useEffect(() => cluster.play(), [cluster]);
   return (
-    <div className="ring">
+    <div className="raft-ring">
       <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
         {shown.messages.map((message) => (
           <circle

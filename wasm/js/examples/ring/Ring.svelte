@@ -11,7 +11,7 @@ const translate = ({ x, y }) => `translate(${x} ${y})`;
 const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluster.crash(id));
 </script>
 
-<div class="ring">
+<div class="raft-ring">
   <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
     <!-- A message moves away before a click ends, so it reacts to the press. -->
     {#each $cluster.messages as message (message.id)}

@@ -20,7 +20,7 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
 </script>
 
 <template>
-  <div class="ring">
+  <div class="raft-ring">
     <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
       <!-- A message moves away before a click ends, so it reacts to the press. -->
       <circle v-for="message in shown.messages" :key="message.id" class="message" r="6" v-bind="placeOnTheWay(message, shown)" @pointerdown="cluster.lose(message.id)" />
