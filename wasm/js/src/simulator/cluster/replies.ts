@@ -3,16 +3,10 @@ import type { Message } from "../../message.js";
 import { LogPosition } from "../../position.js";
 import type { Played } from "../played.js";
 import type { Flying } from "../state.js";
-import type { ClusterState } from "./state.js";
+import type { ClusterState, ReceivedCall } from "./state.js";
 
-type Call = Extract<Message, { type: "appendEntriesCall" }>;
+type Call = ReceivedCall["call"];
 type Reply = Extract<Message, { type: "appendEntriesReply" }>;
-
-/** A call that has reached a running node. */
-export interface ReceivedCall {
-  readonly to: bigint;
-  readonly call: Call;
-}
 
 const MAX_RECEIVED_CALLS = 200;
 

@@ -1,9 +1,9 @@
+import type { Message } from "../../message.js";
 import type { NodeOptions } from "../../options.js";
 import type { NodeSummary } from "../played.js";
 import { ScriptWorld } from "../script.js";
 import { DEFAULTS, type Settings } from "./settings.js";
 import type { Flight } from "./message.js";
-import type { ReceivedCall } from "./replies.js";
 
 /**
  * The disk of a node with asynchronous storage. It makes one write after the other, and reports each. The actions of
@@ -27,6 +27,12 @@ interface Tally {
   readonly term: bigint;
   readonly isPreVote: boolean;
   readonly voters: readonly number[];
+}
+
+/** A call that has reached a running node. */
+export interface ReceivedCall {
+  readonly to: bigint;
+  readonly call: Extract<Message, { type: "appendEntriesCall" }>;
 }
 
 /** A violated property. */
