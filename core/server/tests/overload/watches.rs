@@ -30,12 +30,17 @@ async fn a_watch_is_quiet_and_gets_the_last_change<M: Counter>(trace: &str) {
     quiet.await.unwrap_err();
     assert!(results <= 1 + cluster[1].status().applied, "{results}");
 
-    // The first write finds a long poll. Most others fall between two long polls.
-    for writes in 1..=20 {
-        cluster[1].write(String::new()).await.unwrap();
-        let change = async { while watch.next().await.unwrap() / UNSTABLE_FACTOR != writes {} };
-        timeout(BEFORE_RENEWAL, change).await.unwrap();
-    }
+    // Even writes find a long poll that the node delays by 2 s, and must end that delay. Odd writes fall between two long polls.
+    let changes = async {
+        for writes in 1..=30 {
+            if writes % 2 == 0 {
+                let _ = timeout(Duration::from_millis(50), watch.next()).await;
+            }
+            cluster[1].write(String::new()).await.unwrap();
+            while watch.next().await.unwrap() / UNSTABLE_FACTOR != writes {}
+        }
+    };
+    timeout(BEFORE_RENEWAL, changes).await.unwrap();
 }
 
 #[tokio::test]
@@ -53,15 +58,14 @@ async fn a_result_that_changes_without_a_write_arrives() {
     let cluster = running::<InMemory>().await;
     let client = cluster.client([1]).await;
     let mut watch = client.watch_query(("clock".into(), UNSTABLE));
-    // A node also appends entries of its own, soon after its start.
-    let mut last_applied = None;
-    wait::until_some("two results come from one state", async || {
+    // A node also appends entries of its own, soon after its start. The status can be ahead of the first of these results.
+    let mut indexes = Vec::new();
+    wait::until_some("three results come from one state", async || {
         let result = timeout(BEFORE_RENEWAL, watch.next()).await;
         result.expect("no long poll must end first").unwrap();
         let applied = cluster[1].status().applied;
-        last_applied
-            .replace(applied)
-            .filter(|last| *last == applied)
+        indexes.push(applied);
+        indexes.ends_with(&[applied; 3]).then_some(())
     })
     .await;
 }
