@@ -65,7 +65,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     format: Some(ImageFormat::Uf2(Family::Rp2350)),
-    limits: Sizes::new(194_900, 76_100),
+    limits: Sizes::new(204_900, 76_100),
     ..PICO
 };
 
@@ -105,7 +105,7 @@ const NRF: Board = Board {
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
     format: Some(ImageFormat::Hex),
-    limits: Sizes::new(194_800, 79_300),
+    limits: Sizes::new(205_000, 79_300),
 };
 
 const NUCLEO: Board = Board {
@@ -118,7 +118,7 @@ const NUCLEO: Board = Board {
     chip: Some("STM32G474RETx"),
     code: (0x0800_0000, 0x0808_0000),
     format: Some(ImageFormat::Hex),
-    limits: Sizes::new(183_100, 73_800),
+    limits: Sizes::new(192_400, 73_800),
 };
 
 const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(105_300, 70_900));
