@@ -3,23 +3,23 @@ import type { Message } from "../../message.js";
 import { LogPosition } from "../../position.js";
 import type { Played } from "../played.js";
 import type { Flying } from "../state.js";
-import type { ClusterState, ReceivedCall } from "./state.js";
+import type { Call, ClusterState } from "./state.js";
 
-type Call = ReceivedCall["call"];
 type Reply = Extract<Message, { type: "appendEntriesReply" }>;
 
-const MAX_RECEIVED_CALLS = 200;
+const MAX_CALLS_PER_NODE = 50;
 
 /** Notes the calls that a line has delivered. */
-export function updateReceivedCalls(state: ClusterState, { details }: Played): void {
+export function updateReceivedCalls({ receivedCalls }: ClusterState, { details }: Played): void {
   for (const event of details) {
     if (event.type !== "received") continue;
     const { to, payload } = event.message;
     if (payload.type === "snapshot") {
       // A snapshot can change the position in a reply that is not sent yet.
-      state.receivedCalls = state.receivedCalls.filter((received) => received.to !== to);
+      receivedCalls.delete(to);
     } else if (payload.message.type === "appendEntriesCall") {
-      state.receivedCalls = [...state.receivedCalls.slice(1 - MAX_RECEIVED_CALLS), { to, call: payload.message }];
+      const earlier = receivedCalls.get(to) ?? [];
+      receivedCalls.set(to, [...earlier.slice(1 - MAX_CALLS_PER_NODE), payload.message]);
     }
   }
 }
@@ -28,9 +28,7 @@ export function updateReceivedCalls(state: ClusterState, { details }: Played): v
 export function acceptanceOf(state: ClusterState, { from, to, payload }: Flying): boolean | undefined {
   if (payload.type !== "message" || payload.message.type !== "appendEntriesReply") return undefined;
   const reply = payload.message;
-  const calls = state.receivedCalls
-    .filter((received) => received.to === from && received.call.from === to)
-    .map(({ call }) => call);
+  const calls = state.receivedCalls.get(from)?.filter((call) => call.from === to) ?? [];
   const isWitness = state.witnesses.has(Number(from));
   const verdicts = new Set(calls.filter((call) => answers(reply, call)).map((call) => judge(call, reply, isWitness)));
   if (verdicts.size !== 1) return undefined;

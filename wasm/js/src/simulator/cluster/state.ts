@@ -29,11 +29,8 @@ interface Tally {
   readonly voters: readonly number[];
 }
 
-/** A call that has reached a running node. */
-export interface ReceivedCall {
-  readonly to: bigint;
-  readonly call: Extract<Message, { type: "appendEntriesCall" }>;
-}
+/** A call with entries, or a heartbeat. */
+export type Call = Extract<Message, { type: "appendEntriesCall" }>;
 
 /** A violated property. */
 export interface Broken {
@@ -66,8 +63,8 @@ export interface ClusterState {
   newest: number;
   /** @internal The newest messages that were sent over cut links. They are numbered from -1 downwards. */
   blocked: readonly Flight[];
-  /** @internal The newest calls with entries or heartbeats, in the order of their arrival. */
-  receivedCalls: readonly ReceivedCall[];
+  /** @internal The newest calls that have reached each node, in the order of their arrival. */
+  readonly receivedCalls: Map<bigint, readonly Call[]>;
   /** @internal The votes of candidates and leaders. */
   readonly tallies: Map<number, Tally>;
   readonly timers: Map<number, Timer>;
@@ -100,7 +97,7 @@ export function startState(): ClusterState {
     flights: new Map(),
     newest: 0,
     blocked: [],
-    receivedCalls: [],
+    receivedCalls: new Map(),
     tallies: new Map(),
     timers: new Map(),
     timerCount: 0,
@@ -119,6 +116,7 @@ export function cloneState(state: ClusterState): ClusterState {
   return {
     ...state,
     world: state.world.clone(),
+    receivedCalls: new Map(state.receivedCalls),
     tallies: new Map(state.tallies),
     timers: new Map(state.timers),
     work: new Map(state.work),
