@@ -183,6 +183,9 @@ async function expectPlaying(page, name) {
   await until(async () => Number(await slider.inputValue()) > start).catch(() => assert.fail(`${name} stands still`));
 }
 
+/** Firefox also reports React's `console.timeStamp("Hydrated")` as a message. */
+const isHydrationProblem = (message) => /error|warn/.test(message.type()) && /hydrat/i.test(message.text());
+
 test("the rings are rendered on a server, hydrate under StrictMode, and keep playing after edits", async (t) => {
   const RINGS = { react: "ring/example/Ring.jsx", vue: "ring/example/Ring.vue", svelte: "ring/example/Ring.svelte" };
   for (const file of ["hydrated.html", "hydrate.js", "render.js"])
@@ -200,7 +203,7 @@ test("the rings are rendered on a server, hydrate under StrictMode, and keep pla
 
   const errors = [];
   page.on("pageerror", (error) => errors.push(String(error)));
-  page.on("console", (message) => /hydrat/i.test(message.text()) && errors.push(message.text()));
+  page.on("console", (message) => isHydrationProblem(message) && errors.push(message.text()));
   await page.goto(`${vite.resolvedUrls.local[0]}ring/hydrated.html`);
   for (const name of Object.keys(RINGS)) await expectPlaying(page, name);
   page.on("load", () => errors.push("the page has reloaded"));
