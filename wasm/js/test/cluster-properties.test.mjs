@@ -95,6 +95,24 @@ function assertAlike(copy, cluster) {
   copy.free();
 }
 
+/**
+ * Returns a fork that ends where the cluster's script does. That is at the present time, unless `seekLine` has moved the
+ * clock beyond a step that is due: the end of a script delays no step.
+ */
+function forkAtScriptEnd(cluster) {
+  const fork = cluster.fork();
+  const { lines } = fork.state;
+  fork.seekLine(lines);
+  fork.seekLine(lines, Math.min(cluster.time, fork.nextAt ?? Infinity));
+  return fork;
+}
+
+function assertReplays(cluster) {
+  const fork = forkAtScriptEnd(cluster);
+  assertAlike(Cluster.fromScript(cluster.toScript(), COUNTER), fork);
+  fork.free();
+}
+
 /** Checks that an act has had its effect on the message that it names, and on no other. */
 function assertHit(name, id, before, after) {
   const named = ({ messages }) => messages.find((message) => message.id === id);
@@ -108,7 +126,7 @@ function assertHit(name, id, before, after) {
 test("a watched cluster equals its fork, its replay and its past", async (t) => {
   t.mock.method(console, "warn", () => {});
   const accepted = new Set();
-  for (const seed of seedsUpTo(IS_LONG ? 150 : 10)) {
+  for (const seed of seedsUpTo(IS_LONG ? 150 : 11)) {
     await t.test(`seed ${seed}`, (t) => {
       t.mock.timers.enable({ apis: ["setInterval"] });
       let clock = 0;
@@ -138,14 +156,14 @@ test("a watched cluster equals its fork, its replay and its past", async (t) => 
         }
         assert.equal(cluster.snapshot().violation, null);
         assertAlike(cluster.fork(), cluster);
-        if (count % 30 === 0) assertAlike(Cluster.fromScript(cluster.toScript(), COUNTER), cluster);
+        if (count % 30 === 0) assertReplays(cluster);
         past = past.filter(({ lines, snapshot }) => lines <= cluster.state.lines && snapshot.time <= cluster.time);
         past.push({ lines: cluster.state.lines, snapshot: cluster.snapshot() });
       }
 
       assert.equal(ScriptWorld.play(cluster.toScript()).failure, undefined);
       const later = cluster.time + SECOND / 2;
-      const fork = cluster.fork().runUntil(later);
+      const fork = forkAtScriptEnd(cluster).runUntil(later);
       assertAlike(Cluster.fromScript(cluster.toScript(), COUNTER).runUntil(later), fork);
       for (const { lines, snapshot } of past) {
         for (const rewound of [cluster, fork]) {
