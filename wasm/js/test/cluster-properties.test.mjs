@@ -96,19 +96,20 @@ function assertAlike(copy, cluster) {
 }
 
 /**
- * Returns a fork that ends where the cluster's script does. That is at the present time, unless `seekLine` has moved the
- * clock beyond a step that is due: the end of a script delays no step.
+ * Returns a fork that ends where the cluster's script does: at the present time. A step can be overdue only up to the
+ * latest time to which `seekLine` has jumped. Then the script ends at that step, so as not to delay it.
  */
-function forkAtScriptEnd(cluster) {
+function forkAtScriptEnd(cluster, jumpedTo) {
   const fork = cluster.fork();
+  if (cluster.time > jumpedTo) return fork;
   const { lines } = fork.state;
   fork.seekLine(lines);
   fork.seekLine(lines, Math.min(cluster.time, fork.nextAt ?? Infinity));
   return fork;
 }
 
-function assertReplays(cluster) {
-  const fork = forkAtScriptEnd(cluster);
+function assertReplays(cluster, jumpedTo) {
+  const fork = forkAtScriptEnd(cluster, jumpedTo);
   assertAlike(Cluster.fromScript(cluster.toScript(), COUNTER), fork);
   fork.free();
 }
@@ -141,6 +142,7 @@ test("a watched cluster equals its fork, its replay and its past", async (t) => 
       const notices = [];
       cluster.subscribe((snapshot) => notices.push(freeze(snapshot, true)));
       let past = [];
+      let jumpedTo = -1;
       for (let count = 0; count < 120; count += 1) {
         const [name, args] = nextCall();
         const before = cluster.snapshot();
@@ -148,6 +150,7 @@ test("a watched cluster equals its fork, its replay and its past", async (t) => 
         notices.length = 0;
         if (attempt(() => (name === "play" ? playFrame(...args) : cluster[name](...args)))) {
           accepted.add(name);
+          if (name === "seekLine") jumpedTo = Math.max(jumpedTo, args[1] ?? -1);
           assert.equal(notices.length, 1, `notices of ${name}`);
           assert.equal(notices[0], cluster.snapshot());
           if (/^(lose|deliver|delay|duplicate|hold|release)$/.test(name)) assertHit(name, args[0], before, notices[0]);
@@ -156,14 +159,14 @@ test("a watched cluster equals its fork, its replay and its past", async (t) => 
         }
         assert.equal(cluster.snapshot().violation, null);
         assertAlike(cluster.fork(), cluster);
-        if (count % 30 === 0) assertReplays(cluster);
+        if (count % 30 === 0) assertReplays(cluster, jumpedTo);
         past = past.filter(({ lines, snapshot }) => lines <= cluster.state.lines && snapshot.time <= cluster.time);
         past.push({ lines: cluster.state.lines, snapshot: cluster.snapshot() });
       }
 
       assert.equal(ScriptWorld.play(cluster.toScript()).failure, undefined);
       const later = cluster.time + SECOND / 2;
-      const fork = forkAtScriptEnd(cluster).runUntil(later);
+      const fork = forkAtScriptEnd(cluster, jumpedTo).runUntil(later);
       assertAlike(Cluster.fromScript(cluster.toScript(), COUNTER).runUntil(later), fork);
       for (const { lines, snapshot } of past) {
         for (const rewound of [cluster, fork]) {
