@@ -11,7 +11,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 10] = [
+pub(super) const RELEASES: [Release; 11] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -51,6 +51,10 @@ pub(super) const RELEASES: [Release; 10] = [
     Release {
         version: "0.1.9",
         commit: "bea8e1ad4fcc2a1376176cec9301670875af2bfe",
+    },
+    Release {
+        version: "0.1.10",
+        commit: "162fc137d9d552bc5bd041afedabfcb89edf0bca",
     },
 ];
 
