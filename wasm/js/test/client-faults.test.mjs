@@ -19,7 +19,8 @@ function idle({ read, end, query }, value = 0) {
 
 /**
  * `answer(question, socket, id)` returns the reply of a node, or nothing. While `network.isMute`, no connection opens.
- * With `network.error`, each connection fails. `network.handshakeMs` delays the opening.
+ * With `network.error`, each connection fails, or only those for which `network.fails(socket)` holds. With
+ * `network.omitsClose`, no `close` follows that `error`, as in Node.js 22. `network.handshakeMs` delays the opening.
  */
 function simulate(t, answer, network = {}) {
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"] });
@@ -35,9 +36,9 @@ function simulate(t, answer, network = {}) {
       else setTimeout(() => this.open(), network.handshakeMs);
     }
     open() {
-      if (network.error !== undefined) {
+      if (network.error !== undefined && (network.fails?.(this) ?? true)) {
         this.emit("error", { error: network.error });
-        this.emit("close");
+        if (!network.omitsClose) this.emit("close");
       } else if (!network.isMute) {
         this.emit("open");
       }
@@ -417,6 +418,25 @@ test("a client backs off in an outage, names the cause, and returns within a sec
   value = 1;
   await pass(1_000);
   assert.equal(seen.filter((result) => result === 1).length, 10);
+});
+
+for (const omitsClose of [true, false]) {
+  test(`a client leaves a stopped node at the error, ${omitsClose ? "without" : "with"} a close event`, async (t) => {
+    const network = { error: new Error("connect ECONNREFUSED"), fails: isFirst, omitsClose };
+    const { sockets, connect } = simulate(t, (ask) => idle(ask, "running"), network);
+    const startMs = Date.now();
+    assert.equal((await connect({ timeoutMs: 2_000 })).state, "running");
+    assert.equal(Date.now() - startMs, 50);
+    assert.deepEqual(sockets.map(isFirst), [true, false]);
+  });
+}
+
+test("the close code that follows the error of an open socket counts", async (t) => {
+  const { connect } = simulate(t, (_, socket) => {
+    socket.emit("error");
+    setTimeout(() => socket.emit("close", { code: 1008, reason: "see `Builder::web`" }), 50);
+  });
+  await assert.rejects(connect(), { code: "invalid", message: /refuses the connection/ });
 });
 
 test("after a node's death, a write goes to the next node within 50 ms", async (t) => {

@@ -6,9 +6,9 @@ import test, { after, before } from "node:test";
 import { Client } from "raftbare/client";
 import { TIMEOUT, browser } from "./browser.mjs";
 import { Nodes } from "./nodes.mjs";
-import { here, reservePorts, serve, tool, until } from "./tools.mjs";
+import { here, reservePorts, serve, until, webSocketClass } from "./tools.mjs";
 
-const { WebSocket } = await tool("ws");
+const WebSocket = await webSocketClass();
 const cleanups = [];
 /** Stands for a test, in helpers whose servers all tests of this file share. */
 const file = { after: (cleanup) => cleanups.push(cleanup) };

@@ -9,7 +9,7 @@ import { MessageChannel } from "node:worker_threads";
 import { gunzipSync } from "node:zlib";
 import { Service, memory, messagePort, webSocket } from "raftbare/service";
 import { folder, relay } from "raftbare/service/node";
-import { here, linkTool, reservePorts, until } from "./tools.mjs";
+import { here, linkTool, reservePorts, until, webSocketClass } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const list = { initial: [], apply: (items, text) => [...items, text] };
@@ -110,7 +110,7 @@ test("nodes behind a relay share a list with its server, which is killed and com
   timeout: TIMEOUT,
 }, async (t) => {
   linkTool("ws");
-  const { WebSocket } = await import("ws");
+  const WebSocket = await webSocketClass();
   const [port] = await reservePorts(1);
   const place = newFolder();
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");

@@ -5,9 +5,9 @@ import { readdirSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Client } from "raftbare/client";
 import { Link, Nodes } from "./nodes.mjs";
-import { reservePorts, tool } from "./tools.mjs";
+import { reservePorts, webSocketClass } from "./tools.mjs";
 
-const { WebSocket } = await tool("ws");
+const WebSocket = await webSocketClass();
 /** The timeout of calls that must succeed, however busy the machine is. */
 const PATIENT_MS = 100_000;
 

@@ -3,8 +3,9 @@
 // The argument is `{ "node": settings }` or `{ "client": settings }`. A client reads lines `[id, { method: argument }]`, and
 // prints `[id, result]` for each result or error. The ID 0 reports the connection. The end of its input closes the client.
 import { createInterface } from "node:readline";
-import { WebSocket, WebSocketServer } from "ws";
+import * as ws from "ws";
 
+const WebSocket = globalThis.WebSocket ?? ws.WebSocket;
 const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 function apply(count, { sleepMs = 0 }) {
@@ -27,7 +28,7 @@ async function runNode({ id, peers, webPort, maxCommand }) {
   const firstNodes = peers.map((_, at) => at + 1);
   const service = await Service.start({ id, firstNodes, store: folder(`tally-${id}`), transport, machine });
   const pages = clients(service, { query: find });
-  new WebSocketServer({ host: "127.0.0.1", port: webPort, maxPayload: maxCommand })
+  new ws.WebSocketServer({ host: "127.0.0.1", port: webPort, maxPayload: maxCommand })
     .on("connection", (socket, { url }) => (url.startsWith("/nodes") ? transport : pages).connect(socket))
     .on("listening", () => console.log("ready"));
 }

@@ -32,6 +32,11 @@ export async function tool(name) {
   return { ...module.default, ...module };
 }
 
+/** The class that a user of this Node.js connects with: the built-in one if there is one, and otherwise that of ws. */
+export async function webSocketClass() {
+  return globalThis.WebSocket ?? (await tool("ws")).WebSocket;
+}
+
 /** Imports a file of a release's `service` directory, with today's WebAssembly module. */
 export async function importReleased(commit, file) {
   const sources = mkdtempSync(join(here, "released-"));

@@ -10,11 +10,12 @@ import { Client } from "raftbare/client";
 import { Rejection, Service, memory } from "raftbare/service";
 import { clients, relay } from "raftbare/service/node";
 import { Nodes } from "./nodes.mjs";
-import { installed, linkTool, reservePorts, tool, until } from "./tools.mjs";
+import { installed, linkTool, reservePorts, tool, until, webSocketClass } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const ROUNDS = process.env.RAFTBARE_LONG === undefined ? 2 : 9;
-const { WebSocket, WebSocketServer } = await tool("ws");
+const WebSocket = await webSocketClass();
+const { WebSocket: RawSocket, WebSocketServer } = await tool("ws");
 
 async function connect(t, urls, options) {
   const client = await Client.connect(urls, { WebSocket, timeoutMs: 60_000, ...options });
@@ -154,7 +155,7 @@ test("a server answers bad questions with a reason, and goes on", { timeout: TIM
     load: (entries) => new Map(entries),
   };
   const url = await listen(t, clients(await alone(t, machine)).connect);
-  const socket = new WebSocket(url);
+  const socket = new RawSocket(url);
   await once(socket, "open");
   for (const [text, reason] of [
     ["{", /SyntaxError/],
@@ -170,6 +171,14 @@ test("a server answers bad questions with a reason, and goes on", { timeout: TIM
     code: "invalid",
     message: /the state is a Map.*connect with `state: false`/,
   });
+});
+
+test("a stopped server ends each attempt at once", { timeout: TIMEOUT }, async (t) => {
+  const [port] = await reservePorts(1);
+  const stopped = `ws://127.0.0.1:${port}`;
+  const running = await listen(t, clients(await alone(t, { initial: 7, apply: (count) => count })).connect);
+  // Waiting 2 seconds for each would take longer than the client's timeout.
+  assert.equal((await connect(t, [...Array(40).fill(stopped), running])).state, 7);
 });
 
 test("a client says what is wrong with an address", { timeout: TIMEOUT }, async (t) => {

@@ -15,7 +15,10 @@ function packet(to, from) {
   return new Uint8Array(view.buffer);
 }
 
-/** A network. `servers` has the function that takes a connection at each address. While `isMute`, nothing arrives. */
+/**
+ * A network. `servers` has the function that takes a connection at each address. While `isMute`, nothing arrives.
+ * A connection to any other address gets the events in `failure`.
+ */
 function simulate(t) {
   let [nowMs, timers] = [0, new Set()];
   const add = (run, waitMs, everyMs) => {
@@ -28,7 +31,7 @@ function simulate(t) {
   t.mock.method(globalThis, "setInterval", (run, waitMs) => add(run, waitMs, waitMs));
   for (const name of ["clearTimeout", "clearInterval"])
     t.mock.method(globalThis, name, (timer) => timers.delete(timer));
-  const net = { servers: new Map(), sockets: [], accepted: [], isMute: false, timers };
+  const net = { servers: new Map(), sockets: [], accepted: [], isMute: false, failure: ["error", "close"], timers };
   net.pass = (waitMs) => {
     const endMs = nowMs + waitMs;
     const earliest = () => [...timers].sort((a, b) => a.atMs - b.atMs)[0];
@@ -66,7 +69,7 @@ function simulate(t) {
       net.sockets.push(this);
       later(() => {
         const connect = net.servers.get(url.split("?")[0]);
-        if (connect === undefined) return this.emit("close");
+        if (connect === undefined) return net.failure.forEach((type) => this.emit(type));
         this.other = Object.assign(new End(), { other: this, readyState: 1, url });
         net.accepted.push(this.other);
         connect(this.other);
@@ -176,6 +179,21 @@ test("a node says why it is offline, without the secret in its address", (t) => 
   net.servers.set(A, relay().connect);
   net.pass(5_000);
   assert.deepEqual(node.codes(), ["unreachable", "no-network", undefined]);
+});
+
+test("a node dials again after an error, equally often with and without a close event", (t) => {
+  const net = simulate(t);
+  // The sockets of Node.js 22 send no `close`, and another `error` when they are closed.
+  t.mock.method(net.WebSocket.prototype, "close", function close() {
+    this.emit("error");
+  });
+  for (const failure of [["close"], ["error", "close"], ["error"]]) {
+    net.failure = failure;
+    const node = net.guest(2);
+    net.pass(6_000);
+    node.end();
+    assert.deepEqual([net.sockets.splice(0).length, node.codes()], [5, ["unreachable"]], `${failure}`);
+  }
 });
 
 test("an address function renews a token, and a refusal is reported once, with backoff", async (t) => {

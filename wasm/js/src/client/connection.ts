@@ -96,9 +96,10 @@ export class Connection {
       if (event?.code === MESSAGE_TOO_BIG) this.#onTooBig();
       this.#end();
     });
-    // A `close` event follows.
     socket.addEventListener("error", (event?: { readonly error?: unknown }) => {
       if (!this.#hasEnded && event?.error instanceof Error) this.fault = { type: "error", error: event.error };
+      // Node.js 22 sends no `close` if the socket has never opened. Otherwise `close` follows, and its code can matter.
+      if (!this.wasOpen) this.close();
     });
   }
 

@@ -1,3 +1,4 @@
+import type { Bytes } from "../../bytes.js";
 import { isArrayBuffer } from "../../check.js";
 import { Keepalive } from "./keepalive.js";
 import type { Link } from "./routes.js";
@@ -7,7 +8,7 @@ export interface Socket {
   binaryType: string;
   readonly readyState: number;
   readonly bufferedAmount: number;
-  send(packet: Uint8Array): void;
+  send(packet: Bytes): void;
   close(): void;
   /** Ends the connection without waiting for the other side. The package ws has this. */
   terminate?(): void;
@@ -43,7 +44,9 @@ export class SocketLink implements Link {
     this.#events = events;
     this.keepalive = new Keepalive(this, maxSilentTicks, () => this.#onSilence());
     socket.binaryType = "arraybuffer";
+    let wasOpen = socket.readyState === OPEN;
     socket.addEventListener("open", () => {
+      wasOpen = true;
       this.keepalive.reset();
       this.keepalive.ping();
       this.#events?.open?.();
@@ -57,8 +60,8 @@ export class SocketLink implements Link {
     socket.addEventListener("close", (event?: { readonly code: number; readonly reason: string }) => {
       this.#detach()?.end(false, event?.code === POLICY_VIOLATION ? event.reason : undefined);
     });
-    // A `close` event follows. Some sockets throw if `error` has no listener.
-    socket.addEventListener("error", () => {});
+    // Node.js 22 sends no `close` if the socket has never opened. Otherwise `close` follows, and its code can matter.
+    socket.addEventListener("error", () => wasOpen || this.#abort(false));
   }
 
   /** Sends a packet if the connection is open. */
@@ -75,11 +78,17 @@ export class SocketLink implements Link {
   #onSilence(): void {
     const isOpen = this.#socket.readyState === OPEN;
     if (isOpen && !this.keepalive.isSupported) return;
-    // The event `close` would wait for the other side.
+    this.#abort(isOpen);
+  }
+
+  /** Ends the connection, and reports that without waiting for the event `close`. */
+  #abort(wasSilent: boolean): void {
     const events = this.#detach();
+    // Closing a socket that has not opened can cause another `error`.
+    if (events === undefined) return;
     if (this.#socket.terminate === undefined) this.#socket.close();
     else this.#socket.terminate();
-    events?.end(isOpen);
+    events.end(wasSilent);
   }
 
   #detach(): SocketEvents | undefined {
