@@ -4,9 +4,12 @@ mod prepare;
 mod runner;
 mod steps;
 
-use crate::util::{
-    console::{self, Look, paint},
-    process,
+use crate::{
+    setup::tools::Tool,
+    util::{
+        console::{self, Look, paint},
+        process,
+    },
 };
 use anyhow::{Result, bail, ensure};
 use clap::{
@@ -85,6 +88,10 @@ pub(crate) fn is_step(name: &str) -> bool {
 /// `cargo xtask STEP`: runs a step, or the steps of an alias, in this process.
 pub(crate) fn run_alone(name: &str) -> Result<()> {
     explain_alias(name);
+    // Steps run Node.js only after their builds.
+    let tools = called(name).flat_map(|step| step.tools);
+    let mut nodes = tools.filter(|tool| matches!(tool, Tool::Node | Tool::Vite));
+    nodes.try_for_each(|tool| tool.require())?;
     called(name).try_for_each(|step| (step.run)())
 }
 

@@ -24,6 +24,8 @@ mod compat;
 mod firmware;
 mod help;
 mod measure;
+#[cfg(all(test, unix))]
+mod node_tests;
 mod npm;
 mod release;
 mod setup;
@@ -39,7 +41,8 @@ use crate::{
 };
 use anyhow::Result;
 use clap::{
-    Command, CommandFactory, FromArgMatches, Parser, Subcommand, builder::PossibleValuesParser,
+    ArgMatches, Command, CommandFactory, FromArgMatches, Parser, Subcommand,
+    builder::PossibleValuesParser,
 };
 use std::{ffi::OsString, process::ExitCode};
 
@@ -134,14 +137,7 @@ enum Task {
 }
 
 fn main() -> ExitCode {
-    let matches = cli().get_matches();
-    let name = matches.subcommand_name().unwrap_or_default();
-    let result = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => run(cli.task),
-        Err(_) if ci::is_step(name) => ci::run_alone(name),
-        Err(error) => error.exit(),
-    };
-    match result {
+    match run_task_or_step(&cli().get_matches()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             console::error(&error);
@@ -152,6 +148,15 @@ fn main() -> ExitCode {
 
 fn cli() -> Command {
     help::grouped(ci::add_steps(Cli::command()))
+}
+
+fn run_task_or_step(matches: &ArgMatches) -> Result<()> {
+    let name = matches.subcommand_name().unwrap_or_default();
+    match Cli::from_arg_matches(matches) {
+        Ok(cli) => run(cli.task),
+        Err(_) if ci::is_step(name) => ci::run_alone(name),
+        Err(error) => error.exit(),
+    }
 }
 
 fn run(task: Task) -> Result<()> {

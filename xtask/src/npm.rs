@@ -10,7 +10,10 @@ pub(crate) mod git;
 
 use crate::{
     setup::{
-        javascript::{NO_NAMESPACES, browser, has_network_namespaces, require_node},
+        conda,
+        javascript::{
+            NO_NAMESPACES, browser, has_network_namespaces, require_node, require_node_for_vite,
+        },
         size_limits,
         toolchain::{Toolchain, remapped_paths},
         tools::Tool,
@@ -18,14 +21,16 @@ use crate::{
     util::{
         built_page, console,
         long::share_of,
-        process::{npm, program, root, run, run_and_read, target_dir},
+        process::{npm, program, quoted, root, run, run_and_read, target_dir},
         workspace,
     },
 };
 use anyhow::{Context, Result};
 use clap::Args;
 use std::{
+    env,
     fs::{self, File},
+    iter,
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -123,12 +128,13 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     if !options.pack {
         return test();
     }
-    let packed = pack_all()?;
-    console::note(&format!(
-        "install the package with `npm install {}`",
-        packed.display()
-    ));
+    let command = install_command(&pack_all()?);
+    console::note(&format!("install the package with `{command}`"));
     Ok(())
+}
+
+fn install_command(packed: &Path) -> String {
+    format!("npm install {}", quoted(packed))
 }
 
 /// Packs the package, and runs its benchmarks, one at a time.
@@ -140,14 +146,34 @@ fn measure() -> Result<()> {
 
 /// Packs the package, and tests the packed file.
 pub(crate) fn test() -> Result<()> {
-    let (consumer, mut node) = consumer("consumer", &pack_all()?)?;
+    run(&mut test_command("consumer")?)
+}
+
+/// Runs the same tests in the Node.js of a package of conda-forge, such as `nodejs=22`.
+pub(crate) fn test_in_node(package: &str) -> Result<()> {
+    let name = package.replace('=', "-");
+    let prefix = target_dir().join("tools").join(&name);
+    conda::install(&prefix, package)?;
+    // The tests start `node` and `npm` themselves, too.
+    let inherited = env::var_os("PATH").unwrap_or_default();
+    let directories = iter::once(prefix.join("bin")).chain(env::split_paths(&inherited));
+    let path = env::join_paths(directories)?;
+    run(program("node").env("PATH", &path).arg("--version"))?;
+    run(test_command(&name)?.env("PATH", path))
+}
+
+/// Packs the package, and installs it in the directory `name`. Returns the command that runs all its tests.
+fn test_command(name: &str) -> Result<Command> {
+    require_node_for_vite()?;
+    let (consumer, mut node) = consumer(name, &pack_all()?)?;
     if !has_network_namespaces() {
         console::note(NO_NAMESPACES);
         fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
     }
     fs::write(consumer.join("trace.txt"), host_traces()?)?;
     with_size_limits(&mut node)?;
-    run(with_servers(&mut node)?.arg(concurrency()))
+    with_servers(&mut node)?.arg(concurrency());
+    Ok(node)
 }
 
 /// The option that runs one test file more than there are cores, because many tests wait in real time. By default,
@@ -197,14 +223,15 @@ fn directory() -> PathBuf {
     target_dir().join("npm")
 }
 
-/// Installs the packages in a directory's lock file, unless they are installed already.
+/// Installs the packages in a directory's lock file, unless this version of Node.js has installed them already.
 pub(crate) fn install_packages(directory: &Path) -> Result<()> {
-    let wanted = fs::read_to_string(directory.join("package-lock.json"))?;
+    // npm leaves out the optional packages that do not support the running version, such as rolldown's binary.
+    let node = require_node()?;
+    let wanted = node + &fs::read_to_string(directory.join("package-lock.json"))?;
     let done = directory.join("node_modules/.raftbare-installed");
     if fs::read_to_string(&done).ok().as_deref() == Some(wanted.as_str()) {
         return Ok(());
     }
-    require_node()?;
     run(npm()
         .current_dir(directory)
         .args(["ci", "--no-audit", "--no-fund"])
@@ -300,4 +327,19 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_that_installs_the_package_quotes_its_path_if_need_be() {
+        let command = |path| install_command(Path::new(path));
+        assert_eq!(
+            command("/my projects/r.tgz"),
+            "npm install '/my projects/r.tgz'"
+        );
+        assert_eq!(command("/projects/r.tgz"), "npm install /projects/r.tgz");
+    }
 }

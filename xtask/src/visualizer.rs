@@ -2,10 +2,11 @@
 //!
 //! The page is one file, `target/visualizer/raft.html`, which opens without a server, too.
 //!
-//! May import `firmware`, `npm` and `util`.
+//! May import `firmware`, `npm`, `setup` and `util`.
 
 use crate::{
     firmware, npm,
+    setup::javascript::require_node_for_vite,
     util::{
         built_page, console,
         process::{program, root, run as run_command, target_dir},
@@ -153,6 +154,7 @@ pub(crate) fn in_browser(build: &Path, page: &Path) -> Result<Command> {
 
 /// Builds the page. Returns the directory with its sources and tools, and its file.
 pub(crate) fn built() -> Result<(PathBuf, PathBuf)> {
+    require_node_for_vite()?;
     let (build, page) = (directory().join("build"), directory().join("raft.html"));
     if !built_page::exists() {
         prepare(&build, &npm::pack_all()?)?;

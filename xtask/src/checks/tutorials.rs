@@ -5,6 +5,7 @@ mod script;
 
 use crate::{
     firmware,
+    setup::javascript::require_node,
     util::{
         console,
         long::LONG,
@@ -26,6 +27,8 @@ use std::{
 const TUTORIALS: [&str; 4] = ["runtime", "service", "page", "boards"];
 /// The tutorials that build a server or a firmware from nothing, which takes minutes.
 const SLOW: [&str; 2] = ["service", "boards"];
+/// The tutorials that need Node.js.
+const WITH_NODE: [&str; 2] = ["page", "boards"];
 /// The page whose event loop must hold elections while datagrams keep arriving.
 const RUNTIME: &str = "docs/tutorials/runtime.md";
 /// Ends a tutorial that waits for a condition which never holds. It allows for a build from nothing on a slow machine.
@@ -52,6 +55,9 @@ pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
         true => env::var_os(LONG).is_some() || !SLOW.contains(name),
         false => names.iter().any(|chosen| chosen == name),
     };
+    if WITH_NODE.iter().any(is_chosen) {
+        require_node()?;
+    }
     for name in TUTORIALS.into_iter().filter(is_chosen) {
         let page = format!("docs/tutorials/{name}.md");
         console::command(&format!("# {page}"));

@@ -84,6 +84,7 @@ fn file(program: &Path) -> Result<PathBuf> {
         .filter(|board| board.chip == Some("RP2040"));
     let names: Vec<_> = picos.map(|board| board.name).collect();
     if let Some(name) = program.to_str().filter(|name| names.contains(name)) {
+        require_node()?;
         return image(name);
     }
     let (shown, names) = (program.display(), names.join(", "));

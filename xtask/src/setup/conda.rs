@@ -1,8 +1,8 @@
-//! Parts of Rust from conda-forge: the library's sources, libraries for other targets, and other versions of the compiler.
+//! Programs from conda-forge: Rust's library sources, libraries for other targets, and other versions of Rust and Node.js.
 
 use crate::util::process::{is_installed, program, run};
 use anyhow::{Result, ensure};
-use std::{fs, path::Path};
+use std::{fs, path::Path, process::Command};
 
 /// Installs these packages of one Rust version into `directory`, unless an earlier call has done so.
 pub(crate) fn install_rust(directory: &Path, version: &str, packages: &[String]) -> Result<()> {
@@ -10,15 +10,27 @@ pub(crate) fn install_rust(directory: &Path, version: &str, packages: &[String])
     if done.exists() {
         return Ok(());
     }
+    run(create(directory)?
+        // The dependencies are a second C compiler and its libraries.
+        .arg("--no-deps")
+        .args(packages.iter().map(|name| format!("{name}={version}"))))?;
+    Ok(fs::write(done, "")?)
+}
+
+/// Replaces `directory` with the newest package that matches, such as `nodejs=22`, and its dependencies.
+pub(crate) fn install(directory: &Path, package: &str) -> Result<()> {
+    run(create(directory)?.arg(package))
+}
+
+fn create(directory: &Path) -> Result<Command> {
     ensure!(
         is_installed("micromamba"),
         "micromamba is missing: install it"
     );
-    run(program("micromamba")
-        // The dependencies are a second C compiler and its libraries.
-        .args(["create", "--quiet", "--yes", "--no-deps"])
+    let mut command = program("micromamba");
+    command
+        .args(["create", "--quiet", "--yes"])
         .args(["--override-channels", "--channel=conda-forge", "--prefix"])
-        .arg(directory)
-        .args(packages.iter().map(|name| format!("{name}={version}"))))?;
-    Ok(fs::write(done, "")?)
+        .arg(directory);
+    Ok(command)
 }

@@ -1,14 +1,24 @@
 //! Finds the programs that run JavaScript: Node.js and a browser.
 
 use crate::util::process::{ask, npm, program};
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use std::{
     env::{self, consts::EXE_SUFFIX},
+    ops::Range,
     path::{Path, PathBuf},
 };
 
 /// The oldest Node.js version that the package's tools support.
-const NODE: (u32, u32) = (20, 19);
+const NODE: Version = (20, 19);
+
+/// The newer versions that Vite does not support. npm installs no binary of its bundler for them.
+const WITHOUT_VITE: Range<Version> = (21, 0)..(22, 12);
+
+const HOW_TO_INSTALL: &str =
+    "install a current version from nodejs.org, or with your system's package manager";
+
+/// A major and a minor version.
+type Version = (u32, u32);
 
 /// The executable and the Debian package of a Chromium in which the tests take a third less time.
 pub(super) const HEADLESS_SHELL: &str = "chromium-headless-shell";
@@ -30,22 +40,45 @@ const APPLICATIONS: [&str; 4] = [
     r"Chromium\Application\chrome.exe",
 ];
 
-/// Fails with what to install if node is missing or too old.
-pub(crate) fn require_node() -> Result<()> {
+/// Returns the version of Node.js, such as `v20.19.4`. Fails with what to install if Node.js is missing or too old.
+pub(crate) fn require_node() -> Result<String> {
     let (major, minor) = NODE;
+    let needed = format!("Node.js {major}.{minor} or newer is needed");
+    let Some(found) = ask(program("node").arg("--version")) else {
+        bail!("{needed}, and `node` is not in PATH: {HOW_TO_INSTALL}");
+    };
+    ensure!(
+        version(&found) >= Some(NODE),
+        "{needed}, and {found} was found: {HOW_TO_INSTALL}"
+    );
+    ensure!(
+        ask(npm().arg("--version")).is_some(),
+        "Node.js {found} was found, but not npm: install npm too"
+    );
+    Ok(found)
+}
+
+/// Fails with what to install unless Node.js can run Vite.
+pub(crate) fn require_node_for_vite() -> Result<()> {
     let found = ask(program("node").arg("--version"));
-    let is_enough = found.as_deref().and_then(version) >= Some(NODE);
-    if !is_enough || ask(npm().arg("--version")).is_none() {
+    if !found.as_deref().and_then(version).is_some_and(runs_vite) {
+        let (major, minor) = NODE;
+        let (next_major, next_minor) = WITHOUT_VITE.end;
+        let found = found.as_deref().unwrap_or("none");
         bail!(
-            "node {major}.{minor} or newer with npm is needed, and {} was found: install it from Debian or nodejs.org",
-            found.as_deref().unwrap_or("none")
+            "this command runs Vite, which needs Node.js {next_major}.{next_minor} or newer, or {major}.x from \
+             {major}.{minor} on, and {found} was found: {HOW_TO_INSTALL}"
         );
     }
-    Ok(())
+    require_node().map(drop)
+}
+
+fn runs_vite(node: Version) -> bool {
+    node >= NODE && !WITHOUT_VITE.contains(&node)
 }
 
 /// Parses the major and minor version from a text such as `v20.19.4`.
-fn version(text: &str) -> Option<(u32, u32)> {
+fn version(text: &str) -> Option<Version> {
     let mut numbers = text.strip_prefix('v')?.split('.');
     let mut next = || numbers.next()?.parse().ok();
     Some((next()?, next()?))

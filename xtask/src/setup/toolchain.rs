@@ -101,6 +101,9 @@ fn cargo_home() -> Option<PathBuf> {
 
 /// Returns whether a cross build inherits this variable. Cargo's network, home and terminal settings are inherited; flags,
 /// wrappers and toolchain overrides are not, because they are meant for the host.
+///
+/// The library path is inherited: xtask starts cargo without rustup's proxy, and some versions of `rust-lld` find LLVM
+/// only through the path that the proxy has set.
 fn is_inherited(name: &str) -> bool {
     const KEPT: [&str; 7] = [
         "CARGO_HOME",
@@ -111,14 +114,7 @@ fn is_inherited(name: &str) -> bool {
         "CARGO_SOURCE_",
         "CARGO_TERM_",
     ];
-    const DROPPED: [&str; 6] = [
-        "CARGO",
-        "LD_LIBRARY_PATH",
-        "RUSTC",
-        "RUSTDOC",
-        "RUSTFLAGS",
-        "DYLD_FALLBACK_LIBRARY_PATH",
-    ];
+    const DROPPED: [&str; 4] = ["CARGO", "RUSTC", "RUSTDOC", "RUSTFLAGS"];
     let starts = |prefix: &&str| name.starts_with(*prefix);
     name == "CARGO_BUILD_JOBS" || KEPT.iter().any(starts) || !DROPPED.iter().any(starts)
 }
@@ -154,14 +150,14 @@ mod tests {
         ] {
             assert!(!is_inherited(dropped), "{dropped}");
         }
-        for dropped in [
-            "RUSTC",
-            "RUSTC_WRAPPER",
-            "RUSTFLAGS",
-            "RUSTDOCFLAGS",
-            "LD_LIBRARY_PATH",
-        ] {
+        for dropped in ["RUSTC", "RUSTC_WRAPPER", "RUSTFLAGS", "RUSTDOCFLAGS"] {
             assert!(!is_inherited(dropped), "{dropped}");
         }
+    }
+
+    #[test]
+    fn the_toolchain_keeps_its_library_path() {
+        assert!(is_inherited("LD_LIBRARY_PATH"));
+        assert!(is_inherited("DYLD_FALLBACK_LIBRARY_PATH"));
     }
 }

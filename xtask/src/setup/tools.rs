@@ -16,7 +16,7 @@ pub(crate) enum Tool {
     /// A browser for the pages.
     Browser,
     Clippy,
-    /// `micromamba`, which installs other versions of Rust from conda-forge.
+    /// `micromamba`, which installs other versions of Rust and Node.js from conda-forge.
     Conda,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
@@ -48,6 +48,8 @@ pub(crate) enum Tool {
     /// A shell, signals, Unix sockets and pseudo-terminals.
     Unix,
     Valgrind,
+    /// A version of Node.js that Vite supports.
+    Vite,
     Wine,
 }
 
@@ -56,6 +58,10 @@ impl Tool {
         let by_package = |is_there: bool, package, remedy: &str| match is_there {
             true => Found::Ready,
             false => missing(&[package], remedy),
+        };
+        let by_check = |check: Result<()>| match check {
+            Ok(()) => Found::Ready,
+            Err(error) => Found::Missing(error.to_string()),
         };
         let component = |subcommand, name| match ask(cargo().args([subcommand, "--version"])) {
             Some(_) => Found::Ready,
@@ -117,10 +123,8 @@ impl Tool {
                 "wine",
                 "wine is missing: install Wine",
             ),
-            Self::Node => match javascript::require_node() {
-                Ok(()) => Found::Ready,
-                Err(error) => Found::Missing(error.to_string()),
-            },
+            Self::Node => by_check(javascript::require_node().map(drop)),
+            Self::Vite => by_check(javascript::require_node_for_vite()),
             Self::Python => python::find(),
             Self::Qemu => by_package(
                 is_installed("qemu-system-arm"),

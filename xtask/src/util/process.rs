@@ -141,8 +141,12 @@ pub(crate) fn shown(command: &Command) -> String {
     };
     let inherited_path = env::var("PATH").unwrap_or_default();
     let set = command.get_envs().filter_map(|(name, value)| {
-        let value = value?.to_str()?.replace(&inherited_path, "$PATH");
-        Some(format!("{}={}", name.to_str()?, quoted(value.as_ref())))
+        let value = value?.to_str()?;
+        let value = match value.strip_suffix(&inherited_path) {
+            Some(added) if name == "PATH" => format!("{}$PATH", quoted(added)),
+            _ => quoted(value),
+        };
+        Some(format!("{}={value}", name.to_str()?))
     });
     let arguments = command.get_args().map(quoted);
     let line: Vec<_> = set.chain([program]).chain(arguments).collect();
@@ -150,12 +154,20 @@ pub(crate) fn shown(command: &Command) -> String {
         .replace(&format!("{}{MAIN_SEPARATOR}", root().display()), "")
 }
 
-fn quoted(word: &OsStr) -> String {
-    let word = word.to_string_lossy();
-    if word.is_empty() || word.contains([' ', '*', ';', '&', '|', '<', '>', '(', ')']) {
-        format!("'{word}'")
-    } else {
+/// Formats one word of a command for the shell of this system.
+pub(crate) fn quoted(word: impl AsRef<OsStr>) -> String {
+    let word = word.as_ref().to_string_lossy();
+    let is_plain = |c: char| c.is_alphanumeric() || "+,-./:=@_".contains(c) || c == MAIN_SEPARATOR;
+    if !word.is_empty() && word.chars().all(is_plain) {
         word.into_owned()
+    } else if word.contains(char::is_control) {
+        // Only this form of bash and zsh has escapes.
+        format!("$'{}'", word.as_bytes().escape_ascii())
+    } else if cfg!(windows) {
+        // cmd and PowerShell agree only on double quotes.
+        format!("\"{}\"", word.replace('"', "\"\""))
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
 
@@ -164,6 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(unix)]
     fn commands_are_shown_as_typed() {
         let mut command = Command::new("rustdoc");
         command
@@ -171,6 +184,25 @@ mod tests {
             .env("FLAGS", "-D warnings")
             .env_remove("RUSTC");
         assert_eq!(shown(&command), "FLAGS='-D warnings' rustdoc --test 'a b'");
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_shown_command_has_no_control_characters_and_can_be_pasted() {
+        let words = [
+            "a\u{1f}b c",
+            "it's\n\\é",
+            "Ann's $HOME",
+            "level=\"s\"",
+            "~",
+            "",
+        ];
+        let mut command = Command::new("printf");
+        command.arg("%s|").args(words).env("FLAGS", words[0]);
+        let line = shown(&command);
+        assert!(!line.contains(char::is_control), "{line:?}");
+        let pasted = ask(Command::new("bash").args(["-c", &line]));
+        assert_eq!(pasted, Some(words.join("|") + "|"), "{line}");
     }
 
     #[test]
