@@ -5,12 +5,16 @@ on:
   push:
     branches: [main]
   pull_request:
+  # Only for `deny`: advisories appear without a push.
+  schedule:
+    - cron: "17 5 * * 1"
 
 permissions:
   contents: read
 
 jobs:
   test:
+    if: github.event_name != 'schedule'
     strategy:
       fail-fast: false
       matrix:
@@ -22,6 +26,7 @@ jobs:
       - run: cargo test --locked --no-fail-fast
 
   lint:
+    if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -31,6 +36,7 @@ jobs:
       - run: cargo +1.95 xtask test --only fmt,clippy
 
   npm-and-firmware:
+    if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
