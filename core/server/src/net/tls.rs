@@ -170,9 +170,12 @@ async fn close(mut stream: TcpStream, last: &[u8]) {
 }
 
 /// Returns the crypto provider, independent of the process-wide default.
+///
+/// It stays `ring`, although rustls's default is `aws-lc-rs`. With both features enabled, rustls's builders panic until
+/// a default is installed, so a switch would break the applications that have chosen `ring`.
 #[allow(
     deprecated,
-    reason = "the provider with post-quantum algorithms needs more tools to build"
+    reason = "a switch of the provider would break applications"
 )]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
