@@ -53,8 +53,8 @@ for (const resolution of ["nodenext", "bundler"]) {
 
 const WEB = { lib: ["es2022", "dom"] };
 
-test("bytes fit the web's APIs", async () => {
-  const { code, output } = await compile("bundler", ["bytes.ts"], { ...WEB, declaration: true });
+test("bytes and sockets fit the web's APIs", async () => {
+  const { code, output } = await compile("bundler", ["bytes.ts", "sockets.ts"], { ...WEB, declaration: true });
   assert.equal(code, 0, output);
 });
 
@@ -65,7 +65,8 @@ test("all entry points compile with the oldest TypeScript that the README names"
   const { exports } = JSON.parse(read(installed, "package.json"));
   const entries = Object.values(exports).flatMap(({ types }) => (types === undefined ? [] : join(installed, types)));
   const options = { ...WEB, skipDefaultLibCheck: true, declaration: true };
-  const { code, output } = await compile("bundler", ["bytes.ts", "use.ts", ...entries], options, "typescript-oldest");
+  const files = ["bytes.ts", "sockets.ts", "use.ts", ...entries];
+  const { code, output } = await compile("bundler", files, options, "typescript-oldest");
   assert.equal(code, 0, output);
 });
 
@@ -93,6 +94,16 @@ test("the examples, and the scripts of their pages, compile in strict mode", asy
   ["ws", "@types"].forEach(linkTool);
   const options = { ...dom, allowJs: true, checkJs: true, noUncheckedIndexedAccess: false };
   const { code, output } = await compile("nodenext", files, options);
+  assert.equal(code, 0, output);
+});
+
+test("the script of the Svelte ring compiles in strict mode, as SvelteKit checks it", async () => {
+  const read = (name) => readFileSync(join(installed, "examples/ring", name), "utf8");
+  writeFileSync(join(here, "types/places.js"), read("places.js"));
+  writeFileSync(join(here, "types/ring.js"), /<script>(.*?)<\/script>/s.exec(read("Ring.svelte"))[1]);
+  linkTool("svelte");
+  const options = { ...WEB, allowJs: true, checkJs: true, skipLibCheck: true, noUncheckedSideEffectImports: false };
+  const { code, output } = await compile("bundler", ["ring.js"], options);
   assert.equal(code, 0, output);
 });
 

@@ -7,7 +7,9 @@ import "./ring.css";
 const cluster = new Cluster({ nodes: 5 }).runUntil(150_000); // shortly before the first election
 onMount(() => cluster.play());
 
+/** @param {{ x: number, y: number }} place */
 const translate = ({ x, y }) => `translate(${x} ${y})`;
+/** @param {import("raftbare/simulator").SimulatedNode} node */
 const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluster.crash(id));
 </script>
 
