@@ -431,6 +431,11 @@ for (const omitsClose of [true, false]) {
   });
 }
 
+test("an error without a message or a code is not named as the cause", async (t) => {
+  const { connect } = simulate(t, idle, { error: new TypeError() });
+  await assert.rejects(connect({ timeoutMs: 3_000 }), { message: /no server answers at .* admits you$/ });
+});
+
 test("the close code that follows the error of an open socket counts", async (t) => {
   const { connect } = simulate(t, (_, socket) => {
     socket.emit("error");

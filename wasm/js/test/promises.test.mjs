@@ -17,6 +17,8 @@ const PAIRS = {
 
 const WATCH = { watch: {} };
 const SUBSCRIBE = { subscribe: {} };
+/** For the promises that the global `WebSocket` of Node.js cannot keep, as `ClientOptions` says. */
+const WS = { prefersWs: true };
 const NOT_APPLIED = ["invalid", "busy"];
 /** A node ends a long poll after this time, and a client gives up on the poll 10 s later. */
 const POLL_MS = 20_000;
@@ -66,7 +68,7 @@ const ROWS = {
     size: 1,
     async run({ nodes, members: [{ clientPort }], connect }) {
       await nodes.kill(1);
-      await assert.rejects(connect({ addresses: [`127.0.0.1:${clientPort}`], timeoutMs: 3_000 }), /refused/i);
+      await assert.rejects(connect({ addresses: [`127.0.0.1:${clientPort}`], timeoutMs: 3_000, ...WS }), /refused/i);
     },
   },
   "a watch never goes back at a node that lags": {
@@ -157,7 +159,7 @@ const ROWS = {
     size: 1,
     skip: needsUnix,
     async run(cluster) {
-      const caller = await cluster.connect();
+      const caller = await cluster.connect(WS);
       await reach(0, caller.follow(WATCH));
       cluster.freeze(cluster.current());
       // ws waits 30 s for the response to a close frame.

@@ -36,10 +36,11 @@ async function runNode({ id, peers, webPort, maxCommand }) {
 const report = (id, result) => console.log(JSON.stringify([id, result]));
 const reportError = (id, { code, message }) => report(id, { code, message });
 
-async function runClient({ addresses, timeoutMs, state }) {
+async function runClient({ addresses, timeoutMs, state, prefersWs }) {
   const { Client } = await import("raftbare/client");
   const urls = addresses.map((address) => `ws://${address}`);
-  const client = await Client.connect(urls, { WebSocket, timeoutMs, state }).catch((error) => reportError(0, error));
+  const options = { WebSocket: prefersWs ? ws.WebSocket : WebSocket, timeoutMs, state };
+  const client = await Client.connect(urls, options).catch((error) => reportError(0, error));
   if (client === undefined) return;
   report(0, {});
   for await (const line of createInterface({ input: process.stdin })) {

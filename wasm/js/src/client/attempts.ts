@@ -72,13 +72,17 @@ export class Attempts {
     const [refusal] = this.#refusals.values();
     const [cause] = this.#causes.values();
     const reason = this.#problem ?? refusal ?? guess;
-    const causes = [...this.#causes].map(([host, error]) => ` (${host}: ${summary(error)})`).join("");
+    const causes = [...this.#causes].map(([host, error]) => describeCause(host, error)).join("");
     const outcome = this.#isWrite ? ". A command can still be applied later, at most once" : "";
     return new ServiceError("timed-out", `no node has answered in time: ${reason}${causes}${outcome}`, cause);
   }
 }
 
-/** For a host with several IP addresses, Node.js reports an error with a code and no message. */
-function summary(error: Error & { readonly code?: string }): string {
-  return error.message || (error.code ?? error.name);
+/**
+ * For a host with several IP addresses, Node.js reports an error with a code and no message. Its own `WebSocket` can
+ * report a `TypeError` with neither, which would only mislead.
+ */
+function describeCause(host: string, error: Error & { readonly code?: string }): string {
+  const summary = error.message || error.code;
+  return summary === undefined ? "" : ` (${host}: ${summary})`;
 }

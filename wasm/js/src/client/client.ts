@@ -18,7 +18,12 @@ export interface ClientOptions {
    * Default: 10,000.
    */
   readonly timeoutMs?: number;
-  /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
+  /**
+   * The `WebSocket` class. Default: the global one, which Node.js 20 lacks.
+   *
+   * In any Node.js, prefer `import { WebSocket } from "ws"`. The global class does not say why a connection has failed.
+   * And it cannot abort a connection, so a frozen node keeps your process alive after `close`.
+   */
   readonly WebSocket?: SocketClass;
   /** Whether the client keeps a copy of the whole state. Above some 100 kB, use `false` and queries. Default: `true`. */
   readonly state?: boolean;

@@ -7,7 +7,12 @@ import type { Offline, Transport } from "../transport.js";
 import { warnOfUnknown } from "../../warn.js";
 
 export interface WebSocketOptions {
-  /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
+  /**
+   * The `WebSocket` class. Default: the global one, which Node.js 20 lacks.
+   *
+   * In any Node.js, prefer `import { WebSocket } from "ws"`. The global class cannot abort a connection, so a frozen
+   * relay keeps your process alive after `stop`.
+   */
   readonly WebSocket?: new (
     url: string,
   ) => Socket;
