@@ -22,10 +22,21 @@ impl QueueLimit {
 
     /// Waits until the queue can take an item of `len` bytes.
     pub(crate) async fn take(&self, len: usize) -> Permit {
-        let permits = (len / Self::BYTES_PER_PERMIT + 1).min(Self::PERMITS);
-        let permits = u32::try_from(permits).unwrap_or(u32::MAX);
-        let permit = self.0.clone().acquire_many_owned(permits).await;
+        let permit = self.0.clone().acquire_many_owned(Self::permits(len)).await;
         permit.expect("the semaphore is never closed")
+    }
+
+    /// Like [`take`](Self::take), but returns `None` instead of waiting. It does not overtake items that wait.
+    pub(crate) fn try_take(&self, len: usize) -> Option<Permit> {
+        self.0
+            .clone()
+            .try_acquire_many_owned(Self::permits(len))
+            .ok()
+    }
+
+    fn permits(len: usize) -> u32 {
+        let permits = (len / Self::BYTES_PER_PERMIT + 1).min(Self::PERMITS);
+        u32::try_from(permits).unwrap_or(u32::MAX)
     }
 }
 
