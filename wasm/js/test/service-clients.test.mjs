@@ -148,3 +148,48 @@ test("the query of a client that has left is not evaluated", async (t) => {
   assert.equal(query.mock.callCount(), 0);
   await stop(services);
 });
+
+test("the watches of a client that has left are not evaluated", async (t) => {
+  const { services } = await start({ machine: list });
+  await ended(services[0].read());
+  const query = t.mock.fn(() => "unchanged");
+  const server = clients(services[0], { query });
+  const sockets = Array.from({ length: 40 }, () => new EventTarget());
+  const watches = sockets.map((socket) => watch(t, server, undefined, socket));
+  await until(() => watches.flat().length === 40);
+  await ended(wait(100));
+  for (const socket of sockets.slice(1)) socket.close();
+  query.mock.resetCalls();
+  for (let count = 0; count < 20; count += 1) await ended(services[0].write(`${count}`));
+  await ended(wait(100));
+  assert.equal(query.mock.callCount(), 20, "only the remaining watch is evaluated, once for each write");
+  await stop(services);
+});
+
+test("slow watches are evaluated in turns of their own, and none misses the last change", async (t) => {
+  const { services } = await start({ machine: list });
+  const [service] = services;
+  await ended(service.read());
+  let [evaluations, inThisTurn, mostInOneTurn] = [0, 0, 0];
+  const simulatedNow = performance.now;
+  t.mock.method(performance, "now", () => simulatedNow() + 50 * evaluations); // Each query takes 50 ms.
+  const query = (items) => {
+    evaluations += 1;
+    inThisTurn += 1;
+    mostInOneTurn = Math.max(mostInOneTurn, inThisTurn);
+    setImmediate(() => {
+      inThisTurn = 0;
+    });
+    return items.includes("last");
+  };
+  const server = clients(service, { query });
+  const watches = Array.from({ length: 30 }, () => watch(t, server));
+  await until(() => watches.flat().length === 30);
+  await ended(wait(100));
+  for (const item of ["a", "b", "last"]) await ended(service.write(item));
+  const writtenMs = simulatedNow();
+  await until(() => watches.every((replies) => values(replies).at(-1)));
+  assert.ok(simulatedNow() - writtenMs < 1_000, "no watch has waited for the check after two seconds");
+  assert.equal(mostInOneTurn, 1);
+  await stop(services);
+});

@@ -63,7 +63,7 @@ export class RequestHandler<State, Command, Query> {
       await this.#service.read();
       return this.#stateAfter(request.read.known) ?? { known: null };
     }
-    if ("watch" in request) return this.#watch(() => this.#stateAfter(request.watch.known));
+    if ("watch" in request) return this.#watch(request.isConnected, () => this.#stateAfter(request.watch.known));
     if ("query" in request) return this.#query(request.query.when, request.query.query as Query, request.isConnected);
     return { known: null }; // `end` releases a session's cached responses, and this node caches none.
   }
@@ -93,29 +93,29 @@ export class RequestHandler<State, Command, Query> {
       return { found };
     };
     if (when === "fresh") await this.#service.read();
-    if (typeof when === "string") {
-      // The client sends its queries again on its next connection, where they would queue behind these.
-      return this.#inSlice(() => (isConnected() ? deliver(find()) : { failed: null }));
-    }
+    if (typeof when === "string") return this.#inSlice(isConnected, () => deliver(find()));
     // The client's result can be from another node, so a lagging node would go back to an older result.
     if (!(await this.#catchUp())) return { failed: null };
     let mustWait = this.#recent.has(this.#service.state, query, when.changed);
-    return this.#watch(() => {
+    const findChange = (): ClientResponse | undefined => {
+      const found = find();
+      return found.digest === when.changed ? undefined : deliver(found);
+    };
+    return this.#watch(isConnected, () => {
       // A result with the time in it differs at each evaluation, so an immediate evaluation would make the watch spin.
       if (mustWait) {
         mustWait = false;
         return undefined;
       }
-      const found = find();
-      return found.digest === when.changed ? undefined : deliver(found);
+      return this.#inSlice(isConnected, findChange);
     });
   }
 
   /**
-   * Runs queries in time slices, so that responses and heartbeats keep flowing during a peak of slow queries.
-   * Fast queries share a slice, because a turn of a busy event loop takes far longer than they do.
+   * Runs queries, also watched ones, in time slices, so that responses and heartbeats keep flowing during a peak of slow
+   * queries. Fast queries share a slice, because a turn of a busy event loop takes far longer than they do.
    */
-  async #inSlice(evaluate: () => ClientResponse): Promise<ClientResponse> {
+  async #inSlice<Result>(isConnected: () => boolean, evaluate: () => Result): Promise<Result | ClientResponse> {
     while (this.#spentMs >= SLICE_MS) {
       this.#nextSlice ??= nextTurn().then(() => {
         this.#nextSlice = undefined;
@@ -123,6 +123,8 @@ export class RequestHandler<State, Command, Query> {
       });
       await this.#nextSlice;
     }
+    // The client sends its queries again on its next connection, where they would queue behind these.
+    if (!isConnected()) return { failed: null };
     const startMs = performance.now();
     try {
       return evaluate();
@@ -149,23 +151,27 @@ export class RequestHandler<State, Command, Query> {
     return this.#nextRead;
   }
 
-  /** Calls `poll` now, after each change and at each check, until it returns a response. */
-  async #watch(poll: () => ClientResponse | undefined): Promise<ClientResponse> {
-    for (let waitedMs = 0; waitedMs < WATCH_MS; ) {
-      const response = poll();
+  /** Calls `poll` now, after each change and at each check, until it returns a response or the client has left. */
+  async #watch(
+    isConnected: () => boolean,
+    poll: () => ClientResponse | undefined | Promise<ClientResponse | undefined>,
+  ): Promise<ClientResponse> {
+    const endMs = performance.now() + WATCH_MS;
+    while (performance.now() < endMs && isConnected()) {
+      // The state can change between the evaluation and the end of the `await`.
+      const before = this.#service.state;
+      const response = await poll();
       if (response !== undefined) return response;
-      const startMs = performance.now();
-      const hasChanged = await this.#nextChange();
+      const hasChanged = await this.#changeFrom(before);
       // The other nodes may have made progress without this node.
       if (!hasChanged && this.#service.status.leader === undefined) return { failed: null };
-      waitedMs += performance.now() - startMs;
     }
     return { known: null };
   }
 
-  /** Resolves to `true` at the next state, or to `false` after a while. */
-  #nextChange(): Promise<boolean> {
-    const before = this.#service.state;
+  /** Resolves to `true` as soon as the state is not `before`, or to `false` after a while. */
+  #changeFrom(before: State): Promise<boolean> {
+    if (this.#service.state !== before) return Promise.resolve(true);
     return new Promise((resolve) => {
       const finish = (hasChanged: boolean): void => {
         clearTimeout(timer);
