@@ -60,12 +60,24 @@ impl<L: OutputPin, W: Watchdog> Board for Rest<L, W> {
     }
 
     fn leave_note(note: &Note) {
-        // SAFETY: a board has one node, and only its task uses this memory.
-        unsafe { (&raw mut WORK).cast::<Note>().write_volatile(*note) };
+        // Byte by byte, because the compiler unrolls a volatile access to a whole array.
+        for (offset, &byte) in note.0.iter().enumerate() {
+            // SAFETY: the byte is within the note. A board has one node, and only its task uses this memory.
+            unsafe {
+                (&raw mut WORK)
+                    .cast::<u8>()
+                    .add(offset)
+                    .write_volatile(byte)
+            };
+        }
     }
 
     fn last_note(&self) -> Note {
-        // SAFETY: as above. Any bytes are a `Note`.
-        unsafe { (&raw const WORK).cast::<Note>().read_volatile() }
+        let mut note = Note::EMPTY;
+        for (offset, byte) in note.0.iter_mut().enumerate() {
+            // SAFETY: as above. Any bytes are a `Note`.
+            *byte = unsafe { (&raw const WORK).cast::<u8>().add(offset).read_volatile() };
+        }
+        note
     }
 }
