@@ -224,8 +224,8 @@ impl<M: StateMachine> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.read_as(Call::Read(Box::new(|state: &M| Box::new(read(state)))))
-            .await
+        let read = Call::Read(Box::new(|state: &M| Box::new(read(state))));
+        downcast(self.call(read).await)
     }
 
     /// A stale read: calls `read` with the last state that this board knows to be committed. It needs no quorum, so it gets
@@ -238,21 +238,13 @@ impl<M: StateMachine> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.read_as(Call::StaleRead(Box::new(|state: &M| Box::new(read(state)))))
-            .await
+        let read = Call::StaleRead(Box::new(|state: &M| Box::new(read(state))));
+        downcast(self.call(read).await)
     }
 
-    async fn read_as<T: 'static>(&self, read: Call<M>) -> Result<T, Error> {
-        match self.call(read).await? {
-            Response::Read(part) => part
-                .downcast()
-                .map_or(Err(Error::TimedOut), |value| Ok(*value)),
-            Response::Written(_) => Err(Error::TimedOut),
-        }
-    }
-
-    async fn call(&self, call: Call<M>) -> Result<Response, Error> {
-        self.calls.call(call, Instant::now() + TIMEOUT).await
+    // Not `async`, which would wrap the call in another state machine.
+    fn call(&self, call: Call<M>) -> impl Future<Output = Result<Response, Error>> {
+        self.calls.call(call, Instant::now() + TIMEOUT)
     }
 
     /// Watches the state, to drive outputs. Each [`View`] says whether the state is current.
@@ -264,6 +256,16 @@ impl<M: StateMachine> Service<M> {
         M: Clone,
     {
         Watcher::new(&self.publisher)
+    }
+}
+
+/// Returns the result of a read.
+fn downcast<T: 'static>(response: Result<Response, Error>) -> Result<T, Error> {
+    match response? {
+        Response::Read(part) => part
+            .downcast()
+            .map_or(Err(Error::TimedOut), |value| Ok(*value)),
+        Response::Written(_) => Err(Error::TimedOut),
     }
 }
 

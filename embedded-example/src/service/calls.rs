@@ -74,23 +74,28 @@ impl<M> Calls<M> {
 
     /// Submits a call, and waits for its response until the deadline `end`.
     pub(super) async fn call(&self, call: Call<M>, end: Instant) -> Result<Response, Error> {
-        let permit = with_deadline(end, self.permits.acquire(1)).await;
-        let Ok(Ok(_permit)) = permit else {
-            return Err(Error::Busy);
-        };
+        // Until the call has a permit, a timeout means that the node is busy.
+        let mut has_permit = false;
         let response = async {
+            let Ok(_permit) = self.permits.acquire(1).await else {
+                return Err(Error::Busy);
+            };
+            has_permit = true;
             let slot = self.pending.add();
             self.submitted.send((slot.id, call)).await;
             poll_fn(|context| slot.poll(context)).await
         };
-        with_deadline(end, response)
-            .await
-            .unwrap_or(Err(Error::TimedOut))
+        let response = with_deadline(end, response).await;
+        match response {
+            Ok(response) => response,
+            Err(_) if has_permit => Err(Error::TimedOut),
+            Err(_) => Err(Error::Busy),
+        }
     }
 
     /// Waits for the next call.
-    pub(super) async fn next(&self) -> (CallId, Call<M>) {
-        self.submitted.receive().await
+    pub(super) fn next(&self) -> impl Future<Output = (CallId, Call<M>)> {
+        self.submitted.receive()
     }
 
     /// Completes a call. Does nothing if the caller no longer waits.

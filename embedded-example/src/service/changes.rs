@@ -1,5 +1,7 @@
 //! The calls that add, replace and remove boards. They run in the caller's task, and take the steps that a [`MemberSlot`] names.
 
+use alloc::boxed::Box;
+
 use embassy_time::{Duration, Instant, Timer};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Change;
@@ -7,7 +9,7 @@ use raftbare_service::engine::Change;
 use super::calls::Call;
 use super::config::bit;
 use super::member_slot::MemberSlot;
-use super::{Error, Refused, Service};
+use super::{Error, Refused, Service, downcast};
 
 /// The timeout of a membership change, which has several steps and can send a snapshot to the new node.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -63,7 +65,7 @@ impl<M: StateMachine> Service<M> {
         Ok(())
     }
 
-    async fn fill_slot(
+    pub(super) async fn fill_slot(
         &self,
         id: u8,
         mut next_step: fn(&MemberSlot) -> Result<Change, Refused>,
@@ -99,11 +101,13 @@ impl<M: StateMachine> Service<M> {
 
     /// Returns a slot after all changes that are committed so far.
     pub(super) async fn slot(&self, id: u8) -> Result<MemberSlot, Error> {
-        match self.read(|_| ()).await {
+        let barrier = Call::Read(Box::new(|_| Box::new(())));
+        match self.call(barrier).await {
             // An outdated node still has the configuration, and the leader refuses a Raft ID that was used.
-            Ok(()) | Err(Error::Outdated) => self.read_as(Call::ReadSlot(id)).await,
-            Err(error) => Err(error),
+            Ok(_) | Err(Error::Outdated) => {}
+            Err(error) => return Err(error),
         }
+        downcast(self.call(Call::ReadSlot(id)).await)
     }
 
     async fn change(&self, change: Change, start: Instant) -> Result<(), Error> {

@@ -4,6 +4,7 @@ use alloc::string::String;
 
 use raftbare_service::StateMachine;
 
+use super::member_slot::MemberSlot;
 use super::{Service, Status};
 use crate::console::{Console, MAX_ANSWER, parse_node_id};
 use crate::gate::NOT_ERASED;
@@ -65,8 +66,14 @@ impl<M: StateMachine> Service<M> {
 
     async fn change_members(&self, console: &Console, command: &str, id: u8) {
         let (result, outcome) = match command {
-            "add" => (self.add_node(id).await, "added"),
-            "replace" => (self.replace_node(id).await, "replaced"),
+            // One arm, so that the firmware has only one copy of the future.
+            "add" | "replace" => {
+                let (step, outcome): (fn(&_) -> _, _) = match command {
+                    "add" => (MemberSlot::step_to_add, "added"),
+                    _ => (MemberSlot::step_to_replace, "replaced"),
+                };
+                (self.fill_slot(id, step).await, outcome)
+            }
             _ => match self.slot(id).await {
                 Ok(slot) if slot.is_occupied() || slot.is_vacant() => {
                     (self.remove_node(id).await, "removed")

@@ -46,8 +46,8 @@ impl<T> Rpc<T> {
         self.response.wait().await
     }
 
-    pub(super) async fn requested(&self) {
-        self.request.wait().await;
+    pub(super) fn requested(&self) -> impl Future<Output = ()> {
+        self.request.wait()
     }
 
     pub(super) fn respond(&self, response: T) {
