@@ -10,9 +10,10 @@ use embedded_io_async::{Read, Write};
 use raftbare_service::StateMachine;
 
 use super::commands::respond;
-use super::{Members, Service, Status, VersionProblem};
+use super::{BackgroundError, Members, Panic, Service, Status, Stop, VersionProblem, Waiting};
 use crate::board::Light;
 use crate::console::{Console, WiringReporter};
+use crate::crash::Crash;
 use crate::gate::Stranger;
 use crate::link::NodeSet;
 use crate::store::DAMAGED;
@@ -101,6 +102,78 @@ fn say_waiting(console: &Console, status: &Status) {
     }
 }
 
+/// Prints problems as they arise.
+struct Reporter {
+    problems: Option<Problems>,
+    waiting: Debounced<Option<Waiting>>,
+    members: Debounced<Members>,
+    /// A terminal that is opened late shows old alarms, so their end must be printed too.
+    has_alarm: bool,
+    wiring: WiringReporter,
+}
+
+/// If one of these changes, all problems are printed again.
+#[derive(PartialEq)]
+struct Problems {
+    crash: Option<Crash>,
+    panic: Option<Panic>,
+    background_error: Option<BackgroundError>,
+    has_heap_limit: bool,
+    is_nearly_full: bool,
+    stop: Option<Stop>,
+    versions: Option<VersionProblem>,
+}
+
+impl Reporter {
+    fn new() -> Self {
+        Self {
+            problems: None,
+            waiting: Debounced::new(None),
+            members: Debounced::new(Members::UNKNOWN),
+            has_alarm: false,
+            wiring: WiringReporter::default(),
+        }
+    }
+
+    // Not inlined, so that the copies of the status are on the stack only during this call.
+    #[inline(never)]
+    fn report_changes<M: StateMachine<Command: Debug>>(
+        &mut self,
+        service: &Service<M>,
+        console: &Console,
+    ) {
+        let status = service.status();
+        let versions = service.version_problem();
+        if self.waiting.update(status.waiting) {
+            say_waiting(console, &status);
+            self.has_alarm |= status.waiting.is_some();
+        }
+        if self.members.update(status.members) {
+            say_members(console, &status, versions);
+            if self.has_alarm && status.members.is_healthy() {
+                console.say(format_args!("* {}", status.members));
+            }
+            self.has_alarm = !status.members.is_healthy();
+        }
+        let has_waited_long = status.waiting.is_some() && self.waiting.due.is_none();
+        self.wiring
+            .report(console, status.id, &status.wiring, has_waited_long);
+        let problems = Some(Problems {
+            crash: service.crash.lock(Cell::get),
+            panic: status.panic,
+            background_error: status.background_error,
+            has_heap_limit: status.usage.has_heap_limit(),
+            is_nearly_full: status.usage.is_nearly_full(),
+            stop: service.stopped(),
+            versions,
+        });
+        if self.problems != problems {
+            self.problems = problems;
+            service.report(console);
+        }
+    }
+}
+
 impl<M: StateMachine<Command: Debug>> Service<M> {
     /// Serves a console forever. It answers `status`, and reports faults of the wiring, absent and foreign boards, whom the
     /// node waits for, a crash, a state that is nearly full, and why the node has stopped or needs another firmware.
@@ -151,42 +224,11 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
         let say_help =
             |start: &str| console.answer(format_args!("{start} {help}{separator}{HELP}"));
         let answers = async {
-            let mut reported = None;
-            let mut waiting = Debounced::new(None);
-            let mut members = Debounced::new(Members::UNKNOWN);
-            // A terminal that is opened late shows old alarms, so their end must be printed too.
-            let mut has_alarm = false;
-            let mut wiring = WiringReporter::default();
+            let mut reporter = Reporter::new();
             // A `format yes` that was typed during `replace` is meant for the spare, but no spare is refused any more.
             let mut is_typed_ahead = false;
             loop {
-                let status = self.status();
-                if waiting.update(status.waiting) {
-                    say_waiting(&console, &status);
-                    has_alarm |= status.waiting.is_some();
-                }
-                if members.update(status.members) {
-                    say_members(&console, &status, self.version_problem());
-                    if has_alarm && status.members.is_healthy() {
-                        console.say(format_args!("* {}", status.members));
-                    }
-                    has_alarm = !status.members.is_healthy();
-                }
-                let has_waited_long = status.waiting.is_some() && waiting.due.is_none();
-                wiring.report(&console, status.id, &status.wiring, has_waited_long);
-                let problems = Some((
-                    self.crash.lock(Cell::get),
-                    status.panic,
-                    status.background_error,
-                    status.usage.has_heap_limit(),
-                    status.usage.is_nearly_full(),
-                    self.stopped(),
-                    self.version_problem(),
-                ));
-                if reported != problems {
-                    reported = problems;
-                    self.report(&console);
-                }
+                reporter.report_changes(self, &console);
                 let Ok(line) = with_timeout(Duration::from_millis(500), console.line()).await
                 else {
                     is_typed_ahead = false;
