@@ -72,8 +72,10 @@ impl LineReader {
 
     /// The text of the line so far.
     pub(super) fn text(&self) -> &str {
-        let text = self.line.utf8_chunks().next();
-        text.map_or("", |text| text.valid())
+        // `utf8_chunks` would bring a second decoder into the firmware.
+        str::from_utf8(&self.line)
+            .or_else(|error| str::from_utf8(&self.line[..error.valid_up_to()]))
+            .unwrap_or_default()
     }
 
     fn add(&mut self, byte: u8) {

@@ -156,10 +156,6 @@ impl<F: NorFlash> Area<F> {
         true
     }
 
-    pub(super) async fn header(&mut self, sector: u32) -> Result<Option<Header>, StoreError> {
-        Ok(Header::decode(&self.block(sector).await?))
-    }
-
     /// Reads the sequence of a sector, whose header may be torn. The checksum of each item covers it.
     pub(super) async fn sequence(&mut self, sector: u32) -> Result<Option<u32>, StoreError> {
         Ok(Header::decode_unchecked(&self.block(sector).await?).map(|header| header.sequence))

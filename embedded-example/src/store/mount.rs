@@ -26,7 +26,7 @@ impl<F: NorFlash> Ring<F> {
         self.go_before(self.area.layout.start);
         for steps in 0..self.area.sectors() {
             let sector = self.area.after(self.area.layout.start, steps);
-            if let Some(header) = self.area.header(sector).await?
+            if let Some(header) = Header::decode(&self.area.block(sector).await?)
                 && header.sequence > self.head.sequence
             {
                 self.head = header;

@@ -261,10 +261,15 @@ impl<F: NorFlash> Ring<F> {
 
     /// Returns the distance and the address of the first item in the table that is more than `done` bytes after a sector.
     pub(super) fn next_live(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
-        let all = self.table.addresses();
-        all.map(|address| (self.area.distance(sector, address), address))
-            .filter(|&(distance, _)| distance > done)
-            .min()
+        // A loop takes less flash than `min` over tuples.
+        let mut first = None;
+        for address in self.table.addresses() {
+            let distance = self.area.distance(sector, address);
+            if distance > done && first.is_none_or(|(least, _)| distance < least) {
+                first = Some((distance, address));
+            }
+        }
+        first
     }
 
     /// Erases the next sector when the head is half full. Not earlier: a restart must erase it again.

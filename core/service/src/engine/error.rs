@@ -44,6 +44,8 @@ pub enum Error {
 }
 
 impl fmt::Display for Error {
+    // Firmware formats only a few known variants. Inlining lets the compiler drop the texts of all others.
+    #[cfg_attr(target_os = "none", inline(always))]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooLong(max) => write!(f, "the command is longer than {max} bytes"),

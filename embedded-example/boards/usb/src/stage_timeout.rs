@@ -51,8 +51,8 @@ impl<P: ControlPipe> ControlPipe for StageTimeout<P> {
         self.0.max_packet_size()
     }
 
-    async fn setup(&mut self) -> [u8; 8] {
-        self.0.setup().await
+    fn setup(&mut self) -> impl Future<Output = [u8; 8]> {
+        self.0.setup()
     }
 
     async fn data_out(
@@ -74,8 +74,8 @@ impl<P: ControlPipe> ControlPipe for StageTimeout<P> {
         let _ = with_timeout(TIMEOUT, self.0.accept()).await;
     }
 
-    async fn reject(&mut self) {
-        self.0.reject().await;
+    fn reject(&mut self) -> impl Future<Output = ()> {
+        self.0.reject()
     }
 
     async fn accept_set_address(&mut self, address: u8) {
