@@ -9,10 +9,11 @@
 //! Between jobs, the worker [scrubs](Scrub) the store. A running node hardly reads its flash, so damage would otherwise show
 //! only at the next boot.
 //!
-//! May import `store`, `link`, `identity`, `log`, `options` and `crash`.
+//! May import `store`, `link`, `identity`, `log`, `options`, `outline` and `crash`.
 
 use alloc::vec::Vec;
 use core::cell::Cell;
+use core::pin::pin;
 
 use embassy_futures::select::{Either, select};
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
@@ -29,6 +30,7 @@ use crate::identity::Identity;
 use crate::link::{MAX_PAYLOAD, payload};
 use crate::log::log;
 use crate::options::OPTIONS;
+use crate::outline::outlined;
 use crate::store::{Metadata, OpenError, Scrub, Store, StoreError};
 
 /// The pause between two passes of the scrub. With the pass itself, damage shows within a day.
@@ -174,12 +176,12 @@ impl<P: Payload> Jobs<P> {
             let Either::First(job) =
                 select(self.jobs.receive(), Timer::at(scrubbed_at + pause)).await
             else {
-                scrub = store.scrub(scrub.unwrap_or(Scrub::START)).await;
+                scrub = outlined(pin!(store.scrub(scrub.unwrap_or(Scrub::START)))).await;
                 scrubbed_at = Instant::now();
                 continue;
             };
             let done = match job {
-                Job::Replica(job) => perform(&mut store, job).await,
+                Job::Replica(job) => outlined(pin!(perform(&mut store, job))).await,
                 Job::Erase => Done::Erased(store.erase().await),
                 Job::SaveMetadata(metadata) => {
                     Done::MetadataSaved(metadata.identity, store.save_metadata(metadata).await)
@@ -232,7 +234,7 @@ async fn format<P: Payload, F: NorFlash>(
 async fn perform<P: Payload, F: NorFlash>(store: &mut Store<F>, job: driver::Job<P>) -> Done<P> {
     match job {
         driver::Job::Store(batch) => {
-            let stored = store.save(&batch).await;
+            let stored = outlined(pin!(store.save(&batch))).await;
             Done::Stored(batch, stored)
         }
         driver::Job::SendChunk(to, chunk) => Done::Chunk(to, read(store, &chunk).await),

@@ -32,6 +32,7 @@ mod log;
 pub mod node;
 mod note;
 mod options;
+mod outline;
 pub mod service;
 pub mod store;
 pub mod watchdog;

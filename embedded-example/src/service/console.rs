@@ -3,6 +3,7 @@
 use alloc::string::String;
 use core::cell::Cell;
 use core::fmt::Debug;
+use core::pin::pin;
 
 use embassy_futures::join::join3;
 use embassy_time::{Duration, Instant, with_timeout};
@@ -16,6 +17,7 @@ use crate::console::{Console, WiringReporter};
 use crate::crash::Crash;
 use crate::gate::Stranger;
 use crate::link::NodeSet;
+use crate::outline::outlined;
 use crate::store::DAMAGED;
 
 const HELP: &str =
@@ -244,7 +246,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                         ));
                     }
                     Ok(line) => {
-                        if !self.execute(&console, line).await
+                        if !outlined(pin!(self.execute(&console, line))).await
                             && fallback(&console, line).await.is_none()
                         {
                             say_help("error unknown command: try");
@@ -254,7 +256,9 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 }
             }
         };
-        join3(console.read_from(reader), console.write_to(writer), answers)
+        let input = pin!(console.read_from(reader));
+        let output = pin!(console.write_to(writer));
+        join3(outlined(input), outlined(output), outlined(pin!(answers)))
             .await
             .0
     }

@@ -22,6 +22,7 @@ use crate::flash::Jobs;
 use crate::gate::Gate;
 use crate::link::{Link, Network, NodeSet};
 use crate::log::log;
+use crate::outline::outlined;
 use crate::store::Store;
 
 /// A stopped node announces itself several times before the other boards would forget it.
@@ -55,7 +56,7 @@ impl<M: StateMachine> Service<M> {
             self.status
                 .lock(|status| status.borrow_mut().wiring = wiring);
         }));
-        join3(links, node, monitor).await.1
+        join3(outlined(links), outlined(node), monitor).await.1
     }
 
     /// Runs the node forever, as [`run`](Self::run) does, but on a [`Network`] of your own.
@@ -103,7 +104,7 @@ impl<M: StateMachine> Service<M> {
             let erase = &self.control.erase;
             let ended = {
                 let node = pin!(run_node(io, &config, capacity, heap, fatal));
-                select(erase.requested(), node).await
+                select(erase.requested(), outlined(node)).await
             };
             // The watchdog is also fed during an erase, which can take many seconds.
             let erasing = pin!(async {
@@ -132,7 +133,9 @@ impl<M: StateMachine> Service<M> {
                 self.control.stack_free.respond(board.stack_free());
             }
         });
-        join4(flash, blinking, node, stack).await.2
+        join4(outlined(flash), blinking, outlined(node), stack)
+            .await
+            .2
     }
 
     pub(super) fn set_stopped(&self, stop: Stop) {

@@ -1,6 +1,7 @@
 //! Starts a node: opens or formats its store, and creates the engine.
 
 use alloc::boxed::Box;
+use core::pin::pin;
 
 use embassy_futures::select::{Either, select};
 use embassy_time::Timer;
@@ -20,6 +21,7 @@ use crate::identity::raft_id;
 use crate::link::Network;
 use crate::note::Work;
 use crate::options::OPTIONS;
+use crate::outline::outlined;
 use crate::store::{Metadata, OpenError};
 
 /// The engine's timeout. It is a little shorter than that of a call, because the engine's error is more specific.
@@ -63,7 +65,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
         }
         let mut event_loop =
             EventLoop::new(&io, engine, metadata, initial_cluster, admission, config);
-        match event_loop.run().await {
+        match outlined(pin!(event_loop.run())).await {
             Ok(invited) => io.flash.start(Job::Format(invited)),
             Err(stop) => return stop,
         }
