@@ -105,7 +105,7 @@ impl LineReader {
             .collect();
         self.line.clear();
         self.is_too_long = false;
-        let is_empty = fault.is_none() && text.trim().is_empty();
+        let is_empty = fault.is_none() && text.trim_ascii().is_empty();
         (!is_empty).then_some(InputLine { text, fault })
     }
 }

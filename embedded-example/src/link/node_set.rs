@@ -68,7 +68,9 @@ impl NodeSet {
 impl FromIterator<u8> for NodeSet {
     fn from_iter<T: IntoIterator<Item = u8>>(ids: T) -> Self {
         let mut set = Self::EMPTY;
-        ids.into_iter().for_each(|id| set.insert(id));
+        for id in ids {
+            set.insert(id);
+        }
         set
     }
 }

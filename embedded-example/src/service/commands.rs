@@ -19,7 +19,7 @@ impl<M: StateMachine> Service<M> {
     /// Executes a line and responds. Returns `false` if the line is not a built-in command.
     pub(super) async fn execute(&self, console: &Console, line: &str) -> bool {
         let (command, rest) = line.split_once(' ').unwrap_or((line, ""));
-        match (command, rest.trim()) {
+        match (command, rest.trim_ascii()) {
             ("add" | "replace" | "remove", node) => {
                 match parse_node_id(node, "add NODE, replace NODE or remove NODE") {
                     Ok(id) => self.change_members(console, command, id).await,

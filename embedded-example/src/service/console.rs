@@ -236,7 +236,8 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                     is_typed_ahead = false;
                     continue;
                 };
-                match line.as_deref().map(str::trim) {
+                // The editor has turned all white space into ASCII.
+                match line.as_deref().map(str::trim_ascii) {
                     Err(usage) => console.answer(format_args!("error {usage}")),
                     Ok("help") => say_help("ok"),
                     Ok("status") => self.answer_status(&console).await,
