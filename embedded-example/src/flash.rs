@@ -3,8 +3,10 @@
 //! The worker owns the batch that it stores. Meanwhile, the event loop handles inputs, and sends heartbeats and RPC
 //! requests. Votes and acknowledgements wait until the batch is durable.
 //!
-//! A sector erase stalls most chips completely, so the node erases one sector at a time, after it has responded. If an
-//! erase of the leader takes close to the election timeout, another node may be elected, and no data is lost.
+//! A sector erase stalls most chips completely, so the node erases one sector at a time. On a ring, it responds before it
+//! erases. On a shared bus, its response can still be waiting, or have just enabled the driver, which then holds the bus
+//! during the erase. If an erase of the leader takes close to the election timeout, another node may be elected, and no
+//! data is lost.
 //!
 //! Between jobs, the worker [scrubs](Scrub) the store. A running node hardly reads its flash, so damage would otherwise show
 //! only at the next boot.
