@@ -170,6 +170,11 @@ export class Board {
     this.console?.abandonRequest();
   }
 
+  /** Resets its USB bus, and enumerates its USB port again. */
+  resetUsbBus(): void {
+    this.console?.resetBus();
+  }
+
   /** Requests the serial number of its USB port. */
   readSerialNumber(onText: (text: string) => void): void {
     this.console?.readSerialNumber(onText);

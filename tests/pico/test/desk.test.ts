@@ -95,6 +95,17 @@ test("the USB port responds again after the host has abandoned a request", () =>
   }
 });
 
+test("the USB port enumerates after an abandoned request and a bus reset", () => {
+  const desk = new Desk(98);
+  const board = desk.board(1);
+  desk.waitUntilHealthy();
+  board.abandonUsbRequest();
+  desk.run(500);
+  board.resetUsbBus();
+  desk.run(200);
+  assert.equal(desk.ask(board, "get"), "ok off");
+});
+
 test("boards that are flashed minutes apart say whom they wait for, and count an early press once", LONG, () => {
   const desk = new Desk(96);
   for (const board of desk.boards) board.install(image("RAFTBARE_ERASE_UF2"));

@@ -3,7 +3,7 @@
 //! embassy-rp 0.10 waits for that transfer forever, and then ignores even a bus reset. Delete this module once the boards
 //! use a release with the fix, <https://github.com/embassy-rs/embassy/pull/6694>.
 
-use embassy_time::{Duration, with_timeout};
+use embassy_time::{Duration, TimeoutError, with_timeout};
 use embassy_usb::driver::{
     ControlPipe, Driver, EndpointAddress, EndpointAllocError, EndpointError, EndpointType,
 };
@@ -12,6 +12,9 @@ use embassy_usb::driver::{
 const TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A driver, or its control pipe, with a timeout for each stage of a control transfer.
+///
+/// After a timeout, it rejects the request, which disarms endpoint 0. The RP2040 keeps an armed packet even over a bus
+/// reset, and the host would take that packet for the response to its next request.
 pub(crate) struct StageTimeout<T>(pub(crate) T);
 
 impl<'a, D: Driver<'a>> Driver<'a> for StageTimeout<D> {
@@ -62,16 +65,30 @@ impl<P: ControlPipe> ControlPipe for StageTimeout<P> {
         last: bool,
     ) -> Result<usize, EndpointError> {
         let stage = with_timeout(TIMEOUT, self.0.data_out(bytes, first, last));
-        stage.await.unwrap_or(Err(EndpointError::Disabled))
+        match stage.await {
+            Ok(result) => result,
+            Err(TimeoutError) => {
+                self.0.reject().await;
+                Err(EndpointError::Disabled)
+            }
+        }
     }
 
     async fn data_in(&mut self, data: &[u8], first: bool, last: bool) -> Result<(), EndpointError> {
         let stage = with_timeout(TIMEOUT, self.0.data_in(data, first, last));
-        stage.await.unwrap_or(Err(EndpointError::Disabled))
+        match stage.await {
+            Ok(result) => result,
+            Err(TimeoutError) => {
+                self.0.reject().await;
+                Err(EndpointError::Disabled)
+            }
+        }
     }
 
     async fn accept(&mut self) {
-        let _ = with_timeout(TIMEOUT, self.0.accept()).await;
+        if with_timeout(TIMEOUT, self.0.accept()).await.is_err() {
+            self.0.reject().await;
+        }
     }
 
     fn reject(&mut self) -> impl Future<Output = ()> {
@@ -79,6 +96,9 @@ impl<P: ControlPipe> ControlPipe for StageTimeout<P> {
     }
 
     async fn accept_set_address(&mut self, address: u8) {
-        let _ = with_timeout(TIMEOUT, self.0.accept_set_address(address)).await;
+        let stage = with_timeout(TIMEOUT, self.0.accept_set_address(address));
+        if stage.await.is_err() {
+            self.0.reject().await;
+        }
     }
 }
