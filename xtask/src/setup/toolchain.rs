@@ -80,18 +80,20 @@ impl Toolchain {
 
 /// Flags for the compiler, so that panics name files by their packages, and not by the directories of this machine.
 pub(crate) fn remapped_paths() -> Vec<String> {
-    let sources = cargo_home().map(|home| home.join("registry/src"));
-    let registries = sources.and_then(|directory| fs::read_dir(directory).ok());
-    let registries = registries
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| (entry.path(), "crates"));
+    let registries = registry_sources().map(|path| (path, "crates"));
     [(root(), "."), (target_dir().join("library"), "")]
         .into_iter()
         .chain(registries)
         .map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()))
         .collect()
+}
+
+/// The directories into which cargo unpacks crates: one for each registry.
+pub(crate) fn registry_sources() -> impl Iterator<Item = PathBuf> {
+    let sources = cargo_home().map(|home| home.join("registry/src"));
+    let registries = sources.and_then(|directory| fs::read_dir(directory).ok());
+    let entries = registries.into_iter().flatten().flatten();
+    entries.map(|entry| entry.path())
 }
 
 fn cargo_home() -> Option<PathBuf> {
