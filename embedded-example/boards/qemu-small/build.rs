@@ -2,10 +2,11 @@
 
 use std::{env, fs, path::Path};
 
-const CHIPS: [(&str, &str, &str); 4] = [
+const CHIPS: [(&str, &str, &str); 5] = [
     ("service", "256K", "64K"),
     ("minimal", "256K", "32K"),
     ("boot", "512K", "256K"),
+    ("full-state", "512K", "256K"),
     match cfg!(feature = "smallest-chip") {
         // The store takes the other 7K of the chip's 128K.
         true => ("durable", "121K", "20K"),

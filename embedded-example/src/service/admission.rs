@@ -73,6 +73,11 @@ pub(super) struct AdmissionControl<'a, B> {
     /// A longer state is not copied, because a copy has crashed the board. Commands are then admitted without a dry
     /// run, so that a command can still shrink the state.
     pub(super) max_copy: usize,
+    /// Whether writes and measurements wait until the flash has written a snapshot, because the heap has no room for their
+    /// copies. That protects a state above the limit, such as one that an earlier firmware has stored.
+    ///
+    /// A pause does not replace the limit: a forwarded write is dropped, and if its retry is refused, its outcome is unknown.
+    pub(super) is_paused: bool,
     /// Whether a watcher keeps a second copy of the state in the heap.
     pub(super) is_watched: bool,
     /// Whether other commands must leave room in the snapshot for a presence.
@@ -91,6 +96,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             poison_command: None,
             ban_end_ms: now_ms() + BAN_MS,
             max_copy: usize::MAX,
+            is_paused: false,
             is_watched: false,
             tracks_presence: false,
             presence_update: Vec::new(),
@@ -129,10 +135,16 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         Some(with_note::<B, _>(&Note::copy(len), || state.duplicate()).ok_or(FormatError))
     }
 
-    /// Returns whether a snapshot of this state could not be decoded. No dry run prevents that for the initial state, or
-    /// after a timer.
-    pub(super) fn is_unreadable<M: StateMachine>(&self, state: &Replicated<M>) -> bool {
-        matches!(self.copy(state), Some(Err(_)))
+    /// Returns whether the heap has room for a dry run while the flash writes a snapshot of this state.
+    ///
+    /// Fails if that snapshot could not be decoded. No dry run prevents that for the initial state, or after a timer.
+    pub(super) fn can_copy_while_saving<M: StateMachine>(
+        &self,
+        state: &Replicated<M>,
+    ) -> Result<bool, FormatError> {
+        let snapshot = head_len(state) + state.state_len();
+        let _copy = self.copy(state).transpose()?;
+        Ok(self.board.heap_free() >= 2 * snapshot + fragmentation(snapshot))
     }
 
     /// Measures a state. Only a copy can show how much of the heap it takes, so this fails if the copy fails.
@@ -172,7 +184,9 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         // allocation.
         let resident = 1 + usize::from(self.is_watched);
         let snapshot = head + bytes;
-        let transient = snapshot + present + snapshot.max(2 * growth);
+        // Half a snapshot is the margin that the firmware `full-state` tests.
+        let reserve = fragmentation(snapshot) + snapshot / 2;
+        let transient = snapshot + present + (snapshot + reserve).max(2 * growth);
         let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();
         let log: usize = entries
@@ -233,6 +247,14 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     }
 }
 
+/// Returns the free bytes that holes can make useless for a snapshot of this length.
+///
+/// A snapshot needs one block, but small allocations split the blocks of earlier snapshots. This estimate is from the worst
+/// case that was measured, a map of strings with a watcher.
+fn fragmentation(snapshot: usize) -> usize {
+    snapshot + snapshot / 2
+}
+
 /// Returns whether a snapshot of this copy can be decoded. The copy is dropped first, so that the heap never holds two.
 fn is_decodable<M: StateMachine>(copy: Replicated<M>) -> bool {
     let snapshot = copy.to_bytes();
@@ -263,5 +285,9 @@ impl<M: StateMachine, B: Board> Admission<M, Payload> for AdmissionControl<'_, B
     #[inline(never)]
     fn dry_run(&mut self, proposal: &Proposal<'_, M, Payload>) -> Result<(), Error> {
         self.reason_to_reject(proposal).map_or(Ok(()), Err)
+    }
+
+    fn is_open(&self) -> bool {
+        !self.is_paused
     }
 }

@@ -237,6 +237,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     #[inline(never)]
     fn on_flash_done(&mut self, done: Done<Payload>) -> Result<(), Stop> {
         self.is_flash_busy = false;
+        self.admission.is_paused = false;
         let service = self.io.service;
         let done = match done {
             Done::Opened(_) | Done::Erased(_) => return Ok(()),
@@ -339,12 +340,14 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             engine::Job::SaveCopy(new) => {
                 let state = self.engine.replicated();
                 let note = Note::state(self.engine.applied());
-                if with_note::<B, _>(&note, || self.admission.is_unreadable(state)) {
+                let try_copy = || self.admission.can_copy_while_saving(state);
+                let Ok(can_copy) = with_note::<B, _>(&note, try_copy) else {
                     // Snapshots resume when `publish` has copied the state successfully.
                     self.engine.hold_snapshots(true);
                     self.engine.reject_snapshot(new);
                     return Ok(());
-                }
+                };
+                self.admission.is_paused = !can_copy;
                 let bytes = with_note::<B, _>(&note, || state.to_bytes());
                 engine::Job::Save(new, bytes.map_err(|_| Stop::Snapshot)?)
             }

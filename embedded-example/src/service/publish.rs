@@ -39,7 +39,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         self.admission
             .poison_index
             .take_if(|index| applied >= *index);
-        let is_due = applied != self.measured_index && now_ms >= self.next_measurement_ms;
+        let is_due = applied != self.measured_index
+            && now_ms >= self.next_measurement_ms
+            && !self.admission.is_paused;
         let usage = with_note::<B, _>(&Note::state(applied), || {
             service
                 .publisher

@@ -32,6 +32,7 @@ enum Command {
     Clear,
     Poison,
     Flood,
+    Overwrite(String),
 }
 
 impl StateMachine for Notes {
@@ -44,6 +45,7 @@ impl StateMachine for Notes {
             Command::Clear => self.0 = Vec::new(),
             Command::Poison => assert!(!HAS_BUG.load(Relaxed)),
             Command::Flood => self.0.push("x".repeat(100_000)),
+            Command::Overwrite(note) => self.0[0] = note,
         }
     }
 }
@@ -80,6 +82,10 @@ async fn main(_spawner: Spawner) {
         (Input::new(pins.gp12, Pull::Up), Command::Clear),
         (Input::new(pins.gp13, Pull::Up), Command::Poison),
         (Input::new(pins.gp14, Pull::Up), Command::Flood),
+        (
+            Input::new(pins.gp21, Pull::Up),
+            Command::Overwrite("y".repeat(60)),
+        ),
     ];
     let crashes: [(_, fn()); 3] = [
         (Input::new(pins.gp18, Pull::Up), || panic!()),

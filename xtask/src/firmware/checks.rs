@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result, anyhow, ensure};
 use std::{
+    env,
     path::{Path, PathBuf},
     thread,
 };
@@ -10,14 +11,30 @@ use super::build;
 use crate::util::process::{program, run_and_read};
 use crate::{
     setup::{size_limits, tools::Tool},
-    util::{console, long::share_of, workspace},
+    util::{
+        console,
+        long::{LONG, share_of},
+        workspace,
+    },
 };
 
-const TARGET: &str = "thumbv7m-none-eabi";
+pub(super) const TARGET: &str = "thumbv7m-none-eabi";
 
 /// Steps and seeds of the worlds that run on the host and on the emulated machine.
 const STEPS: u64 = 100_000;
 const SEEDS: [&str; 2] = ["1", "2"];
+
+/// The default heap, a heap that is full before the store, and the smallest heap that the manual recommends.
+const HEAPS: [usize; 3] = [48 * 1024, 44 * 1024, 24 * 1024];
+/// The bytes of the heap that a full state must leave unused.
+const HEAP_MARGIN: usize = 512;
+/// States above the limit. The earlier heaps admit about as much as 0.1.10 admits with the default heap.
+const STORED_STATES: [&str; 4] = [
+    "collection=map earlier_heap=61440",
+    "collection=map earlier_heap=61440 writer=2",
+    "collection=list earlier_heap=61440",
+    "collection=bytes earlier_heap=52736",
+];
 
 /// Builds the check binaries, and returns their directory.
 pub(crate) fn compile() -> Result<PathBuf> {
@@ -33,7 +50,31 @@ pub(crate) fn all() -> Result<()> {
     for program in ["memory", "service", "minimal", "durable", "boot"] {
         emulate(&programs.join(program), &[])?;
     }
+    fill_states(&programs.join("full-state"))?;
     compare_traces(&programs.join("trace"))
+}
+
+/// Checks that a leader survives overwrites of a full state, although a part of its heap is missing.
+fn fill_states(program: &Path) -> Result<()> {
+    let mut cases = Vec::new();
+    let mut stored_states = &STORED_STATES[..1];
+    if env::var_os(LONG).is_some() {
+        stored_states = &STORED_STATES;
+        for collection in ["list", "map", "bytes"] {
+            for (watcher, writer) in [(true, 1), (true, 2), (false, 1), (false, 2)] {
+                let case = format!("collection={collection} watcher={watcher} writer={writer}");
+                cases.extend(HEAPS.map(|heap| format!("{case} heap={heap} margin={HEAP_MARGIN}")));
+            }
+        }
+    } else {
+        // The case with the most fragmentation, in a heap that is full before the store.
+        cases.push(format!("collection=map heap=45056 margin={HEAP_MARGIN}"));
+    }
+    cases.extend(stored_states.iter().map(ToString::to_string));
+    for case in cases {
+        emulate(program, &Vec::from_iter(case.split(' ')))?;
+    }
+    Ok(())
 }
 
 /// Checks that each seed has the same hash on the host and in the emulator, and that a second emulated run is identical down

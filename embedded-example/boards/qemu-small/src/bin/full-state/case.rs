@@ -1,0 +1,56 @@
+//! [`Case`]: the arguments of a run, such as `collection=map watcher=true heap=45056`.
+
+use core::str::FromStr;
+
+use semihosting::experimental::env;
+
+use crate::heap::HEAP_LEN;
+use crate::shelf::Collection;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Case {
+    pub(crate) collection: Collection,
+    /// Whether a task of the leader watches the state.
+    pub(crate) watcher: bool,
+    /// The ID of the node that writes.
+    pub(crate) writer: u8,
+    /// The size of the leader's heap in bytes.
+    pub(crate) heap: usize,
+    /// The bytes of that heap which the leader counts as free, but cannot allocate.
+    pub(crate) margin: usize,
+    /// The size of the leader's heap while the state grows, if it differs. The cluster then restarts with `heap`.
+    pub(crate) earlier_heap: Option<usize>,
+}
+
+impl Case {
+    pub(crate) fn from_arguments() -> Self {
+        let mut case = Self {
+            collection: Collection::List,
+            watcher: true,
+            writer: 1,
+            heap: HEAP_LEN,
+            margin: 0,
+            earlier_heap: None,
+        };
+        let arguments = env::args::<256>().expect("there is a command line");
+        for argument in (&arguments).skip(1) {
+            let argument = argument.expect("an argument is text");
+            match argument.split_once('=') {
+                Some(("collection", value)) => case.collection = parse(value),
+                Some(("watcher", value)) => case.watcher = parse(value),
+                Some(("writer", value)) => case.writer = parse(value),
+                Some(("heap", value)) => case.heap = parse(value),
+                Some(("margin", value)) => case.margin = parse(value),
+                Some(("earlier_heap", value)) => case.earlier_heap = Some(parse(value)),
+                _ => panic!("`{argument}` is not NAME=VALUE for a field of `Case`"),
+            }
+        }
+        case
+    }
+}
+
+fn parse<T: FromStr>(value: &str) -> T {
+    value
+        .parse()
+        .unwrap_or_else(|_| panic!("`{value}` is not a value of this argument"))
+}

@@ -1,0 +1,201 @@
+//! A leader admits items until its state is full, and then overwrites one item without a pause, which fragments its heap.
+//!
+//! Node 1 leads a ring of three, with the allocator of the boards. A failed allocation ends the run with a panic.
+#![no_std]
+#![no_main]
+
+extern crate alloc;
+
+mod case;
+#[path = "../../../../common/src/heap.rs"]
+#[expect(unreachable_pub, reason = "`board-common` exports it")]
+mod heap;
+mod shelf;
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::hint::black_box;
+use core::mem::MaybeUninit;
+use core::pin::pin;
+
+use embassy_futures::poll_once;
+use embassy_futures::select::select;
+use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
+use embassy_sync::pipe::Pipe;
+use embassy_sync::signal::Signal;
+use embassy_time::{Duration, Instant};
+use qemu_small::{Flash, Machine, Program, Wire, elsewhere, heap_free};
+use raftbare_embedded::Board;
+use raftbare_embedded::service::{Config, Error, Service};
+use raftbare_embedded::store::{Layout, Store};
+use semihosting::{println, process};
+use static_cell::ConstStaticCell;
+
+use case::Case;
+use shelf::{Command, Shelf, item};
+
+/// These fill the log several times.
+const OVERWRITES: usize = 300;
+
+/// A follower sends a write again after this time.
+const RETRY: Duration = Duration::from_millis(300);
+
+/// The largest heap that a case can have.
+const MAX_HEAP: usize = 64 * 1024;
+
+const LEADER: u8 = 1;
+
+const LAYOUT: Layout = Layout {
+    start: 0,
+    sector_len: 4096,
+    log_sectors: 4,
+    snapshot_sectors: 1,
+};
+
+/// A ring of three: the wires between a node and the next, in both directions.
+static WIRES: [[Wire; 2]; 3] = [const { [const { Pipe::new() }; 2] }; 3];
+
+static POWER_CUT: Signal<CriticalSectionRawMutex, ()> = Signal::new();
+
+enum Chip {
+    Leader { margin: usize },
+    Follower,
+}
+
+impl Board for Chip {
+    fn heap_free(&self) -> usize {
+        match self {
+            Self::Leader { margin } => heap_free() + margin,
+            Self::Follower => usize::MAX,
+        }
+    }
+}
+
+async fn run(service: Rc<Service<Shelf>>, id: u8, chip: Chip) {
+    let election_ms = if id == LEADER { 100 } else { 400 };
+    let config = Config::new(id, id.into()).first_nodes(&[1, 2, 3]);
+    let config = config.timing(25, election_ms);
+    let [next, last] = [id - 1, (id + 1) % 3].map(|at| &WIRES[usize::from(at)]);
+    let ports = [(&next[1], &next[0]), (&last[0], &last[1])];
+    let store = Store::new(Flash::of(id), LAYOUT);
+    service.run(config, ports, store, chip).await
+}
+
+#[embassy_executor::task]
+async fn leader(service: Rc<Service<Shelf>>, case: Case) {
+    let _watcher = case.watcher.then(|| service.watch());
+    let margin = case.margin;
+    let node = run(service.clone(), LEADER, Chip::Leader { margin });
+    select(node, POWER_CUT.wait()).await;
+}
+
+/// The three nodes, from a boot to the next power cut.
+struct Cluster<'a> {
+    machine: &'a mut Machine,
+    case: Case,
+    /// Like statics, the services are not on the heap of the chip.
+    services: [Rc<Service<Shelf>>; 3],
+    /// Takes the part of the memory that is not in this case's heap.
+    _unavailable: Vec<u8>,
+}
+
+impl<'a> Cluster<'a> {
+    fn boot(machine: &'a mut Machine, case: Case) -> Self {
+        let available = case.heap - case.margin;
+        let unavailable = black_box(Vec::with_capacity(heap_free() - available));
+        let services: [Rc<Service<Shelf>>; 3] = elsewhere(Default::default);
+        let task = leader(services[0].clone(), case).expect("the leader is off");
+        machine.spawner().spawn(task);
+        let follower = |id: u8| -> Program {
+            let service = services[usize::from(id) - 1].clone();
+            Box::pin(run(service, id, Chip::Follower))
+        };
+        machine.replace_others(|| Vec::from([follower(2), follower(3)]));
+        machine.run(2_000);
+        Self {
+            machine,
+            case,
+            services,
+            _unavailable: unavailable,
+        }
+    }
+
+    fn power_off(self) {
+        POWER_CUT.signal(());
+        self.machine.replace_others(Vec::new);
+        self.machine.run(1);
+        WIRES.as_flattened().iter().for_each(Wire::clear);
+        // That wakes the finished task, which cannot be spawned while it is queued.
+        self.machine.run(1);
+    }
+
+    /// Writes the command that `command` returns. The command is on the heap of the writer.
+    fn write(&mut self, command: impl FnOnce() -> Command) -> Result<usize, Error> {
+        assert_eq!(self.services[0].status().leader, Some(LEADER));
+        let service = &self.services[usize::from(self.case.writer) - 1];
+        let mut write = pin!(async { service.write(command()).await });
+        if self.case.writer != LEADER {
+            // The first poll allocates the command.
+            assert!(elsewhere(|| poll_once(write.as_mut()).is_pending()));
+        }
+        self.machine.wait(write)
+    }
+
+    fn push(&mut self) -> Result<usize, Error> {
+        let collection = self.case.collection;
+        self.write(|| Command::Push(collection, item(0)))
+    }
+
+    /// Adds items until the leader refuses one. Returns their number.
+    fn fill(&mut self) -> usize {
+        let mut count = 0;
+        loop {
+            match self.push() {
+                Ok(new_count) => count = new_count,
+                Err(Error::StateTooLong) => return count,
+                Err(error) => panic!("after {count} items: {error}"),
+            }
+        }
+    }
+
+    /// Returns the latency of the slowest write.
+    fn overwrite(&mut self, count: usize) -> Duration {
+        let collection = self.case.collection;
+        let mut slowest = Duration::MIN;
+        for number in 1..=OVERWRITES {
+            let start = Instant::now();
+            let answer = self.write(|| Command::Overwrite(collection, item(number)));
+            assert_eq!(answer, Ok(count), "overwrite {number}");
+            slowest = slowest.max(start.elapsed());
+        }
+        slowest
+    }
+}
+
+#[cortex_m_rt::entry]
+fn main() -> ! {
+    static HEAP: ConstStaticCell<[MaybeUninit<u8>; MAX_HEAP]> =
+        ConstStaticCell::new([MaybeUninit::uninit(); MAX_HEAP]);
+    let machine = &mut Machine::start(HEAP.take(), Vec::new);
+    let case = Case::from_arguments();
+    let heap = case.earlier_heap.unwrap_or(case.heap);
+    let mut cluster = Cluster::boot(machine, Case { heap, ..case });
+    let count = cluster.fill();
+    println!("{case:?}: {count} items");
+    assert!(count > 0, "the leader has admitted nothing");
+    if case.earlier_heap.is_some() {
+        cluster.power_off();
+        cluster = Cluster::boot(machine, case);
+        assert_eq!(cluster.push(), Err(Error::StateTooLong));
+    }
+    let slowest = cluster.overwrite(count);
+    // Only a state above the limit may pause the leader.
+    assert!(
+        case.earlier_heap.is_some() || slowest < RETRY,
+        "the leader has dropped a forwarded write"
+    );
+    assert_eq!(cluster.write(|| Command::Clear), Ok(0));
+    assert_eq!(cluster.push(), Ok(1));
+    process::exit(0)
+}

@@ -1,0 +1,77 @@
+//! [`Shelf`]: a state machine with three collections, of which a test fills one.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::str::FromStr;
+
+use raftbare_embedded::{Context, StateMachine};
+use serde::{Deserialize, Serialize};
+
+/// A command with an item of this length is nearly as long as a command may be.
+const ITEM_LEN: usize = 60;
+
+#[derive(Default, Clone, Serialize, Deserialize)]
+pub(crate) struct Shelf {
+    list: Vec<String>,
+    map: BTreeMap<u16, String>,
+    bytes: Vec<u8>,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum Collection {
+    List,
+    Map,
+    Bytes,
+}
+
+impl FromStr for Collection {
+    type Err = ();
+
+    fn from_str(name: &str) -> Result<Self, ()> {
+        match name {
+            "list" => Ok(Self::List),
+            "map" => Ok(Self::Map),
+            "bytes" => Ok(Self::Bytes),
+            _ => Err(()),
+        }
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Command {
+    Push(Collection, String),
+    /// Replaces the first item by another of the same length.
+    Overwrite(Collection, String),
+    Clear,
+}
+
+/// Returns an item that differs from the item with the previous number.
+pub(crate) fn item(number: usize) -> String {
+    ["x", "y"][number % 2].repeat(ITEM_LEN)
+}
+
+impl StateMachine for Shelf {
+    type Command = Command;
+    /// The number of items after the command.
+    type Answer = usize;
+
+    fn apply(&mut self, command: Command, _context: &Context) -> usize {
+        match command {
+            Command::Push(Collection::List, item) => self.list.push(item),
+            Command::Push(Collection::Map, item) => {
+                self.map.insert(self.map.len() as u16, item);
+            }
+            Command::Push(Collection::Bytes, item) => self.bytes.extend(item.as_bytes()),
+            Command::Overwrite(Collection::List, item) => self.list[0] = item,
+            Command::Overwrite(Collection::Map, item) => {
+                self.map.insert(0, item);
+            }
+            Command::Overwrite(Collection::Bytes, item) => {
+                self.bytes[..ITEM_LEN].copy_from_slice(item.as_bytes());
+            }
+            Command::Clear => *self = Self::default(),
+        }
+        self.list.len() + self.map.len() + self.bytes.len() / ITEM_LEN
+    }
+}
