@@ -37,3 +37,8 @@ test("a full flash, a full heap and panics make no board enter a boot loop", LON
   const options = { program: imageFile("RAFTBARE_FAULTY_UF2"), script: "scripts/faulty.txt", boards: 3, seed: 1 };
   assert.equal(emulate(options, console), 0);
 });
+
+test("with a panic handler that ignores the location, a board releases its outputs and recovers", LONG, () => {
+  const options = { program: imageFile("RAFTBARE_SMALL_UF2"), script: "scripts/small.txt", boards: 3, seed: 1 };
+  assert.equal(emulate(options, console), 0);
+});

@@ -29,6 +29,8 @@ const STANDALONE: [&str; 2] = [LIGHTS, UART];
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 /// The programs in `tests/pico/firmware`. A `.toml` file of the same name is appended to the manifest.
 const TEST_FIRMWARE: [&str; 5] = ["handler", "faulty", "logged", "probed", "roomy"];
+/// The program in that directory with the manual's panic handler, which must fit a small chip.
+pub(super) const SMALL_SERVICE: &str = "small";
 /// The program in that directory whose heap leaves too little stack, and a part of the linker's message.
 const TOO_ROOMY: &str = "stackless";
 const TOO_ROOMY_ERROR: &str = "pass a smaller size to heap!";
@@ -49,7 +51,9 @@ struct Program {
 /// Builds the examples and the test firmware, within their size limits. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
     let mut names = [&EXAMPLES[..], &TEST_FIRMWARE].concat();
-    names.extend(env::var_os(LONG).map(|_| UART));
+    if env::var_os(LONG).is_some() {
+        names.extend([UART, SMALL_SERVICE]);
+    }
     names
         .into_iter()
         .map(|name| Ok((name, image(name)?)))
@@ -122,7 +126,10 @@ pub(super) fn fmt() -> Result<()> {
 
 /// The commands that lint the applications which are not in the workspace of the boards.
 pub(super) fn clippy_commands() -> Result<Vec<Command>> {
-    let names = STANDALONE.into_iter().chain(TEST_FIRMWARE);
+    let names = STANDALONE
+        .into_iter()
+        .chain(TEST_FIRMWARE)
+        .chain([SMALL_SERVICE]);
     names.map(|name| Ok(cargo_for("clippy", name)?.0)).collect()
 }
 
@@ -159,7 +166,7 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
 }
 
 /// Makes the package of an application. Returns the path of its manifest.
-fn package(name: &str) -> Result<PathBuf> {
+pub(super) fn package(name: &str) -> Result<PathBuf> {
     let program = if STANDALONE.contains(&name) {
         example(&standalone(name).join("src/main.rs"))?
     } else if EXAMPLES.contains(&name) {
@@ -278,6 +285,14 @@ mod tests {
                 "{modules:?}"
             );
         }
+    }
+
+    #[test]
+    fn the_guide_shows_the_panic_handler_of_the_small_service() {
+        let read = |path: &str| fs::read_to_string(root().join(path)).unwrap();
+        let guide = read("docs/guides/hardware.md");
+        let handler = blocks(&guide, "rust").next().unwrap();
+        assert!(read(&format!("tests/pico/firmware/{SMALL_SERVICE}.rs")).contains(handler));
     }
 
     #[test]
