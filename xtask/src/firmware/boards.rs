@@ -136,28 +136,28 @@ static BOARDS: [Board; 22] = [
     Board {
         name: "pico-lights",
         package: "pico-lights",
-        limits: Sizes::new(284_900, 78_800),
+        limits: Sizes::new(282_000, 78_800),
         ..PICO
     },
     Board {
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        limits: Sizes::new(291_200, 79_400),
+        limits: Sizes::new(289_200, 79_400),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        limits: Sizes::new(234_600, 70_500),
+        limits: Sizes::new(233_600, 70_500),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        limits: Sizes::new(233_100, 69_800),
+        limits: Sizes::new(232_400, 69_800),
         ..PICO
     },
     Board {
@@ -165,7 +165,7 @@ static BOARDS: [Board; 22] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        limits: Sizes::new(252_100, 70_500),
+        limits: Sizes::new(251_500, 70_500),
         ..PICO
     },
     Board {
