@@ -1,4 +1,4 @@
-//! A durable node for a chip with 128 kB of flash and 20 kB of RAM: `Replica`, the flash store, snapshots and two UARTs.
+//! A durable node for 140 kB of flash and 20 kB of RAM: `Replica`, the flash store, snapshots and two UARTs.
 //! Three boards with the node IDs 1 to 3 are a cluster. Each has wires to both others.
 //!
 //! Copy this file and `port.rs`, implement [`Application`], and call [`run`] with the UARTs and the flash of your HAL.

@@ -202,19 +202,26 @@ pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, Path
     Ok((cargo, directory.join("release")))
 }
 
-/// Like [`cargo_for`], without `--release`. A standard library that cargo builds gets the settings of the one from rustup.
+/// Like [`cargo_for`], without `--release`.
 pub(super) fn dev_cargo_for(subcommand: &str, target: &str) -> Result<Command> {
     let (mut cargo, _) = cargo_without_profile(subcommand, target)?;
+    imitate_rustup_library(&mut cargo, "dev");
+    Ok(cargo)
+}
+
+/// If cargo builds the standard library, gives it the settings of the one from rustup, whatever the profile says.
+pub(super) fn imitate_rustup_library(cargo: &mut Command, profile: &str) {
     for package in ["core", "alloc", "compiler_builtins"] {
         for setting in [
             "opt-level=3",
             "debug-assertions=false",
             "overflow-checks=false",
         ] {
-            cargo.arg(format!("--config=profile.dev.package.{package}.{setting}"));
+            cargo.arg(format!(
+                "--config=profile.{profile}.package.{package}.{setting}"
+            ));
         }
     }
-    Ok(cargo)
 }
 
 fn cargo_without_profile(subcommand: &str, target: &str) -> Result<(Command, PathBuf)> {
@@ -319,7 +326,7 @@ pub(super) fn check_limits(board: &Board, firmware: &Path) -> Result<()> {
     Ok(())
 }
 
-fn sizes(firmware: &Path) -> Result<Sizes> {
+pub(super) fn sizes(firmware: &Path) -> Result<Sizes> {
     let elf = fs::read(firmware)?;
     let segments = elf::segments(&elf).context("the firmware is not an ELF file")?;
     Ok(Sizes::of(&segments))

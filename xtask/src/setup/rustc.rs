@@ -13,7 +13,7 @@ pub(crate) fn command() -> Command {
 }
 
 /// The compiler's version, such as `1.95.0`.
-pub(super) fn version() -> Option<String> {
+pub(crate) fn version() -> Option<String> {
     let text = ask(command().arg("--version"))?;
     Some(text.split(' ').nth(1)?.to_owned())
 }

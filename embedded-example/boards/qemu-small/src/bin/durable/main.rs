@@ -1,4 +1,4 @@
-//! Three nodes of `examples/durable` under power cuts. Node 1 runs on a chip with 128 kB of flash and 20 kB of RAM.
+//! Three nodes of `examples/durable` under power cuts. Node 1 runs on a chip with 20 kB of RAM.
 //!
 //! The image holds the whole node and this test. The simulated hardware and the history are outside of the chip's RAM.
 #![no_std]

@@ -1,0 +1,118 @@
+//! Checks that the firmware with the least room fits its chip as a user builds it.
+//!
+//! All other builds of this tool compile the standard library for size, and shorten the paths that panics name. A user's
+//! `cargo build --release` does neither.
+
+use super::{applications, boards, build, checks};
+use crate::{
+    setup::{
+        rustc,
+        toolchain::{Toolchain, registry_sources},
+    },
+    util::{
+        console,
+        process::{ask, root, run, target_dir},
+    },
+};
+use anyhow::{Context, Result, ensure};
+use std::path::{Path, PathBuf};
+
+/// Placeholders that are as long as the directories of Cargo and rustup on a user's machine.
+const CHECKOUT: &str = "/home/username/.cargo/git/checkouts/raftbare-0123456789abcdef/0123456";
+const REGISTRY: &str = "/home/username/.cargo/registry/src/registry.sample-0123456789abcdef";
+const TOOLCHAIN: &str = "/home/username/.rustup/toolchains/stable-x86_64-unknown-linux-gnu";
+
+const KIB: u64 = 1024;
+
+/// The bytes of flash that a firmware may take with its store, and those of the store.
+struct Flash {
+    total: u64,
+    store: u64,
+}
+
+/// What the manual promises for the durable node.
+const DURABLE_NODE: Flash = Flash {
+    total: 140_000,
+    store: 7 * KIB,
+};
+
+/// What the manual promises for a small service without a console and without panic locations.
+const SMALL_SERVICE: Flash = Flash {
+    total: 256 * KIB,
+    store: 44 * KIB,
+};
+
+/// The STM32G474RE, whose second bank is the store.
+const NUCLEO: Flash = Flash {
+    total: 512 * KIB,
+    store: 256 * KIB,
+};
+
+pub(super) fn check() -> Result<()> {
+    let pump = boards::find("nucleo-pump")?;
+    let selection = ["--locked", "--package", pump.package];
+    let manifest = root().join(build::MANIFEST);
+    let programs = compile(&manifest, pump.target, &selection)?;
+    check_fit(&programs, pump.program(), &NUCLEO)?;
+
+    let selection = ["--locked", "--package=qemu-small", "--bin=durable"];
+    let programs = compile(&manifest, checks::TARGET, &selection)?;
+    check_fit(&programs, "durable", &DURABLE_NODE)?;
+
+    let manifest = applications::package(applications::SMALL_SERVICE)?;
+    let programs = compile(&manifest, boards::find("pico")?.target, &[])?;
+    check_fit(&programs, applications::SMALL_SERVICE, &SMALL_SERVICE)
+}
+
+fn check_fit(programs: &Path, name: &str, flash: &Flash) -> Result<()> {
+    let size = build::sizes(&programs.join(name))?.flash;
+    let room = flash.total - flash.store;
+    let report = format!(
+        "as a user builds it, {name} takes {size} of the {room} bytes of flash that its store leaves"
+    );
+    ensure!(
+        size <= room,
+        "{report}. Make it smaller, or correct what the manual promises"
+    );
+    console::note(&report);
+    Ok(())
+}
+
+/// Builds a package. Returns the directory of its programs.
+fn compile(manifest: &Path, target: &str, selection: &[&str]) -> Result<PathBuf> {
+    let directory = target_dir().join("user-boards");
+    let mut cargo = Toolchain::for_target(target)?.cargo("build");
+    cargo
+        .env("CARGO_ENCODED_RUSTFLAGS", user_paths()?.join("\u{1f}"))
+        // The code is the same without line tables, and compiles faster.
+        .env("CARGO_PROFILE_RELEASE_DEBUG", "false")
+        .arg("--release")
+        .arg("--target-dir")
+        .arg(&directory)
+        .arg("--manifest-path")
+        .arg(manifest)
+        .args(selection);
+    build::imitate_rustup_library(&mut cargo, "release");
+    run(&mut cargo)?;
+    Ok(directory.join(target).join("release"))
+}
+
+/// Flags for the compiler, so that panics name files as on a user's machine. The last prefix that matches applies.
+fn user_paths() -> Result<Vec<String>> {
+    let sysroot = ask(rustc::command().args(["--print", "sysroot"]));
+    let sysroot = sysroot.context("rustc does not print its sysroot")?;
+    let version = rustc::version().context("rustc does not print its version")?;
+    let boards = format!("{CHECKOUT}/embedded-example/boards");
+    let prefixes = [
+        // Cargo passes relative paths for the members of a workspace. To a user, the board crates are git dependencies.
+        (PathBuf::new(), boards.as_str()),
+        (root(), CHECKOUT),
+        (sysroot.into(), TOOLCHAIN),
+        (target_dir().join("library").join(version), TOOLCHAIN),
+    ];
+    let registries = registry_sources().map(|path| (path, REGISTRY));
+    let flags = prefixes.into_iter().chain(registries);
+    Ok(flags
+        .map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()))
+        .collect())
+}
