@@ -4,6 +4,7 @@ use alloc::string::String;
 
 use raftbare_service::StateMachine;
 
+use super::member_slot::MemberSlot;
 use super::{Service, Status};
 use crate::console::{Console, MAX_ANSWER, parse_node_id};
 use crate::gate::NOT_ERASED;
@@ -18,7 +19,7 @@ impl<M: StateMachine> Service<M> {
     /// Executes a line and responds. Returns `false` if the line is not a built-in command.
     pub(super) async fn execute(&self, console: &Console, line: &str) -> bool {
         let (command, rest) = line.split_once(' ').unwrap_or((line, ""));
-        match (command, rest.trim()) {
+        match (command, rest.trim_ascii()) {
             ("add" | "replace" | "remove", node) => {
                 match parse_node_id(node, "add NODE, replace NODE or remove NODE") {
                     Ok(id) => self.change_members(console, command, id).await,
@@ -65,8 +66,14 @@ impl<M: StateMachine> Service<M> {
 
     async fn change_members(&self, console: &Console, command: &str, id: u8) {
         let (result, outcome) = match command {
-            "add" => (self.add_node(id).await, "added"),
-            "replace" => (self.replace_node(id).await, "replaced"),
+            // One arm, so that the firmware has only one copy of the future.
+            "add" | "replace" => {
+                let (step, outcome): (fn(&_) -> _, _) = match command {
+                    "add" => (MemberSlot::step_to_add, "added"),
+                    _ => (MemberSlot::step_to_replace, "replaced"),
+                };
+                (self.fill_slot(id, step).await, outcome)
+            }
             _ => match self.slot(id).await {
                 Ok(slot) if slot.is_occupied() || slot.is_vacant() => {
                     (self.remove_node(id).await, "removed")
