@@ -34,7 +34,7 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 /// | `Busy` | no | try again later |
 /// | `NeedsVersion` | no | install the new firmware on all boards |
 /// | `Outdated` | no | install the new firmware on this board |
-/// | `StateTooLong` | no | remove data from a large state, or enlarge the [store](crate::store::Layout). If the state is small, [old answers](super::Usage#old-answers) take the room |
+/// | `StateTooLong` | no | remove data from a large state, or enlarge the [store](crate::store::Layout) or the heap: [`Usage`](super::Usage) shows which is full. If the state is small, [old answers](super::Usage#old-answers) take the room |
 /// | `Panicked` | no | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and call `replace_node` |
@@ -95,7 +95,7 @@ impl fmt::Display for Error {
             Self::StateTooLong => write!(
                 f,
                 "the state is full, or old answers fill the snapshot. If the state is small, {ANSWER_REMEDIES} (then \
-                 restart one board if needed). If it is large, remove data from it, or enlarge the store"
+                 restart one board if needed). If it is large, remove data from it, or enlarge the store or the heap"
             ),
             Self::Panicked => engine::Error::Panics.fmt(f),
             Self::TimedOut => engine::Error::TimedOut.fmt(f),

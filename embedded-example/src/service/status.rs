@@ -144,8 +144,8 @@ impl fmt::Display for Waiting {
 
 /// The size of a state, and its two limits. The leader refuses commands that would make it grow beyond either.
 ///
-/// The heap must hold the state twice, once more if you watch it, and two snapshots. A `Vec` that doubles needs three times
-/// its size on top. The smallest useful heap has 24 kB.
+/// The heap must hold the state twice, once more if you watch it, and four snapshots, two of which are a reserve for
+/// fragmentation. A `Vec` that doubles needs up to three times its size on top. The smallest useful heap has 24 kB.
 ///
 /// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
 /// checks, so give all boards the same memory. It cannot refuse growth in `wake`.
