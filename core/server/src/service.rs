@@ -68,7 +68,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// Replicates a command, applies it on all nodes, and returns its answer.
     ///
     /// The command is applied exactly once, even if the leader changes meanwhile. After an error, the command may or may not
-    /// have been applied: see [`Error`]. The same holds if you drop the future.
+    /// have been applied: see [`Error`]. The same holds if you drop the future. Concurrent writes are applied in any order.
     #[doc(alias("propose", "client_write"))]
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let bytes = encode_command::<M>(&command)?;
