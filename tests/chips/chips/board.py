@@ -38,11 +38,21 @@ class Board(ABC):
         self.resets: list[Reset] = []
         self.overruns = 0
         """Number of bytes that the UARTs had no room for."""
+        self.presses: list[tuple[int, range]] = []
+        """The pins that buttons pull low, each with the time for which they do."""
         self._halted_until = 0
 
     @abstractmethod
     def peripherals(self, reset: Reset) -> dict[int, Peripheral]:
         """Returns the peripherals as they are after a reset, by base address."""
+
+    @abstractmethod
+    def drives_high(self, pin: int) -> bool:
+        """Returns whether a pin is an output, and high."""
+
+    def pressed(self) -> int:
+        """Returns one bit for each pin that a button pulls low."""
+        return sum({1 << pin for pin, time in self.presses if self.now in time})
 
     @property
     def is_on(self) -> bool:

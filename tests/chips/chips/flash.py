@@ -46,6 +46,7 @@ class Flash:
         self.unstable_reads: tuple[Tear, ...] = STABLE_TEARS
         """Each read of an unstable word takes one of these at random."""
         self.is_powered = False
+        self.erases = 0
         self._random = random
         self._bytes = bytearray(b"\xff" * len(addresses))
         self._torn: dict[int, dict[Tear, bytes]] = {}
@@ -74,6 +75,7 @@ class Flash:
         assert address % self.sector_len == 0, f"unaligned erase at {address:#x}"
         offset = self.addresses.index(address)
         self._change("erase", offset, b"\xff" * self.sector_len)
+        self.erases += 1
         for word in range(offset, offset + self.sector_len, self.word_len):
             self._torn.pop(word, None)
 

@@ -47,10 +47,12 @@ class Esp32C3(Board):
         self._matrix = InterruptMatrix(self)
         self._assistant.registers.clear()
         grounded = sum(self.is_grounded(strap) << pin for strap, pin in enumerate(STRAPS))
+        self._gpio = Gpio(self)
+        self._gpio.registers[Gpio.IN] = 0x3F_FFFF ^ grounded
         return {
             0x6000_0000: Uart(self, 21, self.links[0]),
             0x6000_2000: FlashBus(),
-            0x6000_4000: Peripheral({0x3C: 0x3F_FFFF ^ grounded}),
+            0x6000_4000: self._gpio,
             0x6001_0000: Uart(self, 22, self.links[1]),
             0x6001_F000: TimerGroup(self),
             0x6002_3000: SystemTimer(self),
@@ -60,6 +62,9 @@ class Esp32C3(Board):
             0x600C_2000: self._matrix,
             0x600C_E000: self._assistant,
         }
+
+    def drives_high(self, pin: int) -> bool:
+        return bool((self._gpio.registers[Gpio.OUT] & self._gpio.registers[Gpio.ENABLE]) >> pin & 1)
 
     def pending_interrupt(self) -> int | None:
         return self._matrix.pending()
@@ -120,6 +125,35 @@ class InterruptMatrix(Block):
                 if registers[self.ENABLE] >> number & 1 and priority >= least:
                     found, least = number, priority + 1
         return found
+
+
+class Gpio(Block):
+    """Only interrupts at a level."""
+
+    irq = 16
+    OUT, ENABLE, IN, PCPU_INT, PIN = 0x04, 0x20, 0x3C, 0x5C, 0x74
+    SET, CLEAR, LOW_LEVEL, INT_ENA = 4, 8, 4, 1 << 13
+    _low = _high = 0
+
+    def read(self, offset: int) -> int:
+        levels = self.registers[self.IN] & ~self.board.pressed()
+        if offset == self.PCPU_INT:
+            return self._low & ~levels | self._high & levels
+        return levels if offset == self.IN else super().read(offset)
+
+    def write(self, offset: int, value: int) -> None:
+        super().write(offset, value)
+        if offset - self.SET in (self.OUT, self.ENABLE):
+            self.registers[offset - self.SET] |= value
+        elif offset - self.CLEAR in (self.OUT, self.ENABLE):
+            self.registers[offset - self.CLEAR] &= ~value
+        elif offset in range(self.PIN, self.PIN + 4 * 22):
+            bit, kind = 1 << (offset - self.PIN) // 4, value >> 7 & 7 if value & self.INT_ENA else 0
+            self._low = self._low & ~bit | bit * (kind == self.LOW_LEVEL)
+            self._high = self._high & ~bit | bit * (kind == self.LOW_LEVEL + 1)
+
+    def is_interrupting(self) -> bool:
+        return bool(self._low | self._high and self.read(self.PCPU_INT))
 
 
 class SoftwareInterrupt(Block):

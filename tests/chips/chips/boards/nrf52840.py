@@ -37,11 +37,52 @@ class Nrf52840(Board):
         blocks = [self.clock, self.nvmc, self.ppi, Rng(self, 13), Watchdog(self, 16), Rtc(self, 17), Usb(self, 39)]
         blocks += [Uarte(self, 2, self.links[0]), Uarte(self, 40, self.links[1]), Counter(self, 8), Counter(self, 9)]
         grounded = sum(self.is_grounded(strap) << pin for strap, pin in enumerate(STRAPS))
+        self.gpio: Gpio = Gpio(self, 0xFFFF_FFFF ^ grounded)
+        blocks.append(Gpiote(self, 6))
         return {
             UICR: Peripheral({0x200: RESET_PIN, 0x204: RESET_PIN}),
-            GPIO: Peripheral({0x510: 0xFFFF_FFFF ^ grounded}),
+            GPIO: self.gpio,
             **{it.base: it for it in blocks},
         }
+
+    def drives_high(self, pin: int) -> bool:
+        """The pins of port 1 begin at 32."""
+        port, registers = pin // 32 * Gpio.PORT_LEN, self.gpio.registers
+        return bool(registers[port + Gpio.PIN_CNF + pin % 32 * 4] & registers[port + Gpio.OUT] >> pin % 32 & 1)
+
+
+class Gpio(Peripheral):
+    """Only port 0 has inputs."""
+
+    OUT, OUTSET, OUTCLR, IN, LATCH, PIN_CNF, PORT_LEN = 0x504, 0x508, 0x50C, 0x510, 0x520, 0x700, 0x300
+    SENSE_HIGH, SENSE_LOW = 2, 3
+
+    def __init__(self, board: Nrf52840, levels: int) -> None:
+        super().__init__({self.IN: levels})
+        self._board = board
+        self._low = self._high = 0
+
+    def read(self, offset: int) -> int:
+        return super().read(offset) & ~(self._board.pressed() if offset == self.IN else 0)
+
+    def write(self, offset: int, value: int) -> None:
+        if offset in (self.OUTSET, self.OUTSET + self.PORT_LEN):
+            self.registers[offset - 4] |= value
+        elif offset in (self.OUTCLR, self.OUTCLR + self.PORT_LEN):
+            self.registers[offset - 8] &= ~value
+        elif offset in (self.LATCH, self.LATCH + self.PORT_LEN):
+            self.registers[offset] &= ~value
+        else:
+            super().write(offset, value)
+        if offset in range(self.PIN_CNF, self.PIN_CNF + 4 * 32):
+            bit, sense = 1 << (offset - self.PIN_CNF) // 4, value >> 16 & 3
+            self._low = self._low & ~bit | bit * (sense == self.SENSE_LOW)
+            self._high = self._high & ~bit | bit * (sense == self.SENSE_HIGH)
+
+    def latch(self) -> int:
+        levels = self.read(self.IN)
+        self.registers[self.LATCH] |= self._low & ~levels | self._high & levels
+        return self.registers[self.LATCH]
 
 
 class Block(Peripheral):
@@ -83,6 +124,15 @@ class Block(Peripheral):
 
     def is_interrupting(self) -> bool:
         return bool(self._events & self.registers[self.INTEN])
+
+
+class Gpiote(Block):
+    irq = 6
+    PORT = 0x17C
+
+    def advance(self) -> None:
+        if self.board.gpio.latch():
+            self.signal(self.PORT)
 
 
 class ClockAndPower(Block):

@@ -38,6 +38,7 @@ class Nucleo(Board):
             0x4000_3000: Watchdog(self),
             0x4000_4800: Usart(self, 39, self.links[1]),
             0x4000_8000: Usart(self, 91, self.console, clock_factor=256),
+            0x4001_0400: Exti(self),
             0x4001_3800: Usart(self, 37, self.links[0]),
             0x4001_4000: Tim15(self),
             0x4002_1000: self.rcc,
@@ -48,13 +49,25 @@ class Nucleo(Board):
             0x5006_0800: Rng(self.random),
         }
 
+    def drives_high(self, pin: int) -> bool:
+        """Only port A has outputs and buttons."""
+        return self.port_a.drives_high(pin)
+
     def _gpio(self, strap: int, pin: int) -> "Gpio":
-        return Gpio({Gpio.IDR: 0xFFFF ^ self.is_grounded(strap) << pin})
+        return Gpio(self, 0xFFFF ^ self.is_grounded(strap) << pin)
 
 
 class Gpio(Peripheral):
     MODER, IDR, ODR, BSRR = 0x00, 0x10, 0x14, 0x18
     OUTPUT = 1
+
+    def __init__(self, board: Nucleo, levels: int) -> None:
+        super().__init__({self.IDR: levels})
+        self._board = board
+
+    def read(self, offset: int) -> int:
+        has_buttons = offset == self.IDR and self is self._board.port_a
+        return super().read(offset) & ~(self._board.pressed() if has_buttons else 0)
 
     def write(self, offset: int, value: int) -> None:
         if offset == self.BSRR:
@@ -63,6 +76,28 @@ class Gpio(Peripheral):
 
     def drives_high(self, pin: int) -> bool:
         return self.registers[self.MODER] >> 2 * pin & 3 == self.OUTPUT and bool(self.registers[self.ODR] >> pin & 1)
+
+
+class Exti(Peripheral):
+    """Only the interrupt of lines 10 to 15."""
+
+    irq = 40
+    IMR, RTSR, FTSR, PR = 0x00, 0x08, 0x0C, 0x14
+
+    def __init__(self, board: Nucleo) -> None:
+        super().__init__()
+        self._board, self._low = board, 0
+
+    def write(self, offset: int, value: int) -> None:
+        self.advance()
+        super().write(offset, self.registers[offset] & ~value if offset == self.PR else value)
+
+    def advance(self) -> None:
+        registers, before, self._low = self.registers, self._low, self._board.pressed()
+        registers[self.PR] |= before & ~self._low & registers[self.RTSR] | self._low & ~before & registers[self.FTSR]
+
+    def is_interrupting(self) -> bool:
+        return bool(self.registers[self.PR] & self.registers[self.IMR])
 
 
 class Rcc(Peripheral):
@@ -210,7 +245,15 @@ class Tim15(Peripheral):
     def __init__(self, board: Nucleo) -> None:
         super().__init__()
         self._board = board
-        self._started = self._ticks = self._hertz = 0
+        self._started = self._ticks = self._polled = self._hertz = 0
+
+    def read(self, offset: int) -> int:
+        if offset != self.CNT or not self._hertz:
+            return super().read(offset)
+        # Each look at the clock takes a tick, so that busy waiting ends.
+        self._board.now += 1_000_000 // self._hertz
+        self._polled = max(self._polled, self._ticks) + 1
+        return self._polled & 0xFFFF
 
     def write(self, offset: int, value: int) -> None:
         if offset == self.CR1 and value & 1 and not self._hertz:
@@ -224,7 +267,6 @@ class Tim15(Peripheral):
             distances = [(it - self._ticks - 1 & 0xFFFF) + 1 for it in (0, registers[self.CCR1], registers[self.CCR2])]
             step = min(end - self._ticks, *distances)
             self._ticks += step
-            registers[self.CNT] = self._ticks & 0xFFFF
             if step in distances:
                 registers[self.SR] |= sum(1 << bit for bit, it in enumerate(distances) if it == step)
                 self._board.processor.serve_interrupts()

@@ -57,9 +57,12 @@ class Pico2(Board):
             assert self._watchdog.registers[Watchdog.CTRL] & Watchdog.TRIGGER, "the firmware resets only its core"
             self._watchdog.registers.update({Watchdog.CTRL: 0, Watchdog.REASON: Watchdog.FORCE})
         grounded = sum(self.is_grounded(strap) << pin for strap, pin in enumerate(STRAPS))
+        self.sio: Sio = Sio(self)
+        self.sio.registers.update({GPIO_IN: 0x3FFF_FFFF ^ grounded, SPINLOCK_31: 1})
         return {
             0x4001_0000: Clocks(),
             0x4002_0000: Resets(),
+            0x4002_8000: PinInterrupts(self),
             0x4004_8000: Oscillator(status=4),
             PLL_SYS: Oscillator(status=0),
             0x4005_8000: Oscillator(status=0),
@@ -69,8 +72,11 @@ class Pico2(Board):
             0x400D_8000: self._watchdog,
             0x400E_8000: RingOscillator(self),
             USB: Usb(self),
-            SIO.start: Peripheral({GPIO_IN: 0x3FFF_FFFF ^ grounded, SPINLOCK_31: 1}),
+            SIO.start: self.sio,
         }
+
+    def drives_high(self, pin: int) -> bool:
+        return bool((self.sio.registers[Sio.OUT] & self.sio.registers[Sio.OE]) >> pin & 1)
 
     def hertz(self) -> float:
         """The frequency of the system's PLL, which also clocks the UARTs."""
@@ -98,6 +104,40 @@ class Block(Peripheral):
     def __init__(self, board: Pico2) -> None:
         super().__init__()
         self.board = board
+
+
+class Sio(Block):
+    OUT, OE, SET, CLEAR = 0x10, 0x30, 0x08, 0x10
+
+    def read(self, offset: int) -> int:
+        return super().read(offset) & ~(self.board.pressed() if offset == GPIO_IN else 0)
+
+    def write(self, offset: int, value: int) -> None:
+        if offset - self.SET in (self.OUT, self.OE):
+            self.registers[offset - self.SET] |= value
+        elif offset - self.CLEAR in (self.OUT, self.OE):
+            self.registers[offset - self.CLEAR] &= ~value
+        elif offset != SPINLOCK_31:
+            super().write(offset, value)
+
+
+class PinInterrupts(Block):
+    """Only interrupts at a level. Each register has four bits for each of eight pins."""
+
+    irq = 21
+    INTE, INTS = range(0x248, 0x258, 4), range(0x278, 0x288, 4)
+
+    def read(self, offset: int) -> int:
+        if offset not in self.INTS:
+            return super().read(offset)
+        index = self.INTS.index(offset)
+        levels = self.board.sio.read(GPIO_IN) >> 8 * index
+        return self.registers[self.INTE[index]] & sum(1 + (levels >> pin & 1) << 4 * pin for pin in range(8))
+
+    def is_interrupting(self) -> bool:
+        return any(
+            self.registers[enable] and self.read(status) for enable, status in zip(self.INTE, self.INTS, strict=True)
+        )
 
 
 class Clocks(Peripheral):
@@ -148,6 +188,8 @@ class Timer(Block):
         self._alarm_at: int | None = None
 
     def read(self, offset: int) -> int:
+        # Each look at the clock takes time, so that busy waiting ends.
+        self.board.now += offset == self.TIMERAWL
         if offset == self.TIMERAWH:
             return self.board.now - self._zero >> 32
         return self.board.now - self._zero & 0xFFFF_FFFF if offset == self.TIMERAWL else super().read(offset)
@@ -155,7 +197,7 @@ class Timer(Block):
     def write(self, offset: int, value: int) -> None:
         super().write(offset, self.registers[offset] & ~value if offset == self.INTR else value)
         if offset == self.ALARM:
-            self._alarm_at = self.board.now + (value - self.read(self.TIMERAWL) & 0xFFFF_FFFF)
+            self._alarm_at = self.board.now + (value - self.board.now + self._zero & 0xFFFF_FFFF)
         elif offset == self.ARMED:
             self._alarm_at = None
         elif offset == self.INTE:
