@@ -2,7 +2,12 @@
 
 use embassy_stm32::pac::{FLASH, RCC, flash::vals::Rdp};
 
-/// Reading a word that a power cut has torn raises the NMI. In the store's bank the read continues, and the store's
+use crate::FLASH_START;
+
+/// The size of each of the two banks.
+const BANK_LEN: u32 = 256 * 1024;
+
+/// Reading a word that a power cut has torn raises the NMI. Within the store the read continues, and the store's
 /// checksums reject the data. `fault.x` installs this, unless the firmware has its own handler.
 #[unsafe(no_mangle)]
 extern "C" fn board_nmi() {
@@ -10,8 +15,11 @@ extern "C" fn board_nmi() {
     if !error.eccd() {
         board_common::restart(format_args!("hardfault:nmi"));
     }
+    let bank_start = if error.bk_ecc() { BANK_LEN } else { 0 };
+    let address = bank_start + error.addr_ecc() % BANK_LEN;
+    let is_in_store = board_common::store_ring(FLASH_START).contains(&address);
     // After a corrected error, the register still has the address of that error.
-    if !error.bk_ecc() && !error.eccc() {
+    if !is_in_store && !error.eccc() {
         board_common::restart(format_args!("hardfault:ecc"));
     }
     // Writing ones clears the flags.
