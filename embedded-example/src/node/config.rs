@@ -40,8 +40,8 @@ impl Config {
 
 /// Timeouts of a node.
 ///
-/// The shortest election timeout should be ten times the longest time for which a board is blocked. Erasing a flash
-/// sector takes about 50 ms.
+/// The shortest election timeout should be at least five times as long as a board usually stalls while it erases a flash
+/// sector, which takes about 50 ms.
 #[derive(Debug, Clone, Copy)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Timing {

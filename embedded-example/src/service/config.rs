@@ -62,9 +62,9 @@ impl Config {
     /// Sets the heartbeat interval and the shortest election timeout: by default 100 and 500 ms. The longest election
     /// timeout is twice the shortest.
     ///
-    /// The election timeout should be ten times as long as your chip stalls while it erases a flash sector. With a
-    /// longer timeout, also raise [`max_staleness`](Self::max_staleness), or a failover makes the state of healthy boards
-    /// stale.
+    /// The election timeout should be at least five times as long as your chip usually stalls while it erases a flash
+    /// sector, so the default suits the 85 ms of an nRF52840. With a longer timeout, also raise
+    /// [`max_staleness`](Self::max_staleness), or a failover makes the state of healthy boards stale.
     #[must_use]
     pub const fn timing(mut self, heartbeat_ms: u64, election_ms: u64) -> Self {
         self.heartbeat_ms = heartbeat_ms;

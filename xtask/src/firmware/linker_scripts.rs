@@ -43,13 +43,14 @@ const SPREAD: [(&str, &str, &str); 4] = [
     (MAPS[0].0, "_store_after = 1K;", "whole sectors"),
 ];
 
-/// The packages with a store in their flash, and the address at which the releases have it.
-const STORES: [(&str, u32); 5] = [
-    ("boards/pico", 0x101f_0000),
-    ("boards/pico2", 0x103f_0000),
-    ("boards/nrf52840-dk", 0xf_0000),
-    ("boards/nucleo-g474re", 0x0804_0000),
-    ("uart", 0x1010_0000),
+/// The memory maps in `embedded-example`, and the address at which boards that have run have their store.
+const STORES: [(&str, u32); 6] = [
+    ("boards/pico/memory.x", 0x101f_0000),
+    ("boards/pico2/memory.x", 0x103f_0000),
+    ("boards/nrf52840-dk/memory.x", 0xf_0000),
+    ("boards/nucleo-g474re/memory.x", 0x0804_0000),
+    ("boards/nucleo-g474re/lights.x", 0x0806_0000),
+    ("uart/memory.x", 0x1010_0000),
 ];
 
 pub(crate) fn check() -> Result<()> {
@@ -63,18 +64,18 @@ pub(crate) fn check() -> Result<()> {
     }
     STORES
         .into_iter()
-        .try_for_each(|(package, address)| check_store(&directory, package, address))
+        .try_for_each(|(file, address)| check_store(&directory, file, address))
 }
 
-/// Checks that a package's store stays at its address when `FLASH` shrinks, and that `FLASH` cannot grow into the store.
-fn check_store(directory: &Path, package: &str, address: u32) -> Result<()> {
-    let script = fs::read_to_string(root().join(format!("embedded-example/{package}/memory.x")))?;
+/// Checks that the store of a memory map stays at its address when `FLASH` shrinks, and that `FLASH` cannot grow into the store.
+fn check_store(directory: &Path, file: &str, address: u32) -> Result<()> {
+    let script = fs::read_to_string(root().join("embedded-example").join(file))?;
     // The rest of the script needs the sections of a real program.
     let lines = script.lines();
     let lines = lines.take_while(|line| !["INCLUDE stack.x", "SECTIONS"].contains(line));
     let map = lines.collect::<Vec<_>>().join("\n");
     let flash = map.lines().find(|line| line.starts_with("  FLASH"));
-    let flash = flash.with_context(|| format!("{package} has no region FLASH"))?;
+    let flash = flash.with_context(|| format!("{file} has no region FLASH"))?;
     let resized = |change: &str| map.replace(flash, &format!("{flash}{change}"));
     expect(directory, &resized(" + 4K"), "overlaps FLASH")?;
     let assertion = format!("\nASSERT(ORIGIN(STORE) == {address}, \"the store has moved\");");

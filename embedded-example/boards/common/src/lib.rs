@@ -33,10 +33,17 @@
 //! | Pico 2 | 1,580 KiB | 2,496 KiB |
 //! | nRF52840-DK | 428 KiB | 576 KiB |
 //! | Nucleo-G474RE | 256 KiB | 256 KiB |
+//! | Nucleo-G474RE, in a package from `cargo xtask firmware new` | 128 KiB | 384 KiB |
 //! | ESP32-C3 (`store` and `spread` in `partitions.csv`) | 960 KiB | 1,024 KiB |
 //!
 //! For a larger program, lengthen `FLASH`, and shorten `_store_before` by as much. **Decide this before the first boot:
 //! later firmware can extend the store, but must not shrink or move it.**
+//!
+//! The Nucleo has no `_store_before`, so a larger program must move the store. Copy `nucleo-g474re/lights.x` into your
+//! package as `memory.x`: it has 384 KiB of `FLASH`, `STORE` at 0x08060000, and `_store_after = 84K`. **The two layouts
+//! overlap, so change the layout, in either direction, only after `cargo xtask firmware erase nucleo-g474re`.** To keep
+//! the cluster's data, change one board at a time: `remove` it at the console of another board, erase it, flash it,
+//! `replace` it, and wait for `healthy`. If `remove` fails, erase nothing.
 #![no_std]
 
 mod allocator;

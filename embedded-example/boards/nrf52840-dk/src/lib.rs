@@ -29,7 +29,10 @@ use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 
 pub use free::FreePeripherals;
 
-/// The shortest and the longest election timeout: a little more than ten times a sector erase, which takes 85 ms.
+/// The shortest and the longest election timeout of the settings firmware.
+///
+/// A `Service` should keep its default timing. With this timeout and the default `max_staleness`, a failover makes the
+/// state of healthy boards stale.
 pub const ELECTION_MS: (u64, u64) = (1000, 2000);
 
 bind_interrupts!(struct Interrupts {
