@@ -1,4 +1,4 @@
-//! Three Raspberry Pi Picos in a ring of UARTs. A button at GP14 of any board toggles the LEDs at GP15 of all three.
+//! Three boards in a ring of UARTs. A button at any board toggles the LEDs of all three.
 #![no_std]
 #![no_main]
 
@@ -7,12 +7,8 @@ extern crate alloc;
 use alloc::format;
 use alloc::string::{String, ToString};
 
-use board_usb::{UsbRx, UsbTx};
 use embassy_executor::Spawner;
-use embassy_futures::join::join5;
-use embassy_rp::gpio::{Input, Level, Output, Pull};
 use embassy_time::{Duration, block_for, with_timeout};
-use pico::Pico;
 use raftbare_embedded::service::{Config, Service};
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
@@ -34,6 +30,7 @@ impl StateMachine for Lights {
 }
 
 static LIGHTS: Service<Lights> = Service::new();
+const HELP: &str = "toggle | get [stale]";
 
 /// Executes a line from the console. Returns `None` for an unknown command.
 async fn execute(line: &str) -> Option<Result<String, String>> {
@@ -63,31 +60,35 @@ async fn wait_for_press(button: &mut Input<'_>) {
     }
 }
 
+async fn press(mut button: Input<'_>) {
+    loop {
+        wait_for_press(&mut button).await;
+        // Do not retry after an error: a write that timed out may still be applied.
+        let _ = LIGHTS.write(Press).await;
+    }
+}
+
+async fn show(mut led: Output<'_>) {
+    let mut watcher = LIGHTS.watch();
+    loop {
+        let view = watcher.changed().await;
+        led.set_level(view.current().is_some_and(|lights| lights.0).into());
+    }
+}
+
+// The board: a Raspberry Pi Pico or Pico 2, with the button at GP14 and the LED at GP15.
+use board_usb::{UsbRx, UsbTx};
+use embassy_futures::join::join5;
+use embassy_rp::gpio::{Input, Level, Output, Pull};
+
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
-    let pico = Pico::take().await;
+    let pico = pico::Pico::take().await;
     let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
     let node = LIGHTS.run(config, pico.ports, pico.store, pico.rest);
-
-    let mut button = Input::new(pico.pins.gp14, Pull::Up);
-    let press = async {
-        loop {
-            wait_for_press(&mut button).await;
-            // Do not retry after an error: a write that timed out may still be applied.
-            let _ = LIGHTS.write(Press).await;
-        }
-    };
-
-    let mut led = Output::new(pico.pins.gp15, Level::Low);
-    let mut watcher = LIGHTS.watch();
-    let show = async {
-        loop {
-            let view = watcher.changed().await;
-            led.set_level(view.current().is_some_and(|lights| lights.0).into());
-        }
-    };
-
+    let button = Input::new(pico.pins.gp14, Pull::Up);
+    let led = Output::new(pico.pins.gp15, Level::Low);
     let usb = board_usb::serve(pico.usb, pico.id.into());
-    let console = LIGHTS.console_with(UsbRx, UsbTx, "toggle | get [stale]", execute);
-    join5(node, press, show, usb, console).await;
+    let console = LIGHTS.console_with(UsbRx, UsbTx, HELP, execute);
+    join5(node, press(button), show(led), usb, console).await;
 }

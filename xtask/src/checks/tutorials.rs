@@ -22,6 +22,7 @@ use std::{
     thread::sleep,
     time::{Duration, Instant},
 };
+use tempfile::TempDir;
 
 /// The pages in `docs/tutorials`.
 const TUTORIALS: [&str; 4] = ["runtime", "service", "page", "boards"];
@@ -46,11 +47,7 @@ pub(crate) fn run() -> Result<()> {
 }
 
 pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
-    // Inside the checkout, `cargo new` would add its package to the workspace.
-    let scratch = tempfile::Builder::new()
-        .prefix("raftbare-tutorials-")
-        .tempdir()?;
-    share_builds(scratch.path())?;
+    let scratch = scratch_directory()?;
     let is_chosen = |name: &&str| match names.is_empty() {
         true => env::var_os(LONG).is_some() || !SLOW.contains(name),
         false => names.iter().any(|chosen| chosen == name),
@@ -61,9 +58,23 @@ pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
     for name in TUTORIALS.into_iter().filter(is_chosen) {
         let page = format!("docs/tutorials/{name}.md");
         console::command(&format!("# {page}"));
-        follow(&page, scratch.path()).with_context(|| format!("{page} does not work"))?;
+        follow(&root(), &page, scratch.path()).with_context(|| format!("{page} does not work"))?;
     }
     Ok(())
+}
+
+/// Follows a page of another source tree, such as that of a release, with this checkout.
+pub(crate) fn follow_from(tree: &Path, page: &str) -> Result<()> {
+    follow(tree, page, scratch_directory()?.path())
+}
+
+fn scratch_directory() -> Result<TempDir> {
+    // Inside the checkout, `cargo new` would add its package to the workspace.
+    let scratch = tempfile::Builder::new()
+        .prefix("raftbare-tutorials-")
+        .tempdir()?;
+    share_builds(scratch.path())?;
+    Ok(scratch)
 }
 
 /// Gives all packages below `scratch` one lasting target directory. Commands inside the checkout keep their own.
@@ -74,9 +85,9 @@ fn share_builds(scratch: &Path) -> Result<()> {
     Ok(fs::write(scratch.join(".cargo/config.toml"), config)?)
 }
 
-fn follow(page: &str, scratch: &Path) -> Result<()> {
+fn follow(tree: &Path, page: &str, scratch: &Path) -> Result<()> {
     let ports = raftbare_ports::consecutive(script::PORTS.len() as u16);
-    let script = Script::of(&fs::read_to_string(root().join(page))?, ports.start)?;
+    let script = Script::of(&fs::read_to_string(tree.join(page))?, ports.start)?;
     let (home, outputs) = (scratch.join("home"), scratch.join("outputs"));
     fs::create_dir(&home)?;
     fs::create_dir(&outputs)?;

@@ -51,10 +51,11 @@ pub(super) const BACKGROUND: &[Step] = &[
     step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]).low_priority(),
     step("semver", "the API of each Rust library, compared with the newest release", released::semver, &[History, Cross]).low_priority().long_only(),
     step("chip-images", "firmware of the other boards, within its size limits", firmware::build_others, &[Cross, MeasuredRust]).low_priority().long_only(),
-    step("chip-esp32-c3", "the ESP32-C3's firmware on a model of its chip", || chips::test(chips::ESP32), &[Cross, Python]).low_priority().long_only(),
-    step("chip-nrf52840", "the nRF52840's firmware on a model of its chip", || chips::test(chips::NRF52840), &[Cross, Python]).low_priority().long_only(),
-    step("chip-nucleo", "the Nucleo's firmware on a model of its chip", || chips::test(chips::NUCLEO), &[Cross, Python]).low_priority().long_only(),
-    step("chip-pico2", "the Pico 2's firmware on a model of its chip", || chips::test(chips::PICO_2), &[Cross, Python]).low_priority().long_only(),
+    step("new-packages", "each package of `firmware new` links without `--release`, on the last commit", firmware::link_in_dev_profile, &[Cross]).low_priority().long_only(),
+    step("chip-esp32-c3", "the ESP32-C3's firmware on a model of its chip", || chips::test(&chips::ESP32), &[Cross, Python]).low_priority().long_only(),
+    step("chip-nrf52840", "the nRF52840's firmware on a model of its chip", || chips::test(&chips::NRF52840), &[Cross, Python]).low_priority().long_only(),
+    step("chip-nucleo", "the Nucleo's firmware on a model of its chip", || chips::test(&chips::NUCLEO), &[Cross, Python]).low_priority().long_only(),
+    step("chip-pico2", "the Pico 2's firmware on a model of its chip", || chips::test(&chips::PICO_2), &[Cross, Python]).low_priority().long_only(),
 ];
 
 /// Steps that run in real time on the results of [`HOST`] and [`CROSS`]. They run last, in order.
@@ -81,6 +82,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("node-newest", "the npm package in the newest Node.js", || npm::test_in_node("nodejs"), OTHER_NODE).long_only(),
     step("npm-git", "`npm install` of the last commit's git URL", npm::git::test, &[Cross, Node]).long_only(),
     step("site", "the static site, with its links, anchors and downloads", site::test, &[Cross, Vite, Browser]).long_only(),
+    step("board-recipe", "the tutorial for boards of 0.1.10, on the last commit", released::board_recipe, &[History, Cross, Node, Unix]).long_only(),
     step("board-upgrade", "emulated Picos with 0.1.6 are upgraded under writes", released::board_upgrade, &[History, Cross, Node, Unix]).long_only(),
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node, Unix]).long_only(),
     step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),

@@ -2,6 +2,7 @@
 //!
 //! Their sources come from git history. `tests/released/README.md` lists what is compiled and what runs.
 
+mod board_recipe;
 mod board_upgrade;
 mod compiler;
 mod firmware;
@@ -16,6 +17,7 @@ mod versions;
 
 use crate::util::workspace::cargo_build;
 use anyhow::Result;
+pub(crate) use board_recipe::test as board_recipe;
 pub(crate) use board_upgrade::test as board_upgrade;
 use compiler::Compiler;
 pub(crate) use firmware::test as boards;

@@ -1,9 +1,16 @@
-//! Applications in packages of their own, outside of this repository: made and built as the tutorial says.
+//! The applications of the tests, in packages of their own outside of this repository.
 
-use super::{boards::find, build, emulate};
+use super::{
+    boards::{Board, find},
+    build, emulate,
+    libraries::Libraries,
+    package::{
+        LIGHTS, MAIN, MANIFEST, Package, UART, board_directory, example_directory, script_of,
+    },
+};
 use crate::util::{
     long::LONG,
-    process::{cargo, root, run},
+    process::{cargo, program, root, run},
 };
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -19,12 +26,10 @@ use std::{
 pub(crate) const TUTORIAL: &str = "docs/tutorials/boards.md";
 /// The board for which the tutorial makes its package.
 const BOARD: &str = "pico";
-/// The application of the tutorial. The other packages here begin with its manifest and its files.
-const LIGHTS: &str = "lights";
-/// The same application without a board crate.
-const UART: &str = "uart";
-/// The packages in `embedded-example` that users copy. `cargo xtask tutorials boards` builds and runs such copies.
+/// The packages in `embedded-example` that `cargo xtask firmware new` copies.
 const STANDALONE: [&str; 2] = [LIGHTS, UART];
+/// The boards that have an end of their own for the program of `lights`.
+const WITH_OWN_END: [&str; 3] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re"];
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 /// The programs in `tests/pico/firmware`. A `.toml` file of the same name is appended to the manifest.
@@ -74,16 +79,24 @@ pub(crate) fn image(name: &str) -> Result<PathBuf> {
 
 /// Builds a program for the Pico on the libraries of another source tree, such as that of a release.
 pub(crate) fn image_on(tree: &Path, name: &str, main: String) -> Result<PathBuf> {
-    let program = Program {
-        main,
-        modules: Vec::new(),
-    };
-    let manifest = fs::read_to_string(standalone(LIGHTS).join("Cargo.toml"))?
-        + "\n[dependencies.raftbare]\npath = \"../../core\"\n";
-    let manifest = write_package(tree, name, &program, &manifest)?;
+    let mut package = Package::lights()?;
+    package.set(MAIN, main);
+    append_to_manifest(
+        &mut package,
+        "[dependencies.raftbare]\npath = \"../../core\"\n",
+    );
+    let manifest = write(package, name, tree)?;
     let (mut cargo, binaries) = build::cargo_for("build", find(BOARD)?.target)?;
     run(cargo.arg("--manifest-path").arg(manifest))?;
     build::convert(BOARD, &binaries.join(name))
+}
+
+/// Builds a package for a board under this name. Returns the path of its ELF file.
+pub(super) fn build_for(board: &Board, package: Package, name: &str) -> Result<PathBuf> {
+    let manifest = write(package, name, &root())?;
+    let (mut cargo, binaries) = build::cargo_for("build", board.target)?;
+    run(cargo.arg("--manifest-path").arg(manifest))?;
+    Ok(binaries.join(name))
 }
 
 /// Checks that the linker rejects a heap that leaves too little stack.
@@ -102,26 +115,28 @@ pub(super) fn run_in_dev_profile() -> Result<()> {
     let target = find(BOARD)?.target;
     let emulator = emulate::emulator()?.join(emulate::MAIN);
     let runner = [Path::new("node"), &emulator];
-    for (name, script) in [(UART, "replace.txt"), (LIGHTS, "lights.txt")] {
+    for name in STANDALONE {
         run(build::dev_cargo_for("run", target)?
             .arg(format!("--config=target.{target}.runner={runner:?}"))
             .arg("--manifest-path")
             .arg(package(name)?)
             // The number of boards, and the seed.
             .args(["--", "3", "1"])
-            .arg(standalone(name).join(script)))?;
+            .arg(example_directory(name).join(script_of(name))))?;
     }
     Ok(())
 }
 
-/// Checks the formatting of the standalone packages.
+/// Checks the formatting of the standalone packages, and of the ends of `lights`.
 pub(super) fn fmt() -> Result<()> {
-    STANDALONE.into_iter().try_for_each(|name| {
-        let manifest = standalone(name).join("Cargo.toml");
+    for name in STANDALONE {
         run(cargo()
             .args(["fmt", "--check", "--manifest-path"])
-            .arg(manifest))
-    })
+            .arg(example_directory(name).join(MANIFEST)))?;
+    }
+    run(program("rustfmt")
+        .args(["--edition", "2024", "--check"])
+        .args(WITH_OWN_END.map(|board| board_directory(board).join("lights.rs"))))
 }
 
 /// The commands that lint the applications which are not in the workspace of the boards.
@@ -130,7 +145,22 @@ pub(super) fn clippy_commands() -> Result<Vec<Command>> {
         .into_iter()
         .chain(TEST_FIRMWARE)
         .chain([SMALL_SERVICE]);
-    names.map(|name| Ok(cargo_for("clippy", name)?.0)).collect()
+    let mut commands = Vec::new();
+    for name in names {
+        commands.push(cargo_for("clippy", name)?.0);
+    }
+    // Each of these packages checks the libraries again, for another chip.
+    if env::var_os(LONG).is_some() {
+        for name in WITH_OWN_END {
+            let board = find(name)?;
+            let package = Package::lights_for(board)?;
+            let manifest = write(package, &format!("{LIGHTS}-{name}"), &root())?;
+            let (mut clippy, _) = build::cargo_for("clippy", board.target)?;
+            clippy.arg("--manifest-path").arg(manifest);
+            commands.push(clippy);
+        }
+    }
+    Ok(commands)
 }
 
 /// A bash function that gives the tutorial's `cargo build --release` the toolchain and the cache of all other firmware.
@@ -167,20 +197,40 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
 
 /// Makes the package of an application. Returns the path of its manifest.
 pub(super) fn package(name: &str) -> Result<PathBuf> {
-    let program = if STANDALONE.contains(&name) {
-        example(&standalone(name).join("src/main.rs"))?
-    } else if EXAMPLES.contains(&name) {
-        example(&boards().join(board_name(name)).join("src/main.rs"))?
-    } else {
-        example(&root().join(format!("tests/pico/firmware/{name}.rs")))?
+    let package = match name {
+        LIGHTS => Package::lights()?,
+        UART => Package::uart()?,
+        _ if EXAMPLES.contains(&name) => {
+            package_around(&board_directory(&board_name(name)).join(MAIN))?
+        }
+        _ => package_around(&root().join(format!("tests/pico/firmware/{name}.rs")))?,
     };
-    let manifest = fs::read_to_string(standalone(name).join("Cargo.toml"))?;
-    let additions = root().join(format!("tests/pico/firmware/{name}.toml"));
-    let manifest = match additions.exists() {
-        true => format!("{manifest}\n{}", fs::read_to_string(additions)?),
-        false => manifest,
-    };
-    write_package(&root(), name, &program, &manifest)
+    write(package, name, &root())
+}
+
+/// The package of `lights`, with another program.
+fn package_around(source: &Path) -> Result<Package> {
+    let mut package = Package::lights()?;
+    let program = example(source)?;
+    package.set(MAIN, program.main);
+    for module in program.modules {
+        let file = module.file_name().context("a module has no file name")?;
+        let text = fs::read_to_string(&module)?;
+        package.set(&format!("src/{}", file.display()), text);
+    }
+    let additions = source.with_extension("toml");
+    if additions.exists() {
+        let additions = fs::read_to_string(additions)?;
+        append_to_manifest(&mut package, &additions);
+        if additions.contains("[dependencies.defmt]") {
+            package.copy_build_files(&board_directory(DEFMT_MODEL))?;
+        }
+    }
+    Ok(package)
+}
+
+fn append_to_manifest(package: &mut Package, tables: &str) {
+    package.edit(MANIFEST, |manifest| format!("{manifest}\n{tables}"));
 }
 
 /// Extracts an example from this repository, with its modules: those beside it, and those from other directories.
@@ -206,52 +256,9 @@ fn example(source: &Path) -> Result<Program> {
 }
 
 /// Writes a package that depends on the libraries in `tree`. Returns the path of its manifest.
-fn write_package(tree: &Path, name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
-    let package = directory().join(name);
-    let has_defmt = manifest.contains("[dependencies.defmt]");
-    let model = if has_defmt {
-        boards().join(DEFMT_MODEL)
-    } else {
-        standalone(name)
-    };
-    let files = ["build.rs", ".cargo/config.toml", "memory.x"];
-    for file in files.into_iter().filter(|it| model.join(it).exists()) {
-        write(&package.join(file), &fs::read_to_string(model.join(file))?)?;
-    }
-    fs::copy(boards().join("Cargo.lock"), package.join("Cargo.lock"))?;
-    let repository = tree.display().to_string().replace('\\', "/");
-    let manifest = manifest
-        .replace(&format!("\"{LIGHTS}\""), &format!("\"{name}\""))
-        .replace(
-            "path = \"..",
-            &format!("path = \"{repository}/embedded-example"),
-        );
-    write(&package.join("Cargo.toml"), &manifest)?;
-    write(&package.join("src/main.rs"), &program.main)?;
-    for module in &program.modules {
-        let file = module
-            .file_name()
-            .context("the module's path has no file name")?;
-        write(
-            &package.join("src").join(file),
-            &fs::read_to_string(module)?,
-        )?;
-    }
-    Ok(package.join("Cargo.toml"))
-}
-
-/// The standalone package with this name, or else the one that the application begins with.
-fn standalone(name: &str) -> PathBuf {
-    let name = if STANDALONE.contains(&name) {
-        name
-    } else {
-        LIGHTS
-    };
-    root().join("embedded-example").join(name)
-}
-
-fn boards() -> PathBuf {
-    root().join("embedded-example/boards")
+fn write(mut package: Package, name: &str, tree: &Path) -> Result<PathBuf> {
+    package.rename(name);
+    package.write(&directory().join(name), &Libraries::Path(tree.to_owned()))
 }
 
 /// A directory for this copy of the repository, outside of it.
@@ -259,15 +266,6 @@ fn directory() -> PathBuf {
     let mut hasher = DefaultHasher::new();
     root().hash(&mut hasher);
     env::temp_dir().join(format!("raftbare-{:016x}", hasher.finish()))
-}
-
-/// Writes a file unless its content is unchanged, so that cargo need not rebuild.
-fn write(path: &Path, text: &str) -> Result<()> {
-    if fs::read_to_string(path).is_ok_and(|old| old == text) {
-        return Ok(());
-    }
-    fs::create_dir_all(path.parent().context("the path has no parent directory")?)?;
-    fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 
 #[cfg(test)]

@@ -41,6 +41,11 @@ impl Board {
         [QEMU.chip, PICO.chip].contains(&self.chip) && self.features != WIRELESS
     }
 
+    /// Whether `cargo xtask firmware emulate` runs programs for this board's chip.
+    pub(crate) fn has_script_emulator(&self) -> bool {
+        self.chip == PICO.chip
+    }
+
     pub(crate) fn program(&self) -> &'static str {
         self.witness.unwrap_or(self.package)
     }

@@ -1,6 +1,9 @@
 //! `cargo xtask chips`: runs unchanged images on the models in `tests/chips`.
 
-use super::{boards, build};
+use super::{
+    applications, boards, build,
+    package::{LIGHTS, MEMORY_MAP, Package, board_directory},
+};
 use crate::{
     setup::python,
     util::process::{program, root, run, target_dir},
@@ -8,20 +11,39 @@ use crate::{
 use anyhow::Result;
 use std::{fs, process::Command};
 
+/// A chip that has a model.
+pub(crate) struct Chip {
+    board: &'static str,
+    /// Its tests, as pytest's `-k` selects them by name.
+    selection: &'static str,
+}
+
+pub(crate) const ESP32: Chip = Chip {
+    board: "esp32-c3",
+    selection: "esp32",
+};
+pub(crate) const NRF52840: Chip = Chip {
+    board: "nrf52840-dk",
+    selection: "nrf52840",
+};
+pub(crate) const NUCLEO: Chip = Chip {
+    board: "nucleo-g474re",
+    selection: "nucleo",
+};
+/// This selection has all tests that the others lack.
+pub(crate) const PICO_2: Chip = Chip {
+    board: "pico2",
+    selection: "not esp32 and not nrf52840 and not nucleo",
+};
+
 /// The packages of the boards that have a model.
 const MODELLED: [&str; 5] = [
-    "esp32-c3",
-    "nrf52840-dk",
-    "nucleo-g474re",
+    ESP32.board,
+    NRF52840.board,
+    NUCLEO.board,
     "nucleo-pump",
-    "pico2",
+    PICO_2.board,
 ];
-
-/// The tests of each chip, as pytest's `-k` selects them by name. The last selection has all that the others lack.
-pub(crate) const ESP32: &str = "esp32";
-pub(crate) const NRF52840: &str = "nrf52840";
-pub(crate) const NUCLEO: &str = "nucleo";
-pub(crate) const PICO_2: &str = "not esp32 and not nrf52840 and not nucleo";
 
 /// Checks the formatting, the lints and the types of the models.
 pub(crate) fn lint() -> Result<()> {
@@ -30,16 +52,34 @@ pub(crate) fn lint() -> Result<()> {
     run(&mut python("mypy")?)
 }
 
-pub(crate) fn test(selection: &str) -> Result<()> {
+pub(crate) fn test(chip: &Chip) -> Result<()> {
     // This comes first, because the normal image then takes its path.
     let fast = build::fast_board("nucleo-g474re")?;
     build::check_limits(boards::find("nucleo-g474re")?, &fast)?;
     fs::copy(&fast, fast.with_file_name("nucleo-g474re-fast.elf"))?;
     // Other steps can be using the images of the Pico and of QEMU.
     build::build(|board| MODELLED.contains(&board.package) && board.features.is_empty())?;
+    build_lights(chip)?;
     run(python("pytest")?
-        .args(["--verbose", "-k", selection])
+        .args(["--verbose", "-k", chip.selection])
         .env("RAFTBARE_FIRMWARE", target_dir().join("firmware")))
+}
+
+/// Builds the package that `cargo xtask firmware new` writes. For the Nucleo, also builds it with the board crate's layout.
+fn build_lights(chip: &Chip) -> Result<()> {
+    let board = boards::find(chip.board)?;
+    let mut variants = vec![("", Package::lights_for(board)?)];
+    if chip.board == NUCLEO.board {
+        let mut package = Package::lights_for(board)?;
+        package.copy(&board_directory(board.package), MEMORY_MAP)?;
+        variants.push(("-crate-layout", package));
+    }
+    for (suffix, package) in variants {
+        let name = format!("{LIGHTS}-{}{suffix}", chip.board);
+        let built = applications::build_for(board, package, &name)?;
+        fs::copy(built, target_dir().join(format!("firmware/{name}.elf")))?;
+    }
+    Ok(())
 }
 
 /// The command that runs a Python module in the directory of the models.

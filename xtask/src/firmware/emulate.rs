@@ -81,7 +81,7 @@ fn file(program: &Path) -> Result<PathBuf> {
     }
     let picos = boards::groups()
         .flatten()
-        .filter(|board| board.chip == Some("RP2040"));
+        .filter(|board| board.has_script_emulator());
     let names: Vec<_> = picos.map(|board| board.name).collect();
     if let Some(name) = program.to_str().filter(|name| names.contains(name)) {
         require_node()?;

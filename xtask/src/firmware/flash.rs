@@ -21,7 +21,7 @@ const NEXT: &str = "For a new cluster, erase all boards before you flash any. To
                     that was never used";
 
 /// This chip leaves the factory locked. Only a full erase unlocks it.
-const LOCKED_CHIP: &str = "nRF52840_xxAA";
+pub(super) const LOCKED_CHIP: &str = "nRF52840_xxAA";
 
 #[derive(Debug, Args)]
 pub(super) struct FlashOptions {

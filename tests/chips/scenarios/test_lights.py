@@ -1,0 +1,155 @@
+"""The application that `cargo xtask firmware new` writes, on three boards of each kind."""
+
+import re
+from random import Random
+
+import pytest
+
+from chips import image
+from chips.bench import Bench, Terminal
+from chips.board import Board
+from chips.boards.nucleo import BANK_2, Nucleo
+from chips.processor import SystemReset
+
+PINS = {"esp32-c3": (0, 1), "nrf52840-dk": (25, 42), "nucleo-g474re": (10, 9), "pico2": (14, 15)}
+"""The button and the LED."""
+# The milliseconds between the edges of a contact, as in tests/pico/test/button.ts. A model sees no shorter gaps.
+TYPICAL_BOUNCES = [1, 1, 1, 1]
+WORN_BOUNCES = [1, 1, 2, 5, 30, 1, 40, 10, 3, 35, 20, 20, 40, 1, 40, 4]
+NUCLEO_STORE = range(0x0806_0000, BANK_2.stop)
+
+
+class Lights(Bench):
+    def __init__(self, chip: type[Board], variant: str = "") -> None:
+        super().__init__(chip, count=3, program=f"lights-{chip.name}{variant}")
+        self.button, self.led = PINS[chip.name]
+        self.wire_ring()
+        self.power_on(*self.boards)
+        self.wait_until_healthy()
+
+    def wait_until_healthy(self) -> None:
+        def is_healthy(board: Board) -> bool:
+            return self.ask(board, "status").endswith("1 2 3 healthy")
+
+        self.wait_for("a healthy cluster", lambda: all(map(is_healthy, self.boards)))
+
+    def roles(self) -> list[Board]:
+        """Returns the leader, and then the others."""
+        return sorted(self.boards, key=lambda board: not self.require(board, "status").startswith("ok leader"))
+
+    def shows(self, is_on: bool) -> bool:
+        return all(board.drives_high(self.led) == is_on for board in self.boards if board.is_on)
+
+    def expect(self, is_on: bool, seconds: float = 1) -> None:
+        assert self.run(seconds, until=lambda: self.shows(is_on)), self.transcript()
+
+    def press(self, board: Board, ms: float, bounces: list[int]) -> int:
+        """Returns the number of commands that a press has caused."""
+        applied_before = int(self.status(board, "applied"))
+        # The board sees its pins at whole milliseconds. With this start, even the shortest press includes one.
+        edges = [self.now + 4990]
+        for gap in [*bounces, ms, *bounces]:
+            edges.append(edges[-1] + round(gap * 1000))
+        contacts = zip(edges[::2], edges[1::2], strict=True)
+        board.presses = [(self.button, range(closes, opens)) for closes, opens in contacts]
+        self.run((edges[-1] - self.now) / 1e6 + 0.3)
+        return int(self.status(board, "applied")) - applied_before
+
+    def erase_and_flash(self, board: Board, program: str) -> None:
+        board.power_off()
+        blank = type(board)(image.load(program), board.node_id, Random(f"erased {board.node_id}"))
+        self.boards[self.boards.index(board)] = blank
+        del self.terminals[board]
+        self.terminals[blank] = Terminal(blank)
+        self.wire_ring()
+        self.power_on(blank)
+
+
+@pytest.fixture
+def lights(chip: type[Board]) -> Lights:
+    return Lights(chip)
+
+
+def test_the_lights_survive_a_failover_and_a_power_failure(lights: Lights) -> None:
+    leader, follower, _ = lights.roles()
+    assert lights.require(follower, "toggle") == "ok toggled"
+    lights.expect(is_on=True)
+
+    leader.power_off()
+    has_gone_dark = lights.run(4, until=lambda: not lights.shows(is_on=True))
+    assert not has_gone_dark, "a healthy board has switched its LED off"
+    lights.require(follower, "toggle")
+    lights.expect(is_on=False)
+    lights.require(follower, "toggle")
+    lights.power_on(leader)
+    lights.expect(is_on=True, seconds=5)
+
+    lights.power_cycle(*lights.boards)
+    assert lights.shows(is_on=False)
+    lights.expect(is_on=True, seconds=10)
+
+
+def test_a_press_counts_once_and_a_spike_does_not(lights: Lights) -> None:
+    _, follower, _ = lights.roles()
+    # The first write also opens a session.
+    lights.require(follower, "toggle")
+    lights.expect(is_on=True)
+    for spike_ms in (0.02, 0.5, 0.9):
+        assert lights.press(follower, spike_ms, bounces=[]) == 0
+    for bounces in (TYPICAL_BOUNCES, WORN_BOUNCES):
+        assert lights.press(follower, 30, bounces) == 1
+        lights.expect(is_on=False)
+        assert lights.press(follower, 250, bounces) == 1
+        lights.expect(is_on=True)
+
+
+def test_erases_cause_no_election_and_no_reset(lights: Lights) -> None:
+    leader, follower, _ = lights.roles()
+    lights.require(follower, "toggle")
+    applied_before = int(lights.status(leader, "applied"))
+    resets_before = [list(board.resets) for board in lights.boards]
+    enough_erases = {board: board.flash.erases + 2 for board in lights.boards}
+    writes = 0
+    while any(board.flash.erases < enough for board, enough in enough_erases.items()):
+        assert writes < 1000, "the boards erase no sectors"
+        lights.require(follower, "toggle")
+        writes += 1
+    lights.expect(is_on=writes % 2 == 0)
+    # Each new leader would add an entry.
+    assert int(lights.status(leader, "applied")) == applied_before + writes
+    assert [board.resets for board in lights.boards] == resets_before
+    lights.wait_until_healthy()
+    for terminal in lights.terminals.values():
+        unused_stack = int(re.findall(r"stack (\d+)", terminal.text)[-1])
+        assert unused_stack > 16_000
+
+
+def test_a_nucleo_ignores_ecc_errors_only_in_its_store() -> None:
+    bench = Bench(Nucleo, program="lights-nucleo-g474re")
+    (board,) = bench.boards
+    assert isinstance(board, Nucleo)
+    bench.power_on(board)
+    bench.ask(board, "status")
+    board.controller.raise_ecc_error(NUCLEO_STORE[0])
+    board.controller.raise_ecc_error(NUCLEO_STORE[-1])
+    with pytest.raises(SystemReset):
+        board.controller.raise_ecc_error(NUCLEO_STORE.start - 1)
+
+
+def test_nucleos_keep_their_data_if_they_change_their_layout_one_at_a_time() -> None:
+    def has_written_below_the_new_store(board: Board) -> bool:
+        data, _ = board.flash.read(BANK_2.start, NUCLEO_STORE.start - BANK_2.start)
+        return set(data) != {0xFF}
+
+    lights = Lights(Nucleo, "-crate-layout")
+    lights.require(lights.boards[0], "toggle")
+    assert all(map(has_written_below_the_new_store, lights.boards))
+    for board in list(lights.boards):
+        member = next(other for other in lights.boards if other is not board)
+        lights.require(member, f"remove {board.node_id}")
+        lights.erase_and_flash(board, "lights-nucleo-g474re")
+        lights.require(member, f"replace {board.node_id}")
+        lights.wait_until_healthy()
+    assert not any(map(has_written_below_the_new_store, lights.boards))
+    lights.power_cycle(*lights.boards)
+    lights.expect(is_on=True, seconds=10)

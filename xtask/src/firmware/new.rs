@@ -1,0 +1,217 @@
+//! `cargo xtask firmware new`: starts a user's application from an example.
+
+use super::{
+    boards::{self, Board},
+    build,
+    libraries::Libraries,
+    next_steps::NextSteps,
+    package::{LIGHTS, MANIFEST, Package, UART},
+};
+use crate::util::process::{program, root, run as run_command};
+use anyhow::{Context, Result, anyhow};
+use clap::Args;
+use std::{
+    env, fs,
+    io::{self, ErrorKind},
+    path::{self, Path, PathBuf},
+};
+
+/// The boards that `lights` runs on, and the example without a board crate.
+const CHOICES: [&str; 8] = [
+    "pico",
+    "pico-w",
+    "pico2",
+    "pico2-w",
+    "nrf52840-dk",
+    "nucleo-g474re",
+    "esp32-c3",
+    UART,
+];
+
+#[derive(Debug, Args)]
+pub(super) struct Options {
+    /// Board to write `lights` for, or `uart` for the example that sets up a Pico without a board crate
+    #[arg(value_parser = CHOICES)]
+    board: String,
+    /// Directory to create for the package, such as ../lights
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+}
+
+pub(super) fn run(options: &Options) -> Result<()> {
+    let (example, board) = example_and_board(&options.board)?;
+    let libraries = Libraries::of(&root())?;
+    create(package(example, board)?, &options.directory, &libraries)?;
+    let steps = NextSteps {
+        example,
+        board,
+        directory: &absolute(&options.directory),
+        libraries: &libraries,
+    };
+    print!("{steps}");
+    Ok(())
+}
+
+fn example_and_board(choice: &str) -> Result<(&'static str, &'static Board)> {
+    match choice {
+        UART => Ok((UART, boards::find("pico")?)),
+        board => Ok((LIGHTS, boards::find(board)?)),
+    }
+}
+
+fn package(example: &str, board: &Board) -> Result<Package> {
+    match example {
+        UART => Package::uart(),
+        _ => Package::lights_for(board),
+    }
+}
+
+/// Writes a package into a new directory. After a failure, that directory does not exist.
+fn create(package: Package, directory: &Path, libraries: &Libraries) -> Result<()> {
+    fs::create_dir(directory).map_err(|error| explain(directory, &error))?;
+    let Err(error) = package.write(directory, libraries) else {
+        return Ok(());
+    };
+    let shown = directory.display();
+    fs::remove_dir_all(directory)
+        .with_context(|| format!("{error:#}. Delete the incomplete package {shown}"))?;
+    Err(error)
+}
+
+fn explain(directory: &Path, error: &io::Error) -> anyhow::Error {
+    let shown = directory.display();
+    match error.kind() {
+        ErrorKind::AlreadyExists => {
+            anyhow!("{shown} already exists: name a directory that does not exist yet")
+        }
+        ErrorKind::NotFound => anyhow!("cannot create {shown}: create its parent directory first"),
+        _ => anyhow!("cannot create {shown}: {error}. Name another directory"),
+    }
+}
+
+/// The path of an existing directory, for commands that run elsewhere.
+fn absolute(directory: &Path) -> PathBuf {
+    // On Windows, a canonical path has a prefix that shells reject. Elsewhere, only a canonical path is free of `..`.
+    let resolved = match cfg!(windows) {
+        true => path::absolute(directory),
+        false => fs::canonicalize(directory),
+    };
+    resolved.unwrap_or_else(|_| directory.to_owned())
+}
+
+/// Runs the command for each choice, and links its package without `--release`. The libraries are those of the last commit.
+pub(crate) fn link_in_dev_profile() -> Result<()> {
+    let scratch = tempfile::tempdir()?;
+    for choice in CHOICES {
+        let directory = scratch.path().join(format!("for {choice}"));
+        run_command(
+            program(env::current_exe()?)
+                .args(["firmware", "new", choice])
+                .arg(&directory),
+        )?;
+        let (_, board) = example_and_board(choice)?;
+        run_command(
+            build::dev_cargo_for("build", board.target)?
+                .arg("--manifest-path")
+                .arg(directory.join(MANIFEST)),
+        )?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        firmware::TUTORIAL,
+        util::process::{cargo, run_and_capture},
+    };
+    use serde_json::{Value, json};
+
+    fn create_for(choice: &str, directory: &Path, libraries: &Libraries) -> Result<()> {
+        let (example, board) = example_and_board(choice)?;
+        create(package(example, board)?, directory, libraries)
+    }
+
+    /// The dependencies of a package, as cargo reads them.
+    fn dependencies(directory: &Path) -> Vec<Value> {
+        let mut cargo = cargo();
+        cargo.current_dir(directory);
+        cargo.args(["metadata", "--no-deps", "--offline", "--format-version=1"]);
+        let metadata: Value = serde_json::from_str(&run_and_capture(&mut cargo).unwrap()).unwrap();
+        let dependencies = metadata["packages"][0]["dependencies"].as_array();
+        dependencies.unwrap().clone()
+    }
+
+    #[test]
+    fn each_package_pins_its_libraries_and_flashes_its_chip() {
+        let scratch = tempfile::tempdir().unwrap();
+        let (url, commit) = ("file:///my%20checkout".to_owned(), "a".repeat(40));
+        let source = format!("git+{url}?rev={commit}");
+        let libraries = Libraries::Git { url, commit };
+        for choice in CHOICES {
+            let directory = scratch.path().join(format!("for {choice}"));
+            create_for(choice, &directory, &libraries).unwrap();
+            let (example, board) = example_and_board(choice).unwrap();
+            let dependencies = dependencies(&directory);
+            assert!(dependencies.iter().all(|entry| entry["path"].is_null()));
+            let library = match example {
+                UART => "raftbare-embedded",
+                _ => board.package,
+            };
+            let library = dependencies.iter().find(|entry| entry["name"] == library);
+            let library = library.expect(choice);
+            assert_eq!(library["source"], *source);
+            let is_wireless = library["features"] == json!(["wireless"]);
+            assert_eq!(is_wireless, choice.ends_with("-w"), "{choice}");
+
+            let config = fs::read_to_string(directory.join(".cargo/config.toml")).unwrap();
+            assert!(config.contains(board.target), "{choice}");
+            let (runner, layout) = match choice {
+                "esp32-c3" => ("espflash", "partitions.csv"),
+                _ => (board.chip.unwrap(), "memory.x"),
+            };
+            assert!(config.contains(runner), "{choice}");
+            for file in [layout, "Cargo.lock"] {
+                assert!(directory.join(file).is_file(), "{choice}: {file}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_tutorial_names_the_target_of_each_board() {
+        let tutorial = fs::read_to_string(root().join(TUTORIAL)).unwrap();
+        for choice in CHOICES.into_iter().filter(|choice| *choice != UART) {
+            let mut rows = tutorial.lines().filter(|line| line.starts_with('|'));
+            let row = rows.find(|row| row.contains(&format!("`{choice}`")));
+            let target = boards::find(choice).unwrap().target;
+            assert!(row.is_some_and(|row| row.contains(target)), "{choice}");
+        }
+    }
+
+    #[test]
+    fn an_existing_directory_stays_as_it_is() {
+        let scratch = tempfile::tempdir().unwrap();
+        let manifest = scratch.path().join(MANIFEST);
+        fs::write(&manifest, "mine").unwrap();
+        let error = create_for("pico", scratch.path(), &Libraries::Path(root())).unwrap_err();
+        assert!(error.to_string().contains("already exists"), "{error}");
+        assert_eq!(fs::read_to_string(manifest).unwrap(), "mine");
+        assert_eq!(fs::read_dir(scratch.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_failure_leaves_nothing_behind() {
+        let scratch = tempfile::tempdir().unwrap();
+        let libraries = Libraries::Path(root());
+        let without_parent = scratch.path().join("missing/lights");
+        let error = create_for("pico", &without_parent, &libraries).unwrap_err();
+        assert!(error.to_string().contains("its parent"), "{error}");
+
+        // This file takes the name of a directory, so a later write fails.
+        let mut package = Package::lights().unwrap();
+        package.set("src", String::new());
+        create(package, &scratch.path().join("lights"), &libraries).unwrap_err();
+        assert_eq!(fs::read_dir(scratch.path()).unwrap().count(), 0);
+    }
+}

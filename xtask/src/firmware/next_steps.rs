@@ -1,0 +1,259 @@
+//! The text that leads from a new package to running boards.
+
+use super::{
+    boards::Board,
+    flash::LOCKED_CHIP,
+    image_format::ImageFormat,
+    libraries::Libraries,
+    package::{UART, script_of},
+};
+use crate::util::process::{quoted, root};
+use std::{
+    fmt::{self, Display},
+    path::{Path, PathBuf},
+};
+
+/// The `rust-version` of the crate `esp32-c3`.
+const ESP_RUST_VERSION: &str = "1.95";
+
+pub(super) struct NextSteps<'a> {
+    pub(super) example: &'a str,
+    pub(super) board: &'a Board,
+    /// The absolute path of the package.
+    pub(super) directory: &'a Path,
+    pub(super) libraries: &'a Libraries,
+}
+
+impl Display for NextSteps<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(out, "{}", self.summary())?;
+        let steps = [
+            Some(self.build()),
+            self.emulate(),
+            Some(self.wire()),
+            Some(self.erase()),
+            Some(self.flash()),
+            Some(self.check()),
+        ];
+        for (number, lines) in (1..).zip(steps.into_iter().flatten()) {
+            writeln!(out, "\n{number}. {}", lines.join("\n   "))?;
+        }
+        Ok(())
+    }
+}
+
+impl NextSteps<'_> {
+    fn summary(&self) -> String {
+        let (example, board) = (self.example, self.board.name);
+        let directory = self.directory.display();
+        let source = match self.libraries {
+            Libraries::Git { commit, .. } => {
+                format!(
+                    "It depends on commit {commit:.8} of this checkout, without uncommitted changes."
+                )
+            }
+            Libraries::Path(_) => {
+                "It depends on the files of this checkout, which has no git history.".into()
+            }
+        };
+        format!(
+            "Created the package `{example}` for {board} in {directory}. Your application is src/main.rs.\n\
+             {source} Keep the checkout where it is.\n\
+             The firmware has run only in emulators, never on real boards."
+        )
+    }
+
+    fn build(&self) -> Vec<String> {
+        let heading = match self.is_esp() {
+            true => {
+                format!("Build the firmware. The ESP32-C3 needs Rust {ESP_RUST_VERSION} or later:")
+            }
+            false => "Build the firmware:".into(),
+        };
+        vec![
+            heading,
+            change_to(self.directory),
+            command(&format!("rustup target add {}", self.board.target)),
+            command("cargo build --release"),
+        ]
+    }
+
+    fn emulate(&self) -> Option<Vec<String>> {
+        if !self.board.has_script_emulator() {
+            return None;
+        }
+        let program = quoted(self.program());
+        let script = quoted(self.directory.join(script_of(self.example)));
+        Some(vec![
+            "Try it on three emulated Picos, which needs Node.js:".into(),
+            change_to(&root()),
+            command(&format!(
+                "cargo xtask firmware emulate {program} --script {script}"
+            )),
+        ])
+    }
+
+    fn wire(&self) -> Vec<String> {
+        vec![
+            "Wire three boards in a ring, and give them the node IDs 1, 2 and 3. See \"Wiring\" in".into(),
+            format!("{}.", hardware_guide().display()),
+            "src/main.rs names the pins of the button and the LED. Connect each part from its pin to ground, the LED through".into(),
+            "330 ohms, unless the part is on the board.".into(),
+        ]
+    }
+
+    fn erase(&self) -> Vec<String> {
+        let mut lines = vec![
+            "If a board has run other firmware, erase it first: flashing keeps the old store. Erasing deletes the board's data.".into(),
+            "If a cluster still needs that data, first read \"Before you erase a board\" in the same guide.".into(),
+        ];
+        if !self.has_drive() {
+            lines.extend([
+                "Both erasing and flashing need this tool:".into(),
+                self.install_tool(),
+                "To erase the attached board:".into(),
+            ]);
+        }
+        lines.extend([
+            change_to(&root()),
+            command(&format!("cargo xtask firmware erase {}", self.board.name)),
+        ]);
+        if self.board.package == "nucleo-g474re" {
+            lines.extend([
+                "The layout in this package's memory.x overlaps that of the board crate, which the demos use. Change the layout,".into(),
+                "in either direction, only after `firmware erase`. Otherwise a board can start an empty cluster, or revive an".into(),
+                "older store. memory.x says how to keep a cluster's data.".into(),
+            ]);
+        }
+        lines
+    }
+
+    fn flash(&self) -> Vec<String> {
+        let run = [change_to(self.directory), command("cargo run --release")];
+        let mut lines = Vec::new();
+        if self.has_drive() {
+            let (board, program) = (self.board.name, quoted(self.program()));
+            lines.extend([
+                "Flash each board. Hold BOOTSEL while you plug it in, and copy the .uf2 file from this command to its drive:".into(),
+                change_to(&root()),
+                command(&format!("cargo xtask firmware convert {board} {program}")),
+                "Or flash through a debug probe:".into(),
+                self.install_tool(),
+            ]);
+        } else {
+            lines.push("Attach one board at a time by USB, and flash it. Then end the command with Ctrl-C:".into());
+        }
+        lines.extend(run);
+        if self.board.chip == Some(LOCKED_CHIP) {
+            lines.extend([
+                "A new nRF52840 is locked. Unlocking erases the whole chip, so do this only for a board without data:".into(),
+                command("cargo run --release -- --allow-erase-all"),
+            ]);
+        }
+        lines
+    }
+
+    fn check(&self) -> Vec<String> {
+        let mut lines = vec![
+            "The cluster bootstraps when all three boards run. Press a button, and all LEDs toggle.".into(),
+        ];
+        if self.example != UART {
+            lines.extend([
+                "Open a board's console with a serial terminal at 115,200 baud, and type `status` or `help`.".into(),
+                "The table in \"Wiring\" names the console's port.".into(),
+            ]);
+        }
+        lines
+    }
+
+    fn install_tool(&self) -> String {
+        match self.is_esp() {
+            true => command("cargo install --locked espflash"),
+            false => command("cargo install --locked probe-rs-tools"),
+        }
+    }
+
+    fn is_esp(&self) -> bool {
+        self.board.package == "esp32-c3"
+    }
+
+    /// Whether the board's boot loader takes an image without any tool.
+    fn has_drive(&self) -> bool {
+        matches!(self.board.format, Some(ImageFormat::Uf2(_)))
+    }
+
+    fn program(&self) -> PathBuf {
+        let mut path = self.directory.to_owned();
+        path.extend(["target", self.board.target, "release", self.example]);
+        path
+    }
+}
+
+fn hardware_guide() -> PathBuf {
+    root().join("docs").join("guides").join("hardware.md")
+}
+
+fn change_to(directory: &Path) -> String {
+    command(&format!("cd {}", quoted(directory)))
+}
+
+fn command(line: &str) -> String {
+    format!("    {line}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::firmware::{
+        boards::find,
+        package::{LIGHTS, MANIFEST, board_directory},
+    };
+    use std::fs;
+
+    fn steps_for(board: &str) -> String {
+        let steps = NextSteps {
+            example: LIGHTS,
+            board: find(board).unwrap(),
+            directory: Path::new("my lights"),
+            libraries: &Libraries::Path(root()),
+        };
+        steps.to_string()
+    }
+
+    #[test]
+    fn each_board_gets_only_its_own_steps() {
+        let boards = ["pico", "pico2", "nrf52840-dk", "nucleo-g474re", "esp32-c3"];
+        for (text, expected) in [
+            ("firmware erase", &boards[..]),
+            ("firmware emulate", &["pico"]),
+            ("firmware convert", &["pico", "pico2"]),
+            ("--allow-erase-all", &["nrf52840-dk"]),
+            ("in either direction", &["nucleo-g474re"]),
+            ("needs Rust", &["esp32-c3"]),
+            ("espflash", &["esp32-c3"]),
+        ] {
+            let mut found = boards.to_vec();
+            found.retain(|board| steps_for(board).contains(text));
+            assert_eq!(found, expected, "{text}");
+        }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn paths_are_quoted() {
+        let steps = steps_for("pico");
+        for command in [
+            "cd 'my lights'\n",
+            "emulate 'my lights/target/thumbv6m-none-eabi/release/lights' --script 'my lights/lights.txt'\n",
+            "convert pico 'my lights/target/thumbv6m-none-eabi/release/lights'\n",
+        ] {
+            assert!(steps.contains(command), "{steps}");
+        }
+    }
+
+    #[test]
+    fn the_rust_version_is_that_of_the_board_crate() {
+        let manifest = fs::read_to_string(board_directory("esp32-c3").join(MANIFEST)).unwrap();
+        assert!(manifest.contains(&format!("rust-version = \"{ESP_RUST_VERSION}\"")));
+    }
+}
