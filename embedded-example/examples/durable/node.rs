@@ -46,7 +46,7 @@ const _: () = assert!(OPTIONS.max_envelope_bytes() <= MAX_PAYLOAD);
 
 const HEARTBEAT_MS: u32 = 100;
 
-/// The shortest election timeout. Make it ten times as long as a sector erase, during which a node sends nothing.
+/// The shortest election timeout. Make it at least five times as long as a sector erase, during which a node sends nothing.
 const ELECTION_MS: u32 = 500;
 
 /// Your part of the node.

@@ -17,8 +17,8 @@ use std::{
 const WARNING: &str = "a store may hold the last copy of acknowledged writes. Erase it only after another board has \
                        removed this node from the cluster, or to give up the whole cluster";
 
-const NEXT: &str = "For a new cluster, erase all boards before you flash any. To join a cluster, first set a node ID \
-                    that was never used";
+const NEXT: &str = "For a new cluster, erase all boards before you flash any. To rejoin a cluster, type \
+                    `replace NODE` at another board. With the settings firmware, first set a node ID that was never used";
 
 /// This chip leaves the factory locked. Only a full erase unlocks it.
 pub(super) const LOCKED_CHIP: &str = "nRF52840_xxAA";

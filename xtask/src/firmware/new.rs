@@ -42,10 +42,12 @@ pub(super) fn run(options: &Options) -> Result<()> {
     let (example, board) = example_and_board(&options.board)?;
     let libraries = Libraries::of(&root())?;
     create(package(example, board)?, &options.directory, &libraries)?;
+    let target_directory = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     let steps = NextSteps {
         example,
         board,
         directory: &absolute(&options.directory),
+        target_directory: target_directory.as_ref(),
         libraries: &libraries,
     };
     print!("{steps}");

@@ -21,6 +21,8 @@ pub(super) struct NextSteps<'a> {
     pub(super) board: &'a Board,
     /// The absolute path of the package.
     pub(super) directory: &'a Path,
+    /// Where cargo builds the package: `target`, or the user's `CARGO_TARGET_DIR`.
+    pub(super) target_directory: &'a Path,
     pub(super) libraries: &'a Libraries,
 }
 
@@ -49,11 +51,11 @@ impl NextSteps<'_> {
         let source = match self.libraries {
             Libraries::Git { commit, .. } => {
                 format!(
-                    "It depends on commit {commit:.8} of this checkout, without uncommitted changes."
+                    "Its libraries come from commit {commit:.8} of this checkout, so later changes to them have no effect."
                 )
             }
             Libraries::Path(_) => {
-                "It depends on the files of this checkout, which has no git history.".into()
+                "Its libraries are the files of this checkout, in which git finds no commit.".into()
             }
         };
         format!(
@@ -122,7 +124,8 @@ impl NextSteps<'_> {
             lines.extend([
                 "The layout in this package's memory.x overlaps that of the board crate, which the demos use. Change the layout,".into(),
                 "in either direction, only after `firmware erase`. Otherwise a board can start an empty cluster, or revive an".into(),
-                "older store. memory.x says how to keep a cluster's data.".into(),
+                "older store. memory.x says how to keep the data of the same application. Another application cannot take over".into(),
+                "a cluster's data, so read out what you need first.".into(),
             ]);
         }
         lines
@@ -183,8 +186,9 @@ impl NextSteps<'_> {
     }
 
     fn program(&self) -> PathBuf {
-        let mut path = self.directory.to_owned();
-        path.extend(["target", self.board.target, "release", self.example]);
+        // `join` keeps an absolute path as it is.
+        let mut path = self.directory.join(self.target_directory);
+        path.extend([self.board.target, "release", self.example]);
         path
     }
 }
@@ -215,6 +219,7 @@ mod tests {
             example: LIGHTS,
             board: find(board).unwrap(),
             directory: Path::new("my lights"),
+            target_directory: Path::new("target"),
             libraries: &Libraries::Path(root()),
         };
         steps.to_string()
