@@ -64,6 +64,31 @@ const READMES: [(&str, &str); 4] = [
     ("sim_readme", "tests/sim/README.md"),
 ];
 
+/// The job queue that a test in the simulator's README leaves to its reader.
+const QUEUE: &str = "
+use serde::{Deserialize, Serialize};
+#[derive(Default, Serialize, Deserialize)]
+struct Queue { jobs: std::collections::BTreeMap<u64, Job>, added: u64 }
+#[derive(Serialize, Deserialize)]
+struct Job { added_ms: u64 }
+#[derive(Debug, Serialize, Deserialize)]
+enum Command { Add, Finish(u64) }
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+enum Answer { Added, Finished(bool) }
+impl raftbare_server::StateMachine for Queue {
+    type Command = Command;
+    type Answer = Answer;
+    fn apply(&mut self, command: Command, context: &raftbare_server::Context) -> Answer {
+        if let Command::Finish(id) = command {
+            return Answer::Finished(self.jobs.remove(&id).is_some());
+        }
+        self.added += 1;
+        self.jobs.insert(self.added, Job { added_ms: context.time_ms });
+        Answer::Added
+    }
+}
+";
+
 /// The tutorials for this machine: the package that each creates, and its page.
 const TUTORIALS: [(&str, &str); 2] = [
     ("counter", "docs/tutorials/runtime.md"),
@@ -139,8 +164,12 @@ impl Programs<'_> {
     }
 
     fn readmes(&mut self, sources: &Path) -> Result<()> {
-        // Tests in the READMEs use the state machine of the program with three servers.
-        let mut server = String::new();
+        // Tests in the READMEs use the state machine of the program with three servers, or else of the example `locks`.
+        let locks = sources.join("core/server/examples/locks.rs");
+        let mut server = match locks.exists() {
+            true => read(&locks)?,
+            false => String::new(),
+        };
         for (name, path) in READMES {
             if !sources.join(path).exists() {
                 continue;
@@ -156,6 +185,9 @@ impl Programs<'_> {
                 } else if block.contains("check_store(") {
                     // This fragment calls the reader's own functions.
                     continue;
+                } else if block.contains("simulate::<Queue>") {
+                    let text = format!("{QUEUE}#[test]\nfn queue() {{\n{block}}}\n");
+                    (text, Output::Tests, one_seed)
                 } else if block.starts_with("#[test]") {
                     (format!("{server}{block}"), Output::Tests, one_seed)
                 } else if block.contains("fn main(") {
