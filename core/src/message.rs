@@ -256,11 +256,14 @@ impl MessageKind {
 /// The fields that all messages have.
 ///
 /// ```
-/// use raftbare::{MessageHeader, MessageSeqNo, NodeId, Term};
+/// use raftbare::{Message, Node, NodeId};
 ///
-/// let header = MessageHeader { from: NodeId::new(1), term: Term::new(2), seqno: MessageSeqNo::new(3) };
-/// let copy = header;
-/// assert_eq!(header, copy);
+/// let mut node = Node::start(NodeId::new(1));
+/// node.create_cluster(&[NodeId::new(1), NodeId::new(2)]);
+/// let Some(Message::RequestVoteCall { header, .. }) = &node.actions().broadcast_message else {
+///     panic!("the node campaigns");
+/// };
+/// assert_eq!((header.from, header.term), (node.id(), node.current_term()));
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct MessageHeader {

@@ -11,7 +11,7 @@
 //!
 //! | Paper | Here |
 //! |---|---|
-//! | §5.1 a higher term makes a follower, an older term is refused | [`Node::handle_message`], [`Node::heeds_term`], [`Node::refuse_older_term`] |
+//! | §5.1 a higher term makes a follower, an older term is refused | [`Node::handle_message`], [`Node::handle_term`], [`Node::refuse_older_term`] |
 //! | §5.2 a timeout starts an election | [`Node::handle_election_timeout`], [`Node::start_election`] |
 //! | §5.2 one vote per term, first come first served | [`Node::handle_request_vote_call`] |
 //! | §5.2 a majority of votes makes a leader | [`Node::handle_request_vote_reply`], [`Votes::are_majority`] |
@@ -31,10 +31,10 @@
 //! | §8 the `Term` entry of a new leader | [`Node::become_leader`] |
 //! | §8 reads that are linearizable | [`Node::heartbeat`], [`Node::read_index`], [`Node::read_status`] |
 //! | thesis §3.10 leadership transfer | [`Node::transfer_leadership`], [`Node::handle_campaign_now`] |
-//! | thesis §3.8 what was acknowledged is stored | [`Node::is_after_data_loss`] |
+//! | thesis §3.8 what was acknowledged is stored | [`Node::exclude_after_data_loss`] |
 //! | thesis §4.2.2 who may campaign | [`Node::may_campaign`] |
 //! | thesis §4.2.3 disruptive servers | [`Node::is_disruptive`] |
-//! | thesis §6.2 a leader without a majority steps down | [`Node::hears_quorum`] |
+//! | thesis §6.2 a leader without a majority steps down | [`Node::tick_quorum_check`] |
 //! | thesis §9.6 pre-vote | [`Node::start_pre_vote`], [`Node::handle_pre_vote`] |
 //! | thesis §10.2.1 the leader's own disk works in parallel | [`Node::durable_index`], [`Node::handle_log_persisted`] |
 

@@ -6,11 +6,13 @@ use crate::{LogIndex, MessageSeqNo, Term};
 /// node stores nothing.
 ///
 /// ```
-/// # use raftbare::{Node, NodeId, ReadToken};
+/// # use raftbare::{Node, NodeId, ReadStatus, ReadToken};
 /// let mut node = Node::start(NodeId::new(1));
 /// node.create_cluster(&[NodeId::new(1)]);
 /// let token: ReadToken = node.read_index().expect("it is the leader");
-/// assert_eq!(token, token.clone());
+/// assert_eq!(node.read_status(token), ReadStatus::Pending);
+/// // A token is valid only at the leader of its term.
+/// assert_eq!(Node::start(NodeId::new(2)).read_status(token), ReadStatus::Lost);
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ReadToken {

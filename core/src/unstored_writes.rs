@@ -10,7 +10,16 @@
 
 use crate::{LogIndex, LogPosition, MessageSeqNo, NodeId, Term};
 
-/// The reported state of a node's storage.
+/// The reported state of a node's storage. The state of its log follows from the fields:
+///
+/// | State | Condition | The next write | Ends when |
+/// |---|---|---|---|
+/// | settled | `is_settled` | is offered at once | the user takes it |
+/// | appending | not settled, not `is_rewrite`, not [`overwrites`](Self::overwrites) | is offered at once | the newest write is reported, or a leader replaces its entries |
+/// | waiting to overwrite | not settled, and `overwrites` | waits | the newest write is reported |
+/// | overwriting | not settled, and `is_rewrite` | waits | the same |
+///
+/// A stored snapshot that covers the newest write counts as its report. Invariant: `durable` never exceeds `anchor`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct UnstoredWrites {
     /// The log is stored up to here.

@@ -142,7 +142,8 @@ impl Node {
             MessageKind::PreVote => return self.handle_pre_vote(&msg),
             MessageKind::CampaignNow => return self.handle_campaign_now(&msg),
         }
-        if !self.heeds_term(&msg) {
+        let has_current_term = self.handle_term(&msg);
+        if !has_current_term {
             return;
         }
         match msg {
@@ -196,9 +197,10 @@ impl Node {
         if let RoleState::Leader(leader) = &mut self.role {
             leader.on_timeout();
             self.on_transfer_timeout();
-            if !self.has_live_storage() {
+            let has_live_storage = self.tick_leader_storage();
+            if !has_live_storage {
                 self.step_down(StepDown::StorageStalled);
-            } else if self.hears_quorum() {
+            } else if self.tick_quorum_check() {
                 self.send_heartbeat();
                 self.continue_transfer();
             } else {
@@ -207,7 +209,7 @@ impl Node {
             return;
         }
         self.end_contact();
-        let has_storage = self.has_storage_to_campaign();
+        let has_storage = self.tick_campaign_storage();
         if matches!(self.role, RoleState::Follower) && self.delays_campaign() {
             self.timeouts_sat_out = self.timeouts_sat_out.saturating_add(1);
         } else if has_storage && self.may_campaign() && !self.declines_to_campaign() {

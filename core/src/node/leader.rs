@@ -69,7 +69,7 @@ impl Node {
     /// ```
     #[expect(
         clippy::needless_pass_by_value,
-        reason = "the documented interface takes it so"
+        reason = "raftbare 0.2.2 takes it by value"
     )]
     pub fn propose_config(&mut self, new_config: ClusterConfig) -> LogPosition {
         self.begin_input();
@@ -224,7 +224,7 @@ impl Node {
         header: MessageHeader,
         last_position: LogPosition,
     ) {
-        if self.options.refuses_lost_tail && self.is_after_data_loss(header, last_position) {
+        if self.options.refuses_lost_tail && self.exclude_after_data_loss(header, last_position) {
             return;
         }
         let RoleState::Leader(leader) = &mut self.role else {
@@ -366,7 +366,7 @@ impl Node {
     ///
     /// A timeout counts only if the heartbeat of the previous one was taken: if the user takes no actions, nothing is
     /// known about the other nodes.
-    pub(super) fn hears_quorum(&mut self) -> bool {
+    pub(super) fn tick_quorum_check(&mut self) -> bool {
         let (Some(stable), RoleState::Leader(leader)) =
             (self.options.stable_leadership, &mut self.role)
         else {

@@ -22,10 +22,10 @@ impl Node {
         }
     }
 
-    /// thesis §3.8: returns whether a reply is from a follower that has lost acknowledged entries. Its replies no
-    /// longer count.
+    /// thesis §3.8: excludes a follower if its reply proves that it has lost acknowledged entries. Returns whether that
+    /// follower is excluded, so that its replies no longer count.
     #[cold]
-    pub(super) fn is_after_data_loss(
+    pub(super) fn exclude_after_data_loss(
         &mut self,
         header: MessageHeader,
         last_position: LogPosition,

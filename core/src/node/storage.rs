@@ -169,7 +169,7 @@ impl Node {
     }
 
     /// Records a timeout of a node that is not the leader. Returns whether it may start an election.
-    pub(super) fn has_storage_to_campaign(&mut self) -> bool {
+    pub(super) fn tick_campaign_storage(&mut self) -> bool {
         let waits = self.waits_for_storage();
         self.unstored.as_mut().map(|writes| writes.take_stall());
         !waits
@@ -177,7 +177,7 @@ impl Node {
 
     /// Records a timeout of the leader. Returns whether its own storage makes progress. With stable leadership, the
     /// storage may not stall for longer than a majority may be silent.
-    pub(super) fn has_live_storage(&mut self) -> bool {
+    pub(super) fn tick_leader_storage(&mut self) -> bool {
         let (Some(stable), Some(unstored)) = (self.options.stable_leadership, &mut self.unstored)
         else {
             return true;

@@ -7,7 +7,7 @@ use crate::{Message, MessageKind, MessageSeqNo};
 impl Node {
     /// §5.1: adopts a higher term, and rejects a message of an older one. Returns whether the message then has the
     /// current term.
-    pub(super) fn heeds_term(&mut self, msg: &Message) -> bool {
+    pub(super) fn handle_term(&mut self, msg: &Message) -> bool {
         if msg.term() > self.current_term {
             if self.is_disruptive(msg) {
                 return false;

@@ -44,7 +44,8 @@ impl Node {
                 header,
                 last_position,
             } if header.term == self.current_term => {
-                if self.options.refuses_lost_tail && self.is_after_data_loss(header, last_position)
+                if self.options.refuses_lost_tail
+                    && self.exclude_after_data_loss(header, last_position)
                 {
                     return;
                 }

@@ -194,6 +194,10 @@ impl<P: AsRef<[u8]>> Record<'_, P> {
 pub enum Change<'a, P> {
     /// Remove all values under these keys, if there are any. If you cannot do this in one step, start with the last key
     /// if the range ends at `u64::MAX`, and otherwise with the first one, so that there is never a gap.
+    ///
+    /// A store without range deletion can remember its last key, and skip a range that starts after that key, as the range of
+    /// nearly every append does. It must remove any other range that ends at `u64::MAX` now. The remaining ranges are what a
+    /// snapshot replaces, and can wait, because [`Stored`](super::Stored) ignores those records.
     Remove(RangeInclusive<u64>),
     /// Store a value under this key, and replace an older one.
     Put(u64, Value<'a, P>),

@@ -207,7 +207,7 @@ inductive Move (net : List Message) (me : Nat) (x : Node) : Node → List Messag
   | bootstrap :
       x.role = .follower → x.log = [] →
       Move net me x { x with log := [firstEntry] } []
-  /-- §5.1, `heeds_term`: for any reason. So pre-votes and refusals need no messages here. -/
+  /-- §5.1, `handle_term`: for any reason. So pre-votes and refusals need no messages here. -/
   | newTerm term :
       x.term < term →
       Move net me x { x with term, vote := none, role := .follower } []

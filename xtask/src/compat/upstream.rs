@@ -81,7 +81,7 @@ fn check(output: &str) -> Result<usize> {
         bail!("a test program ended before its tests did");
     }
     match results.iter().find(|(_, passed)| !passed) {
-        Some((name, _)) => bail!("the documented crate's test `{name}` failed"),
+        Some((name, _)) => bail!("the test `{name}` of raftbare 0.2.2 failed"),
         None => Ok(results.len()),
     }
 }
@@ -121,7 +121,7 @@ pub(super) fn fetch(directory: &Path) -> Result<PathBuf> {
                 .arg(directory.join("vendor"))
                 .stdout(Stdio::null()),
         )
-        .context("cargo cannot fetch the documented crate")?;
+        .context("cargo cannot fetch raftbare 0.2.2")?;
     }
     Ok(published)
 }

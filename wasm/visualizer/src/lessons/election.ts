@@ -3,7 +3,7 @@ import startElection from "core:node/candidate.rs/start_election";
 import standForElection from "core:node/candidate.rs/stand_for_election";
 import follow from "core:node/follower.rs/handle_append_entries_call";
 import vote from "core:node/follower.rs/handle_request_vote_call";
-import heedTerm from "core:node/term.rs/heeds_term";
+import handleTerm from "core:node/term.rs/handle_term";
 import { cluster, crash, restart, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { follows, has } from "./conditions.js";
@@ -78,7 +78,7 @@ export const election: Lesson = {
       explanation: "It is a follower now. This one rule keeps old leaders from doing harm.",
       script: [restart(5), until(follows(5, 2)), wait(20)],
       nodes: [5],
-      code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
+      code: { excerpt: handleTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     },
   ],
   exercise: {

@@ -1,7 +1,7 @@
 import accept from "core:node/follower.rs/append_entries";
 import commit from "core:node/leader.rs/commit_index_of";
 import countVotes from "core:node/candidate.rs/count_votes";
-import heedTerm from "core:node/term.rs/heeds_term";
+import handleTerm from "core:node/term.rs/handle_term";
 import { waitForClient, cluster, mend, send, split, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { allHave, follows, has, isNoted, nodesWithRole } from "./conditions.js";
@@ -51,7 +51,7 @@ export const partition: Lesson = {
       explanation: "Its own term is over, so it becomes a [[follower]] at once.",
       script: [mend, until(follows(5, 2))],
       nodes: [5],
-      code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
+      code: { excerpt: handleTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     },
     {
       headline: "The uncommitted x = 7 is overwritten, and its client learns that it has failed.",
@@ -69,7 +69,7 @@ export const partition: Lesson = {
     drawer: "Network",
     speed: 0.05,
     script: [wait(60)],
-    code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
+    code: { excerpt: handleTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     isDone: (moment) => nodesWithRole(moment, "leader").length > 1,
     done: "Only one of them has a majority. “Mend all” makes the other step down.",
   },

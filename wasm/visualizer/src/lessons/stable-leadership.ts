@@ -1,8 +1,8 @@
 import preVote from "core:node/pre_vote.rs/answer_pre_vote";
 import startPreVote from "core:node/pre_vote.rs/start_pre_vote";
-import hearsQuorum from "core:node/leader.rs/hears_quorum";
+import tickQuorumCheck from "core:node/leader.rs/tick_quorum_check";
 import disruptive from "core:node/term.rs/is_disruptive";
-import heedTerm from "core:node/term.rs/heeds_term";
+import handleTerm from "core:node/term.rs/handle_term";
 import { cluster, mend, options, split, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { has, isNoted } from "./conditions.js";
@@ -33,7 +33,7 @@ export const stableLeadership: Lesson = {
       script: [mend, until(isNoted(/5 no longer leads/), has("leader"))],
       nodes: [3, 5],
       speed: 0.05,
-      code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
+      code: { excerpt: handleTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     },
     {
       headline: "With [[pre-vote]], a node asks who would vote for it before it raises its term.",
@@ -63,7 +63,7 @@ export const stableLeadership: Lesson = {
       headline: "In return, a leader that no [[majority]] answers must step down on its own.",
       explanation: "Otherwise, nodes could keep a leader that cannot commit, and all would wait forever.",
       drawer: "Setup",
-      code: { excerpt: hearsQuorum, lines: ["check_quorum", "silent_timeouts"] },
+      code: { excerpt: tickQuorumCheck, lines: ["check_quorum", "silent_timeouts"] },
     },
   ],
   exercise: {
