@@ -22,7 +22,7 @@ pub enum Report {
 }
 
 impl Report {
-    /// The report arrives at the node.
+    /// Delivers this report to the node.
     pub fn arrive(self, node: &mut Node) {
         match self {
             Self::HardState(term, vote) => node.handle_hard_state_persisted(term, vote),
@@ -36,13 +36,14 @@ impl Report {
 pub(super) struct AsyncDisk {
     writes: VecDeque<Write>,
     reports: VecDeque<Report>,
-    /// The newest reports that have arrived.
+    /// The newest delivered report of the term and the vote.
     hard_state: Option<Report>,
+    /// The newest delivered report of the log.
     log: Option<Report>,
 }
 
 impl AsyncDisk {
-    /// Puts a piece of work aside. Term and vote go together.
+    /// Queues the write that this action asks for, if any. One write stores both the term and the vote.
     pub(super) fn begin(&mut self, node: &mut Node, action: &Action) {
         match action {
             Action::SaveCurrentTerm | Action::SaveVotedFor => {
@@ -57,7 +58,7 @@ impl AsyncDisk {
         }
     }
 
-    /// Makes the first writes that wait.
+    /// Stores the oldest `count` pending writes on the disk, and queues their reports.
     pub(super) fn write(&mut self, count: usize, disk: &mut Disk) {
         for write in self.writes.drain(..count.min(self.writes.len())) {
             self.reports.push_back(match write {
@@ -73,13 +74,14 @@ impl AsyncDisk {
         }
     }
 
-    /// The first reports that wait; or the newest of each kind among them, which stand for all.
+    /// Takes the oldest `count` reports for delivery. With `only_newest`, returns just the newest of each kind among them,
+    /// which covers the earlier ones.
     pub(super) fn report(&mut self, count: usize, only_newest: bool) -> Vec<Report> {
         let reports = self.reports.drain(..count.min(self.reports.len()));
         let mut reports = Vec::from_iter(reports);
-        let newest = |is_it: fn(&Report) -> bool| reports.iter().copied().rfind(is_it);
-        let hard_state = newest(|it| matches!(it, Report::HardState(..)));
-        let log = newest(|it| matches!(it, Report::Log(_)));
+        let newest = |is_of_kind: fn(&Report) -> bool| reports.iter().copied().rfind(is_of_kind);
+        let hard_state = newest(|report| matches!(report, Report::HardState(..)));
+        let log = newest(|report| matches!(report, Report::Log(_)));
         self.hard_state = hard_state.or(self.hard_state);
         self.log = log.or(self.log);
         if only_newest {
@@ -88,12 +90,12 @@ impl AsyncDisk {
         reports
     }
 
-    /// The newest reports that have arrived, once more.
+    /// Returns the newest delivered reports, to deliver them as duplicates.
     pub(super) fn report_again(&self) -> impl Iterator<Item = Report> {
         self.hard_state.into_iter().chain(self.log)
     }
 
-    /// Whether everything is written and reported.
+    /// Returns whether everything is written and reported.
     pub(super) fn is_done(&self) -> bool {
         self.writes.is_empty() && self.reports.is_empty()
     }

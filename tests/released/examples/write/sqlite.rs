@@ -29,9 +29,15 @@ async fn killed_and_sealed(directory: &Path) -> Result<()> {
     let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
         .start()
         .await?;
-    ensure!(service.write(7).await.is_ok());
-    for number in (0..20).map(|step| (step + 18) % 20) {
-        ensure!(service.write(number).await.is_ok() == ![0, 7].contains(&number));
+    /// The column is unique, so the second write of this number fails.
+    const DUPLICATE: u64 = 7;
+    /// [`Rows`] panics at this number, so the node skips the command.
+    const POISON: u64 = 0;
+    ensure!(service.write(DUPLICATE).await.is_ok());
+    // Two commands precede the poison command. The order also differs from that of the index on the column.
+    for number in (18..20).chain(0..18) {
+        let must_fail = [POISON, DUPLICATE].contains(&number);
+        ensure!(service.write(number).await.is_err() == must_fail);
     }
     let backup = dir.path().join("backup");
     service.backup(&backup).await?;

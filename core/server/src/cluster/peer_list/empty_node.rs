@@ -33,6 +33,9 @@ use crate::util::tasks::task;
 /// How long the handshake of an unlisted member prevents a bootstrap. A member that misses a peer retries more often.
 const CLAIM: Duration = Duration::from_secs(5);
 
+/// What a node gives as its node ID until it has one.
+const NO_ID: u64 = 0;
+
 /// The store that an empty node must create.
 #[derive(Debug)]
 pub(crate) struct Assignment {
@@ -49,22 +52,30 @@ pub(crate) struct EmptyNode {
     info: PeerInfo,
     surveyor: Surveyor,
     allows_bootstrap: bool,
-    /// The address of the last unlisted node that expected a member here, and the time of its handshake.
-    claim: Mutex<Option<(String, Instant)>>,
+    last_claim: Mutex<Option<Claim>>,
     refusals: RefusalLog,
+}
+
+/// The handshake of an unlisted node that expects a member at this address.
+#[derive(Debug, Clone)]
+struct Claim {
+    claimant: String,
+    arrived: Instant,
 }
 
 impl EmptyNode {
     pub(crate) fn new(address: String, surveyor: Surveyor, allows_bootstrap: bool) -> Arc<Self> {
         Arc::new(Self {
             info: PeerInfo {
+                id: NO_ID,
                 address,
                 store: new_identity(),
-                ..PeerInfo::legacy(0)
+                cluster: None,
+                first_nodes: None,
             },
             surveyor,
             allows_bootstrap,
-            claim: Mutex::default(),
+            last_claim: Mutex::default(),
             refusals: RefusalLog::default(),
         })
     }
@@ -97,7 +108,10 @@ impl EmptyNode {
         status: &watch::Sender<Status>,
         timing: Timing,
     ) -> Option<Assignment> {
-        let (begun, mut log, mut request) = (Instant::now(), WaitLog::new(), JoinSet::new());
+        let begun = Instant::now();
+        let mut log = WaitLog::new();
+        // Holds at most one request to join.
+        let mut request = JoinSet::new();
         let assignment = |id, initial_cluster| Assignment {
             id,
             store: self.info.store,
@@ -109,15 +123,16 @@ impl EmptyNode {
                 return None;
             }
             let step = rule::without_store((&self.info, &self.state()), witnesses, findings);
-            let wait = match (step, self.claimant()) {
-                (Ok(EmptyStep::Adopt(id)), _) => return Some(assignment(id, Vec::new())),
-                (Ok(EmptyStep::Bootstrap(members)), None)
-                    if begun.elapsed() >= claim_window(timing) =>
-                {
+            let claimant = self.claimant();
+            // An existing cluster has had the time to claim this node, and has not.
+            let is_unclaimed = claimant.is_none() && begun.elapsed() >= claim_window(timing);
+            let wait = match step {
+                Ok(EmptyStep::Adopt(id)) => return Some(assignment(id, Vec::new())),
+                Ok(EmptyStep::Bootstrap(members)) if is_unclaimed => {
                     return Some(assignment(members[0].id, members));
                 }
-                (Ok(EmptyStep::Bootstrap(_)), _) => Wait::new(BOOTSTRAPPING, "all peers are empty"),
-                (Ok(EmptyStep::Join(leader, id)), _) => {
+                Ok(EmptyStep::Bootstrap(_)) => Wait::new(BOOTSTRAPPING, "all peers are empty"),
+                Ok(EmptyStep::Join(leader, id)) => {
                     let detail = match request.try_join_next() {
                         Some(Ok(Err(reason))) => format!("{leader}: {reason}"),
                         _ => format!("asking the leader at {leader}"),
@@ -127,13 +142,14 @@ impl EmptyNode {
                     }
                     Wait::new(JOINING, detail)
                 }
-                (Err(wait), Some(claimant)) if wait.trouble == BOOTSTRAP_FORBIDDEN => {
-                    Wait::new(CLAIMED, claimant)
-                }
-                (Err(wait), _) => wait,
+                // A claim is the more specific reason why a bootstrap is forbidden.
+                Err(wait) => match claimant.filter(|_| wait.trouble == BOOTSTRAP_FORBIDDEN) {
+                    Some(claimant) => Wait::new(CLAIMED, claimant),
+                    None => wait,
+                },
             };
             wait.publish(status);
-            log.log(0, &wait);
+            log.log(NO_ID, &wait);
             sleep(log.pause()).await;
         }
     }
@@ -161,9 +177,10 @@ impl EmptyNode {
         }
     }
 
+    /// Returns the address of an unlisted node that has recently expected a member here.
     fn claimant(&self) -> Option<String> {
-        let claim = lock(&self.claim).clone();
-        claim.filter(|it| it.1.elapsed() < CLAIM).map(|it| it.0)
+        let claim = lock(&self.last_claim).clone()?;
+        (claim.arrived.elapsed() < CLAIM).then_some(claim.claimant)
     }
 
     async fn respond(self: Arc<Self>, stream: TcpStream, _: ConnectionPermit) -> io::Result<()> {
@@ -176,14 +193,17 @@ impl EmptyNode {
         let hello = read_hello(stream, self.surveyor.tls.as_ref()).await;
         let (mut stream, hello) = hello.inspect_err(log)?;
         let (hello, details) = decode::<Hello, Details>(&hello).inspect_err(log)?;
-        let service = details.map(|it| it.service).unwrap_or_default();
+        let service = details.map(|details| details.service).unwrap_or_default();
         let welcome = match (check_service(self.surveyor.service, &service), hello) {
             (Err(refusal), _) => Err(refusal),
             (Ok(()), Hello::Witness) => Ok(&self.info),
             (Ok(()), Hello::Node { peer, .. }) => {
                 // An unlisted node is not joined: it may have this address only because IP addresses are reused.
                 if peer.first_nodes.is_none() && !self.surveyor.peers.contains(&peer.address) {
-                    *lock(&self.claim) = Some((peer.address, Instant::now()));
+                    *lock(&self.last_claim) = Some(Claim {
+                        claimant: peer.address,
+                        arrived: Instant::now(),
+                    });
                 }
                 Err(Refusal::NoStore)
             }
