@@ -77,7 +77,9 @@ fn step(cluster: &mut Cluster, random: &mut Random, count: &mut u64) {
 
 #[test]
 fn random_faults_preserve_the_invariants_and_the_replicas_converge() {
-    for seed in seeds_or(0..400) {
+    let seeds = seeds_or(0..400);
+    let mut applied = 0;
+    for seed in seeds.clone() {
         let mut random = Random::new(seed);
         let mut options = options();
         options.snapshot_after = random.between(2, 12);
@@ -104,5 +106,9 @@ fn random_faults_preserve_the_invariants_and_the_replicas_converge() {
             cluster.fire_timer(leader.unwrap_or(round % 3 + 1));
         }
         cluster.assert_equal_states();
+        applied += cluster.member(1).state.len();
     }
+    // Empty states are equal too. The mean is about 15, but a single seed can commit nothing.
+    let floor = 10 * (seeds.count() - 1);
+    assert!(applied >= floor, "only {applied} commands were applied");
 }

@@ -16,7 +16,7 @@ use clap::{
     Args, Command,
     builder::{PossibleValue, PossibleValuesParser},
 };
-use runner::{Outcome, Runner};
+use runner::{Mode, Outcome, Runner};
 use std::{env::consts::OS, time::Instant};
 use steps::{ALIASES, Step, called};
 
@@ -106,16 +106,20 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let start = Instant::now();
     impossible.iter().for_each(|it| console::note(it));
     let untested = prepare::prepare(&chosen, options.strict)?;
+    let mode = Mode {
+        is_long: options.long,
+        is_strict: options.strict,
+    };
     if !options.only.is_empty() {
         for (done, step) in chosen.iter().enumerate() {
-            process::run(&mut runner::command(step, &chosen[..done], options.long)?)?;
+            process::run(&mut runner::command(step, &chosen[..done], mode)?)?;
         }
         return Ok(());
     }
     let runner = Runner {
         chosen: &chosen,
         keeps_going: options.keep_going,
-        is_long: options.long,
+        mode,
     };
     let outcomes = runner.run()?;
     eprintln!("\n{}", paint(Look::Bold, "=== summary"));

@@ -9,4 +9,5 @@ pub(crate) mod long;
 pub(crate) mod process;
 pub(crate) mod readme;
 pub(crate) mod recordings;
+pub(crate) mod selected_tests;
 pub(crate) mod workspace;

@@ -1,6 +1,6 @@
 //! `cargo xtask chaos`: injects faults into the processes of a service and of the key-value server, for a chosen time.
 
-use crate::util::process::{cargo, run as run_command};
+use crate::util::{process::cargo, selected_tests};
 use anyhow::Result;
 use clap::Args;
 use std::hash::{BuildHasher as _, RandomState};
@@ -21,7 +21,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let seed = options
         .seed
         .unwrap_or_else(|| RandomState::new().hash_one(()) % 1_000_000);
-    run_command(
+    selected_tests::run(
         cargo()
             .env("RAFTBARE_CHAOS_SECONDS", seconds.to_string())
             .env("RAFTBARE_SEED", seed.to_string())

@@ -1,6 +1,6 @@
 //! `cargo xtask faults`: puts a service through restores, recoveries, address changes, interrupted joins and slow links.
 
-use crate::util::process::{cargo, run as run_command};
+use crate::util::{process::cargo, selected_tests};
 use anyhow::Result;
 use clap::Args;
 
@@ -15,7 +15,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    run_command(
+    selected_tests::run(
         cargo()
             .env(
                 "RAFTBARE_FAULTS_SECONDS",

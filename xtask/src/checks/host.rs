@@ -4,6 +4,7 @@ use super::defmt;
 use crate::util::{
     long::LONG,
     process::{cargo, run, target_dir},
+    selected_tests,
 };
 use anyhow::Result;
 use std::env;
@@ -27,33 +28,39 @@ pub(crate) fn test() -> Result<()> {
 /// Runs the tests whose names contain `name`, with all their inputs.
 pub(crate) fn test_only(name: &str) -> Result<()> {
     let arguments = ["test", "--locked", "--tests", name, "--", "--nocapture"];
-    run(cargo().args(arguments).env(LONG, "1"))
+    selected_tests::run(cargo().args(arguments).env(LONG, "1"))
 }
 
 /// Runs the ignored test of the server that provokes elections.
 pub(crate) fn incidents() -> Result<()> {
-    run(cargo().args(["test", "--locked", "--test=incidents", "--", "--ignored"]))
+    selected_tests::run(cargo().args(["test", "--locked", "--test=incidents", "--", "--ignored"]))
 }
 
 /// Runs the ignored test in which an operator follows the remedies of real nodes.
 pub(crate) fn operator() -> Result<()> {
-    run(cargo()
-        .args(["test", "--locked", "--test=power", "operator::search"])
-        .args(["--", "--ignored", "--nocapture"]))
+    selected_tests::run(
+        cargo()
+            .args(["test", "--locked", "--test=power", "operator::search"])
+            .args(["--", "--ignored", "--nocapture"]),
+    )
 }
 
 /// Runs the ignored tests that call servers with curl and Python.
 pub(crate) fn json_api() -> Result<()> {
-    run(cargo()
-        .args(["test", "--locked", "--test=deployment"])
-        .args(["scripts::", "--", "--ignored", "--skip=haproxy"]))
+    selected_tests::run(
+        cargo()
+            .args(["test", "--locked", "--test=deployment"])
+            .args(["scripts::", "--", "--ignored", "--skip=haproxy"]),
+    )
 }
 
 /// Runs the ignored test that restarts servers behind HAProxy.
 pub(crate) fn load_balancer() -> Result<()> {
-    run(cargo()
-        .args(["test", "--locked", "--test=deployment"])
-        .args(["haproxy", "--", "--ignored"]))
+    selected_tests::run(
+        cargo()
+            .args(["test", "--locked", "--test=deployment"])
+            .args(["haproxy", "--", "--ignored"]),
+    )
 }
 
 /// Builds the documentation with its private items, which also finds public links to private items, and types without a defmt format.

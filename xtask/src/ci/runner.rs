@@ -49,7 +49,15 @@ pub(super) struct Runner<'a> {
     pub(super) chosen: &'a [&'static Step],
     /// Whether further steps start after a failure.
     pub(super) keeps_going: bool,
+    pub(super) mode: Mode,
+}
+
+/// The options that steps and their tests read from the environment.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Mode {
     pub(super) is_long: bool,
+    /// Whether a test that cannot run on this machine fails.
+    pub(super) is_strict: bool,
 }
 
 type Outcomes = Mutex<Vec<Outcome>>;
@@ -92,7 +100,7 @@ impl Runner<'_> {
     fn run_step(&self, step: &'static Step, passed: &[&Step]) -> Result<Outcome> {
         let log = logs().join(step.name).with_extension("log");
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        let mut command = command(step, passed, self.is_long)?;
+        let mut command = command(step, passed, self.mode)?;
         command.stdout(file.try_clone()?).stderr(file);
         let mut child = command.spawn().context("cannot start xtask again")?;
         let (start, mut shown) = (Instant::now(), Instant::now());
@@ -119,7 +127,7 @@ impl Runner<'_> {
 }
 
 /// The command `cargo xtask STEP`, in a run in which the steps `passed` have succeeded.
-pub(super) fn command(step: &Step, passed: &[&Step], is_long: bool) -> Result<Command> {
+pub(super) fn command(step: &Step, passed: &[&Step], mode: Mode) -> Result<Command> {
     let xtask = env::current_exe()?;
     let mut command = Command::new(&xtask);
     if step.has_low_priority && cfg!(unix) {
@@ -127,7 +135,8 @@ pub(super) fn command(step: &Step, passed: &[&Step], is_long: bool) -> Result<Co
         command.args(["-n", "19"]).arg(xtask);
     }
     command.arg(step.name).stdin(Stdio::null());
-    command.envs(is_long.then_some((LONG, "1")));
+    command.envs(mode.is_long.then_some((LONG, "1")));
+    command.envs(mode.is_strict.then_some(("RAFTBARE_STRICT", "1")));
     if passed.iter().any(|step| step.name == built_page::STEP) {
         built_page::announce(&mut command);
     }

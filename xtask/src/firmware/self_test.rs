@@ -11,7 +11,7 @@ use std::{
 use super::build;
 use crate::util::{
     process::{cargo, root, run as run_command, target_dir},
-    workspace,
+    selected_tests, workspace,
 };
 
 #[derive(Debug, Args)]
@@ -51,7 +51,7 @@ pub(super) fn scripts() -> Result<Vec<PathBuf>> {
 
 /// Tests the self-test on boards in QEMU.
 pub(super) fn test() -> Result<()> {
-    run_command(
+    selected_tests::run(
         cargo()
             .args(["test", "--locked", "--test=serial", "--", "--ignored"])
             .env("RAFTBARE_QEMU_ELF", build::board("qemu-mps2")?),

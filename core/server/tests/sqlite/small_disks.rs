@@ -2,7 +2,7 @@
 #![cfg(target_os = "linux")]
 
 use std::fs;
-use std::io::{ErrorKind, Write as _, stderr};
+use std::io::{ErrorKind, Write as _};
 use std::process::Command;
 use std::time::Duration;
 
@@ -34,10 +34,7 @@ fn is_in_namespace(name: &str) -> bool {
         .args(["mount", "-t", "tmpfs", "none", "/tmp"])
         .output();
     if !probe.is_ok_and(|it| it.status.success()) {
-        // The test harness would hide the output of `eprintln!`.
-        let reason =
-            "skipped: the test of a small disk needs user namespaces, `unshare` and `mount`";
-        let _ = writeln!(stderr(), "{reason}");
+        raftbare_kit::skip("the test of a small disk needs user namespaces, `unshare` and `mount`");
         return false;
     }
     let test = this_test(&format!("small_disks::{name}"), &());

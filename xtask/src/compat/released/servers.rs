@@ -7,7 +7,10 @@ use super::{
 };
 use crate::{
     npm::copy,
-    util::process::{cargo, program, root, run},
+    util::{
+        process::{cargo, program, root, run},
+        selected_tests,
+    },
 };
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
@@ -90,7 +93,7 @@ pub(super) fn test(today: &Compiler, programs: Vec<(String, PathBuf)>) -> Result
     } else {
         tests.arg("--skip=earlier::");
     }
-    run(&mut tests)
+    selected_tests::run(&mut tests)
 }
 
 /// The environment variable with the path of a program, such as `RAFTBARE_KV_0_1_3`.

@@ -2,7 +2,6 @@
 //!
 //! Each server is a process in a network namespace of its own. The switch is a bridge in a third namespace.
 
-use std::io::{Write as _, stderr};
 use std::path::PathBuf;
 use std::process::{Command, exit};
 use std::sync::{Arc, Mutex};
@@ -84,10 +83,9 @@ fn the_follower_takes_over_when_the_cable_of_the_leader_is_pulled() {
     };
     let probe = isolated("ip link add type bridge && ip link add type veth").status();
     if !probe.is_ok_and(|it| it.success()) {
-        // The test harness would hide the output of `eprintln!`.
-        let reason =
-            "skipped: the test of a pulled cable needs user namespaces, `unshare` and `ip`";
-        return writeln!(stderr(), "{reason}").unwrap();
+        return raftbare_kit::skip(
+            "the test of a pulled cable needs user namespaces, `unshare` and `ip`",
+        );
     }
     let mut switch = Process::start(&mut isolated(
         "ip link add switch up type bridge && echo up && exec cat",
