@@ -144,6 +144,18 @@ fn a_wrong_answer_is_reported_with_its_command_state_and_time() {
 }
 
 #[test]
+fn a_panic_in_a_condition_is_reported_like_a_false_condition() {
+    let place = format!(" ms\nThe condition is at {}:", file!());
+    let test = || simulate::<Queue>(|_| add(1));
+    let of_answer = test().check_answer(|before, _, _, _| before.jobs[&u64::MAX] > 0);
+    let panic = "has panicked (no entry found for key)";
+    let state = "The state before the command is Queue {";
+    assert_fails_with(of_answer, &[panic, "for the answer ", state, &place]);
+    let of_state = test().always(|queue, _| queue.jobs[&u64::MAX] > 0);
+    assert_fails_with(of_state, &[panic, "The state is Queue {", &place]);
+}
+
+#[test]
 fn a_false_condition_shows_the_time_and_the_change_in_a_long_state() {
     let test = simulate::<Queue>(|_| add(1)).always(|queue, _| queue.jobs.len() < 50);
     let change = "and the previous state: `state.jobs[";

@@ -100,6 +100,8 @@ impl<M: StateMachine> Simulate<M> {
     }
 
     /// Adds a condition that must hold after every command. Call it once for each condition.
+    ///
+    /// The simulation runs no query. To test one, call [`find`](raftbare_service::Queries::find) in a condition.
     #[doc(alias = "invariant")]
     #[track_caller]
     pub fn always(mut self, holds: impl Fn(&M, &Context) -> bool + 'static) -> Self {
@@ -125,6 +127,33 @@ impl<M: StateMachine> Simulate<M> {
     ///
     /// `is_right` gets the state **before** the command, the command, its answer and its context. A timer that was due
     /// has already run on that state. A command that fails in a database has no answer, and is not checked.
+    ///
+    /// To check what a command has done, apply it to a copy of that state:
+    ///
+    /// ```
+    /// # use raftbare_service::{Context, StateMachine};
+    /// # use serde::{Deserialize, Serialize};
+    /// #[derive(Clone, Default, Serialize, Deserialize)]
+    /// struct HighestBid(u64);
+    /// # impl StateMachine for HighestBid {
+    /// #     type Command = u64;
+    /// #     type Answer = bool;
+    /// #     fn apply(&mut self, bid: u64, _: &Context) -> bool {
+    /// #         let is_accepted = bid > self.0;
+    /// #         self.0 = self.0.max(bid);
+    /// #         is_accepted
+    /// #     }
+    /// # }
+    ///
+    /// raftbare_sim::simulate::<HighestBid>(|random| random.below(1_000))
+    /// #   .seeds(0..2)
+    ///     .check_answer(|before, &bid, &is_accepted, context| {
+    ///         let mut after = before.clone();
+    ///         after.apply(bid, context);
+    ///         after.0 == if is_accepted { bid } else { before.0 }
+    ///     })
+    ///     .run();
+    /// ```
     #[doc(alias("postcondition", "check_response"))]
     #[track_caller]
     pub fn check_answer(
@@ -161,12 +190,15 @@ impl<M: StateMachine> Simulate<M> {
         let violated = Rc::new(Cell::new(None));
         let last_violated = violated.clone();
         let always: Condition<M> = Box::new(move |state, context| {
-            let first = self
-                .conditions
-                .iter()
-                .find(|(_, holds)| !holds(state, context));
-            last_violated.set(first.map(|&(location, _)| location));
-            first.is_none()
+            for (location, holds) in &self.conditions {
+                // This comes first, because the condition can panic.
+                last_violated.set(Some(*location));
+                if !holds(state, context) {
+                    return false;
+                }
+            }
+            last_violated.set(None);
+            true
         });
         let mut tally = Tally::default();
         // The seed in the variable can be one that applies nothing. That is a mistake only if the others do the same.

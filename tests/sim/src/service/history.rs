@@ -7,6 +7,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use core::panic::Location;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
@@ -15,7 +16,7 @@ use raftbare_service::engine::{
 };
 use raftbare_service::{Context, RawMachine, StateMachine};
 
-use super::cluster::{bytes_of, digest};
+use super::cluster::{bytes_of, digest, panic_message};
 use crate::random::Random;
 
 /// Draws the next command of a client.
@@ -153,13 +154,14 @@ impl<'a, M: StateMachine> History<'a, M> {
             if M::CALENDAR_TIME_SINCE.is_some() && context.unix_time_ms.is_none() {
                 context.unix_time_ms = Some(test_calendar(context.time_ms));
             }
-            if has_run && !(self.always)(self.reference.machine(), &context) {
+            let holds = || !has_run || (self.always)(self.reference.machine(), &context);
+            if let Some(failure) = failure_of(holds) {
                 let command = command_text::<M>(payload);
                 let state = describe_state(self.reference.machine());
                 let change = self.last_change().unwrap_or_default();
                 let time_ms = context.time_ms;
                 return Err(format!(
-                    "a condition of `always` is false after command {index}, {command}. The state is {state}\n\
+                    "a condition of `always` {failure} after command {index}, {command}. The state is {state}\n\
                      {change}The cluster time is {time_ms} ms"
                 ));
             }
@@ -202,9 +204,9 @@ impl<'a, M: StateMachine> History<'a, M> {
         }
         let command = command_of::<M>(payload).expect("the command was applied");
         for (location, is_right) in self.answer_checks {
-            if !is_right(&before, &command, &answer, context) {
+            if let Some(failure) = failure_of(|| is_right(&before, &command, &answer, context)) {
                 return Err(format!(
-                    "a condition of `check_answer` is false for the answer {} to command {index}, {}. The state before \
+                    "a condition of `check_answer` {failure} for the answer {} to command {index}, {}. The state before \
                      the command is {}\nThe cluster time is {time_ms} ms\nThe condition is at {location}",
                     describe(&answer),
                     describe(&command),
@@ -345,6 +347,15 @@ impl<'a, M: StateMachine> History<'a, M> {
 /// The usual causes of a value that does not survive its encoding.
 const SERDE_ADVICE: &str = "remove serde's `tag`, `untagged`, `flatten` and `skip_serializing_if` from its type, and keep \
      JSON in a `String`";
+
+/// Returns how a condition fails, as the words after "a condition", or `None` if it holds.
+fn failure_of(holds: impl FnOnce() -> bool) -> Option<String> {
+    match catch_unwind(AssertUnwindSafe(holds)) {
+        Ok(true) => None,
+        Ok(false) => Some("is false".into()),
+        Err(panic) => Some(format!("has panicked ({})", panic_message(&*panic))),
+    }
+}
 
 fn command_of<M: StateMachine>(payload: &[u8]) -> Option<M::Command> {
     read_command::<M>(command_in(payload)?).ok()
