@@ -303,6 +303,7 @@ impl Format for Event {
             Self::SnapshotWanted(id) => write!(f, "snapshot wanted by {}", id),
             Self::FollowerLostTail(id) => write!(f, "follower {} lost its tail", id),
             Self::TransferEnded(id, outcome) => write!(f, "transfer to {}: {}", id, outcome),
+            Self::LeaderLacksCommits => write!(f, "the leader lacks committed entries"),
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::{LogPosition, NodeId, Term};
 
-/// Something that has happened at a node, for logs and counters. You do not need to act on it.
+/// Something that has happened at a node, for logs and counters. You need to act only on
+/// [`LeaderLacksCommits`](Self::LeaderLacksCommits).
 ///
 /// Returned by [`Node::next_event`](crate::Node::next_event) if [`NodeOptions::events`](crate::NodeOptions::events) is
 /// on. For example, to count how often this node became leader:
@@ -42,6 +43,12 @@ pub enum Event {
     FollowerLostTail(NodeId),
     /// The transfer of leadership to this node has ended (thesis §3.10), with this outcome.
     TransferEnded(NodeId, TransferOutcome),
+    /// The leader and this node have committed different entries at one index, so other nodes have lost data. **Stop this
+    /// node and keep its store,** which may have the only copy of its entries. A restart or a snapshot overwrites them.
+    ///
+    /// A leader with a longer log shows the difference only with
+    /// [`NodeOptions::refuses_lost_tail`](crate::NodeOptions::refuses_lost_tail).
+    LeaderLacksCommits,
 }
 
 /// The reason why a leader has become a follower.

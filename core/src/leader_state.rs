@@ -348,9 +348,10 @@ impl LeaderState {
         seqno: MessageSeqNo,
         position: LogPosition,
         entries: &LogEntries,
+        conflict: impl FnOnce() -> Option<LogPosition>,
     ) -> Option<Repair> {
         self.follower(from)?
-            .needed_repair(seqno, position, entries, &self.calls)
+            .needed_repair(seqno, position, entries, &self.calls, conflict)
     }
 
     /// thesis §3.8: returns whether the reply proves that its sender has lost entries which it had acknowledged. If so,

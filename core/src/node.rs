@@ -24,6 +24,7 @@
 //! | §5.3 an entry on a majority is committed | [`LeaderState::majority_index`], [`Node::commit_index`] |
 //! | §5.4.1 up-to-date | [`LogPosition`]'s order, [`Node::handle_request_vote_call`] |
 //! | §5.4.2 only entries of the own term are counted | [`Node::commit_index`] |
+//! | §5.4.3 no two nodes commit different entries at one index | [`Node::compare_commits`] |
 //! | §6 configurations: in force when appended, joint consensus | [`Node::propose_config`], [`Node::leave_joint_consensus`] |
 //! | §6 a leader outside C_new steps down at its commit | [`Node::follow_committed_config`] |
 //! | §6 removed servers do not disrupt | [`Node::is_disruptive`] |
@@ -100,6 +101,8 @@ pub struct Node {
     log: Log,
     /// The highest index that this node has found committed. A leader may know more: see `commit_index()`.
     commit_index: LogIndex,
+    /// The commit index at which this node last found that a leader has committed other entries.
+    contradicted_commit: Option<LogIndex>,
     /// The sequence number of the newest call of this term.
     seqno: MessageSeqNo,
     /// Whether this node has heard from the leader of this term since its last timeout.

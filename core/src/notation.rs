@@ -243,6 +243,7 @@ impl Display for Event {
             Self::SnapshotWanted(id) => write!(f, "snapshot wanted by {id}"),
             Self::FollowerLostTail(id) => write!(f, "follower {id} lost its tail"),
             Self::TransferEnded(id, outcome) => write!(f, "transfer to {id}: {outcome}"),
+            Self::LeaderLacksCommits => f.write_str("the leader lacks committed entries"),
         }
     }
 }

@@ -84,6 +84,9 @@ pub struct NodeOptions {
     /// only the acknowledgements that it has received itself, so data that was lost before its election is not
     /// detected. A loss can also go unnoticed if the follower restarts while calls to it are in flight.
     /// See [`Node::has_lost_tail`](crate::Node::has_lost_tail) and [`Event::FollowerLostTail`](crate::Event).
+    ///
+    /// Such a leader also sends one more probe to a follower that has committed an entry which the leader lacks, so that
+    /// the follower can report [`Event::LeaderLacksCommits`](crate::Event).
     #[doc(alias = "data loss")]
     pub refuses_lost_tail: bool,
     /// The node keeps working while its disk writes. Data that you have taken from the actions counts as stored only

@@ -39,6 +39,26 @@ fn thesis_3_8_by_default_a_follower_with_lost_data_is_repaired() {
 }
 
 #[test]
+fn thesis_3_8_lost_entries_no_longer_count_among_the_new_voters() {
+    let mut node = leader(1, 2, "snapshot {1,2} log 0/0[term(1)]");
+    node.handle_message(append_reply(2, 2, 2, at(2, 2)));
+    let joint = node.propose_config(joint(&[1, 2], &[1, 3]));
+    drain(&mut node);
+    let mut answer_heartbeat = |from, position| {
+        node.handle_election_timeout();
+        let call = node.actions().broadcast_message.as_ref();
+        let seqno = call.expect("a heartbeat").seqno().get();
+        drain(&mut node);
+        node.handle_message(append_reply(from, 2, seqno, position));
+        node.commit_index()
+    };
+    answer_heartbeat(3, joint);
+    answer_heartbeat(3, at(1, 1));
+    assert_eq!(answer_heartbeat(2, joint), index(2));
+    assert_eq!(answer_heartbeat(3, joint), joint.index);
+}
+
+#[test]
 fn thesis_3_8_with_the_option_a_leader_rejects_a_follower_with_lost_data() {
     let mut node = acknowledged(refusing(leader(1, 2, LOG)));
     assert_eq!(node.commit_index(), index(5));

@@ -13,6 +13,7 @@ mod events; // the events of a node
 mod followers; // §5.3, the receiving side
 mod habits; // what users see and rely on: numbers, strangers, taking a part
 mod handovers; // thesis §3.10: how a transfer of leadership goes in a cluster
+mod last_copy; // §5.4.3: a leader that lacks committed entries
 mod lost_data; // thesis §3.8: a follower that has lost acknowledged entries
 mod lost_data_runs; // the same by chance
 mod never_leads; // a voter that does not call for votes, by its own choice

@@ -151,6 +151,39 @@ fn excluded_members_report_lost_data_until_they_are_added_again() {
 }
 
 #[test]
+fn a_last_copy_is_reported_beside_other_problems_until_it_is_overwritten() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
+    let older = cluster.member(2).store.clone();
+    cluster.isolated.insert(3);
+    cluster.propose(1, b"only at node 1");
+    cluster.settle();
+    cluster.isolated = [1].into();
+    cluster.member(2).store = older;
+    cluster.crash(2);
+    // The harness would find the two commands at one index.
+    cluster.committed.clear();
+    cluster.elect(3);
+    cluster.isolated.clear();
+    cluster.fire_timer(3);
+    assert_eq!(problems(&mut cluster, 1), [Problem::LeaderLacksCommits]);
+
+    cluster.isolated.insert(1);
+    cluster.fire_timer(1);
+    let both = [Problem::LeaderLacksCommits, Problem::NoLeader];
+    assert_eq!(problems(&mut cluster, 1), both);
+
+    (0..3).for_each(|_| _ = cluster.propose(3, b"later"));
+    cluster.settle();
+    cluster.fire_timer(3);
+    assert!(cluster.snapshot(3) && cluster.snapshot(2));
+    cluster.isolated.clear();
+    cluster.fire_timer(3);
+    cluster.elect(2);
+    cluster.assert_equal_states();
+    assert_eq!(problems(&mut cluster, 1), []);
+}
+
+#[test]
 fn both_ends_report_a_damaged_snapshot_until_it_arrives_whole() {
     let mut cluster = crate::snapshots::behind();
     cluster.member(1).store.bytes[3] ^= 1;
@@ -247,6 +280,7 @@ fn each_problem_says_what_to_do() {
         ),
         (Problem::SnapshotDamaged, "checksum: let another node lead"),
         (Problem::LostData, "is excluded: remove it"),
+        (Problem::LeaderLacksCommits, "stop it, and keep its store"),
         (Problem::BeingRemoved, "keep it running until"),
         (Problem::Unreachable { node: id(3) }, "to node 3: check"),
         (Problem::RefusedBy { node: id(3) }, "node 3 refuses"),

@@ -122,6 +122,7 @@ impl Format for Problem {
             Self::MemberNeedsCopy(id) => write!(f, "node {} needs a copy of the state", id),
             Self::SnapshotDamaged => write!(f, "the leader's snapshot has a wrong checksum"),
             Self::LostData => write!(f, "this node has lost data and is excluded"),
+            Self::LeaderLacksCommits => write!(f, "the leader lacks committed entries"),
             Self::Unreachable { node } => write!(f, "cannot connect to node {}", node),
             Self::RefusedBy { node } => write!(f, "node {} refuses this node", node),
             Self::NotFounded => write!(f, "not all first nodes are up"),

@@ -74,6 +74,16 @@ mod tests {
     }
 
     #[test]
+    fn a_call_that_grows_keeps_its_one_step() {
+        let mut calls = Calls::default();
+        for last_index in 1..=10 {
+            calls.record(MessageSeqNo::new(5), LogIndex::new(last_index));
+        }
+        assert_eq!(calls.0.len(), 1);
+        assert_eq!(calls.end_of(MessageSeqNo::new(5)), Some(LogIndex::new(10)));
+    }
+
+    #[test]
     fn a_call_without_entries_needs_no_step() {
         let mut calls = Calls::default();
         for number in 1..=100 {

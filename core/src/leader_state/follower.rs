@@ -107,12 +107,16 @@ impl Follower {
 
     /// §5.3: the repair for this follower, which is not at the end of the log, after its reply to the call `seqno`.
     /// `None` if the missing entries are already in flight.
+    ///
+    /// A follower that answers a probe with the same foreign position has committed that position. It then gets a probe at
+    /// `conflict`, the leader's position at that index, to compare the two.
     pub(super) fn needed_repair(
         &self,
         seqno: MessageSeqNo,
         position: LogPosition,
         entries: &LogEntries,
         calls: &Calls,
+        conflict: impl FnOnce() -> Option<LogPosition>,
     ) -> Option<Repair> {
         // One repair at a time: this reply is to a call that predates the last repair.
         if self.last_repair.is_some_and(|sent| sent.seqno > seqno) {
@@ -135,6 +139,9 @@ impl Follower {
             seqno,
             repair: needed,
         };
-        (self.last_repair != Some(same)).then_some(needed)
+        match self.last_repair == Some(same) {
+            true => conflict().map(Repair::Probe),
+            false => Some(needed),
+        }
     }
 }

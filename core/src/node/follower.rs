@@ -1,7 +1,7 @@
 //! Followers: voting (§5.2, §5.4.1) and accepting the leader's entries (§5.3).
 
 use super::{Node, RoleState};
-use crate::{LogEntries, LogIndex, LogPosition, MessageHeader};
+use crate::{Event, LogEntries, LogIndex, LogPosition, MessageHeader};
 
 impl Node {
     /// §5.2, §5.4.1: votes for a candidate of the current term, if this node has not voted for another node and the
@@ -46,7 +46,7 @@ impl Node {
     }
 
     /// §5.3: the consistency check, the new entries, the commit index. Returns the position for the reply, or `None` if
-    /// the call would undo committed entries, which no leader does.
+    /// the call would undo committed entries.
     fn append_entries(
         &mut self,
         leader_commit: LogIndex,
@@ -54,10 +54,11 @@ impl Node {
     ) -> Option<LogPosition> {
         let call_end = entries.last_position();
         let snapshot = self.log.snapshot_position();
-        if call_end.index < snapshot.index {
-            return Some(self.answer(call_end)); // §7: all these entries are compacted, so they match.
-        }
         if entries.prev_position().index < snapshot.index {
+            self.compare_commits(leader_commit, &entries);
+            if call_end.index < snapshot.index {
+                return Some(self.answer(call_end)); // §7: all these entries are compacted, so they match.
+            }
             entries = entries.since(snapshot)?; // Fails if the entries conflict with the snapshot.
         }
         let prev = entries.prev_position();
@@ -67,11 +68,15 @@ impl Node {
             prev.index
         } else if self.log.entries().contains(prev) {
             self.log.entries().last_common_index(&entries)
+        } else if prev.index > self.commit_index {
+            return Some(self.position_to_try(prev));
         } else {
-            return (prev.index > self.commit_index).then(|| self.position_to_try(prev));
+            self.compare_commits(leader_commit, &entries);
+            return None;
         };
         if common < call_end.index {
             if common < last.index && common < self.commit_index {
+                self.compare_commits(leader_commit, &entries);
                 return None;
             }
             if prev.index < common {
@@ -81,6 +86,30 @@ impl Node {
         }
         self.commit_index = self.commit_index.max(leader_commit.min(call_end.index));
         Some(self.answer(call_end))
+    }
+
+    /// §5.4.3: reports a leader that has committed another entry than this node at some index. That takes lost data.
+    ///
+    /// Both must have committed it. A snapshot can teach a commit without the term of the leader that made it, so a
+    /// leader in between may still call with its uncommitted entry (figure 8).
+    #[cold]
+    fn compare_commits(&mut self, leader_commit: LogIndex, entries: &LogEntries) {
+        let index = self.commit_index.min(leader_commit);
+        let Some(theirs) = entries.position_at(index.min(entries.last_index())) else {
+            return;
+        };
+        // For a compacted entry this is the snapshot's position, whose term is at least that of the entry.
+        let own = self.position_at(theirs.index);
+        let differs = theirs.term > own.term || (theirs.index == own.index && theirs != own);
+        if differs && !self.is_contradicted() {
+            self.contradicted_commit = Some(self.commit_index);
+            self.emit(Event::LeaderLacksCommits);
+        }
+    }
+
+    /// Returns whether a leader has contradicted the committed entries. That ends when this node commits again.
+    pub(crate) fn is_contradicted(&self) -> bool {
+        self.contradicted_commit == Some(self.commit_index)
     }
 
     /// §5.3: replaces all log entries after the start of `entries` by `entries`.

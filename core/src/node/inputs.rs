@@ -28,6 +28,7 @@ impl Node {
             voted_for: None,
             log,
             commit_index: LogIndex::ZERO,
+            contradicted_commit: None,
             seqno: MessageSeqNo::ZERO,
             has_contact: false,
             timeouts_sat_out: 0,

@@ -310,7 +310,13 @@ impl Node {
             Some(kept) if log.last_position_within(last_position).is_none() => kept,
             _ => log,
         };
-        let Some(repair) = leader.needed_repair(to, reply.seqno, last_position, available) else {
+        let conflict = || {
+            let index = last_position.index;
+            let own = log.position_at(index).or(available.position_at(index));
+            own.filter(|own| self.options.refuses_lost_tail && *own != last_position)
+        };
+        let needed = leader.needed_repair(to, reply.seqno, last_position, available, conflict);
+        let Some(repair) = needed else {
             return;
         };
         let entries = match repair {

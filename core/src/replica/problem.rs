@@ -20,7 +20,7 @@ use crate::NodeId;
 ///
 /// | About | Variants |
 /// |---|---|
-/// | this node | [`StoreStalled`](Self::StoreStalled), [`NoLeader`](Self::NoLeader), [`BeingRemoved`](Self::BeingRemoved), [`SnapshotDamaged`](Self::SnapshotDamaged), [`LostData`](Self::LostData) |
+/// | this node | [`StoreStalled`](Self::StoreStalled), [`NoLeader`](Self::NoLeader), [`BeingRemoved`](Self::BeingRemoved), [`SnapshotDamaged`](Self::SnapshotDamaged), [`LostData`](Self::LostData), [`LeaderLacksCommits`](Self::LeaderLacksCommits) |
 /// | a member, at the leader | [`MemberLostData`](Self::MemberLostData), [`MemberSilent`](Self::MemberSilent), [`MemberTakesNothing`](Self::MemberTakesNothing), [`MemberRejectsSnapshot`](Self::MemberRejectsSnapshot), [`MemberOutpaced`](Self::MemberOutpaced), [`MemberNeedsCopy`](Self::MemberNeedsCopy), [`WitnessInUse`](Self::WitnessInUse) |
 ///
 /// # Problems of this project's runtimes
@@ -70,6 +70,11 @@ pub enum Problem {
     SnapshotDamaged,
     /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
     LostData,
+    /// A leader and this node have committed different entries at one index, so other nodes have lost data.
+    ///
+    /// **Stop this node before its next batch, and keep its store,** which may have the only copy of acknowledged writes. Do not
+    /// restart it: a restart, or the leader's next snapshot, overwrites them. The problem ends when the commit index rises.
+    LeaderLacksCommits,
     /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
     WitnessInUse {
         /// The witness.
@@ -264,6 +269,9 @@ impl fmt::Display for Problem {
             ),
             Self::LostData => f.write_str(
                 "this node has lost data and is excluded: remove it, then add it with an empty store and a new node ID",
+            ),
+            Self::LeaderLacksCommits => f.write_str(
+                "the leader lacks committed entries, and this node may have the only copy: stop it, and keep its store",
             ),
             Self::Unreachable { node } => write!(
                 f,

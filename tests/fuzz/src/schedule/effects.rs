@@ -102,7 +102,7 @@ impl<S: Integration<Packet = Box<Payload>>> World<S> {
         }
         while let Some(event) = server.next_event() {
             self.told.push(match event {
-                Event::FollowerLostTail(_) => {
+                Event::FollowerLostTail(_) | Event::LeaderLacksCommits => {
                     return Err(Violation {
                         property: "Who has a disk loses no tail",
                         detail: format!("{id}: {event}"),

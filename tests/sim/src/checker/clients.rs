@@ -37,7 +37,9 @@ impl Checker {
             {
                 violation("Committed is final", format!("{id}: {event}"))
             }
-            Event::FollowerLostTail(_) => violation("Stored stays", format!("{id}: {event}")),
+            Event::FollowerLostTail(_) | Event::LeaderLacksCommits => {
+                violation("Stored stays", format!("{id}: {event}"))
+            }
             _ => Ok(()),
         }
     }

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 
-use raftbare::replica::{Replica, Snapshot};
+use raftbare::replica::{Problem, Replica, Snapshot};
 use raftbare::{LogEntry, LogIndex, LogPosition, Term};
 
 use super::clients::RawViolation;
@@ -50,6 +50,7 @@ impl<P: Command> ReplicaServer<P> {
         };
         let mut checked = check_payloads(replica, &self.disk, first);
         checked = checked.and_then(|()| check_index_order(replica));
+        checked = checked.and_then(|()| check_no_lost_data(replica));
         if first == 0 {
             self.monitor.applied.retain(|&position, _| position > start);
             checked = checked.and_then(|()| check_retained_entries(replica, &self.monitor.applied));
@@ -98,6 +99,15 @@ impl<P: Command> ReplicaServer<P> {
         } else {
             Ok(())
         }
+    }
+}
+
+/// These disks lose no stored data, so no leader lacks committed entries.
+fn check_no_lost_data<P: Command>(replica: &Replica<P>) -> Result<(), RawViolation> {
+    let mut problems = replica.problems();
+    match problems.find(|problem| *problem == Problem::LeaderLacksCommits) {
+        Some(problem) => Err(("Stored stays", format!("{problem}: {}", replica.node()))),
+        None => Ok(()),
     }
 }
 

@@ -7,6 +7,7 @@ use raftbare::NodeId;
 use raftbare_service::{Context, StateMachine};
 use raftbare_sim::random::Random;
 use raftbare_sim::service::Condition;
+use raftbare_sim::service::cluster::{Cluster, Config};
 use raftbare_sim::service::world::World;
 use raftbare_sim::simulate;
 use serde::{Deserialize, Serialize};
@@ -112,4 +113,27 @@ fn the_nodes_run_the_maintenance_steps_of_a_server() {
     }
     println!("{expired} expired sessions, {compared} equal checksums, {diagnosed} leader changes");
     assert!(expired >= 5 && compared >= 5 && diagnosed >= 20);
+}
+
+/// Every simulated engine asserts that this problem does not arise.
+#[test]
+#[should_panic = "node 1 reports: the leader lacks committed entries"]
+fn a_disk_that_is_rolled_back_fails_the_run() {
+    let mut cluster = Cluster::<Locks>::new(0, Config::default());
+    cluster.bootstrap(&[1, 2, 3]);
+    cluster.pass(1_000);
+    cluster.crash(3);
+    let older = cluster.host(2).disk.clone();
+    let command = draw(&mut cluster.random);
+    let request = cluster.call(1, |engine, now_ms| engine.write_command(&command, now_ms));
+    cluster.pass(1_000);
+    assert!(cluster.answers[&(1, request.unwrap())].is_ok());
+    cluster.network.cuts = [(1, 2), (2, 1), (1, 3), (3, 1)].into();
+    cluster.crash(2);
+    cluster.host(2).disk = older;
+    cluster.start(2);
+    cluster.start(3);
+    cluster.pass(5_000);
+    cluster.network.cuts.clear();
+    cluster.pass(5_000);
 }

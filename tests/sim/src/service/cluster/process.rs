@@ -217,6 +217,7 @@ impl<M: RawMachine + Default> Process<M> {
         for (from, bytes) in core::mem::take(&mut self.inbox) {
             self.receive(from, &bytes);
         }
+        self.assert_no_lost_data();
         if let Some(control) = &mut self.control
             && control.poll_shutdown(&mut self.engine, now_ms).is_some()
         {
@@ -244,6 +245,15 @@ impl<M: RawMachine + Default> Process<M> {
             None => self.engine.deadline(now_ms),
         };
         turn
+    }
+
+    /// A server would stop here. These disks lose no stored data, so that would be a false alarm.
+    fn assert_no_lost_data(&self) {
+        let replica = self.engine.replica();
+        let mut problems = replica.problems();
+        if let Some(problem) = problems.find(|problem| *problem == Problem::LeaderLacksCommits) {
+            panic!("node {} reports: {problem}", replica.node().id());
+        }
     }
 
     fn run_engine(&mut self, config: &Config, witness_ms: Option<u64>, turn: &mut Turn) {
