@@ -23,12 +23,12 @@ pub mod console;
 mod crash;
 #[cfg(feature = "defmt")]
 mod defmt;
-mod exclusion;
 mod flash;
 mod gate;
 mod identity;
 pub mod link;
 mod log;
+mod lost_data;
 pub mod node;
 mod note;
 mod options;

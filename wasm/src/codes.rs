@@ -85,6 +85,7 @@ pub enum EventKind {
     SnapshotWanted,
     FollowerLostTail,
     TransferEnded,
+    LeaderLacksCommits,
 }
 
 /// The code of a [`StepDown`](raftbare::StepDown).

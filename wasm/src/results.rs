@@ -201,6 +201,7 @@ pub(crate) fn put_node_event(event: Option<Event>, result: &mut Vec<u8>) {
             };
             result.byte(code as u8);
         }
+        Event::LeaderLacksCommits => result.byte(EventKind::LeaderLacksCommits as u8),
         _ => result.byte(EventKind::None as u8),
     }
 }

@@ -11,9 +11,9 @@ use super::events::Ids;
 use crate::app::{MAX_SETTINGS, Payload};
 use crate::board::Board;
 use crate::console::MAX_ANSWER;
-use crate::exclusion::{self, is_excluded};
 use crate::identity::address;
 use crate::link::LinkState;
+use crate::lost_data::{self, is_excluded, may_have_last_copy};
 use crate::store::DAMAGED;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
@@ -41,7 +41,11 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                 if is_excluded(replica) {
                     self.handler
                         .console
-                        .say(format_args!("* this node {}", exclusion::TEXT));
+                        .say(format_args!("* this node {}", lost_data::EXCLUDED));
+                }
+                if may_have_last_copy(replica) {
+                    let console = self.handler.console;
+                    console.say(format_args!("* {}", lost_data::LAST_COPY));
                 }
                 if driver.state().len() * 5 >= MAX_SETTINGS * 4 {
                     let console = self.handler.console;

@@ -25,6 +25,9 @@ pub enum BackgroundError {
     /// The member with this node ID needs one snapshot after another, because the leader compacts its log before a snapshot has
     /// arrived. The member catches up when the writes slow down.
     MemberOutpaced(u8),
+    /// The leader lacks writes that this node has committed, as after the rollback of another board's flash. This flash may have
+    /// the only copy of them, until the leader's next snapshot overwrites it.
+    LeaderLacksCommits,
 }
 
 impl<M> Service<M> {
@@ -32,9 +35,11 @@ impl<M> Service<M> {
     pub(super) fn raise_error(&self, error: BackgroundError) {
         let is_new = self.status.lock(|status| {
             let current = &mut status.borrow_mut().background_error;
-            // An outpaced member must not hide an error that will stop the writes.
-            current
-                .take_if(|old| matches!(old, BackgroundError::MemberOutpaced(_)) && *old != error);
+            // An outpaced member must not hide an error that will stop the writes, and nothing must hide a last copy.
+            let is_last_copy = matches!(error, BackgroundError::LeaderLacksCommits);
+            current.take_if(|old| {
+                (is_last_copy || matches!(old, BackgroundError::MemberOutpaced(_))) && *old != error
+            });
             current.is_none_or(|current| discriminant(&current) == discriminant(&error))
                 && current.replace(error) != Some(error)
         });
@@ -61,6 +66,7 @@ impl fmt::Display for BackgroundError {
                 f.write_str(JSON_ATTRIBUTES)
             }
             Self::MemberOutpaced(id) => write!(f, "node {id} cannot catch up: write less for a while"),
+            Self::LeaderLacksCommits => f.write_str(crate::lost_data::LAST_COPY),
             Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),
         }
     }

@@ -11,9 +11,9 @@ use super::config::bit;
 use super::event_loop::EventLoop;
 use super::{STALE_MS, Stop, Waiting};
 use crate::board::{Board, now_ms};
-use crate::exclusion::is_excluded;
 use crate::identity::address;
 use crate::link::{Network, NodeSet};
+use crate::lost_data::is_excluded;
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]

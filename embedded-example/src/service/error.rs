@@ -88,7 +88,7 @@ impl fmt::Display for Error {
             }
             Self::NeedsVersion(version) => engine::Error::NeedsVersion(*version).fmt(f),
             Self::Outdated => engine::Error::Outdated.fmt(f),
-            Self::Excluded => write!(f, "this node {}", crate::exclusion::TEXT),
+            Self::Excluded => write!(f, "this node {}", crate::lost_data::EXCLUDED),
             Self::Removed => f.write_str("this node was removed from its cluster: try at a member"),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),

@@ -21,12 +21,12 @@ use super::liveness::FailureDetector;
 use super::panics::with_note;
 use super::{BackgroundError, Config, Error, Service, Stop};
 use crate::board::{Board, FEED_MS, Feeder, Led, now_ms};
-use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::gate::Gate;
 use crate::identity::Identity;
 use crate::link::{Kind, Network, NodeSet, payload};
 use crate::log::ChangeLog;
+use crate::lost_data::is_excluded;
 use crate::note::Note;
 use crate::store::{Metadata, StoreError};
 

@@ -31,7 +31,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
         let is_current = self.freshness.is_current(now_ms);
         let liveness = self.liveness(now_ms);
-        self.report_outpaced_member();
+        self.report_replica_problem();
         let members = self.track_members(liveness, now_ms);
         let engine = &self.engine;
         let service = self.io.service;
@@ -92,14 +92,22 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
     }
 
-    fn report_outpaced_member(&self) {
-        let service = self.io.service;
-        for problem in self.engine.replica().problems() {
-            if let Problem::MemberOutpaced(id) = problem {
-                return service.raise_error(BackgroundError::MemberOutpaced(address(id)));
-            }
+    fn report_replica_problem(&self) {
+        let mut problems = self.engine.replica().problems();
+        let error = problems.find_map(|problem| match problem {
+            Problem::LeaderLacksCommits => Some(BackgroundError::LeaderLacksCommits),
+            Problem::MemberOutpaced(id) => Some(BackgroundError::MemberOutpaced(address(id))),
+            _ => None,
+        });
+        match error {
+            Some(error) => self.io.service.raise_error(error),
+            None => self.io.service.clear_error(|error| {
+                matches!(
+                    error,
+                    BackgroundError::LeaderLacksCommits | BackgroundError::MemberOutpaced(_)
+                )
+            }),
         }
-        service.clear_error(|error| matches!(error, BackgroundError::MemberOutpaced(_)));
     }
 
     fn light(&self) -> Light {

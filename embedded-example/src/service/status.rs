@@ -134,7 +134,7 @@ impl fmt::Display for Waiting {
                 "is not one of the first nodes {first}: check its node ID, or type `add NODE` at a member (`add_node`)"
             ),
             Self::ToJoin => f.write_str("is not a member yet: type `add NODE` or `replace NODE` at a member"),
-            Self::Excluded => f.write_str(crate::exclusion::TEXT),
+            Self::Excluded => f.write_str(crate::lost_data::EXCLUDED),
             Self::Removed => f.write_str(
                 "was removed from its cluster: unplug it. Only if the members are running, erase it for reuse: `format yes`",
             ),

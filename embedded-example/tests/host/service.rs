@@ -29,7 +29,7 @@ use std::task::{Context as TaskContext, Wake, Waker};
 
 use cluster::Cluster;
 pub(crate) use cluster::{Bare, new_service};
-use raftbare_embedded::service::{Error, Refused, STALE_MS, Stop, View};
+use raftbare_embedded::service::{BackgroundError, Error, Refused, STALE_MS, Stop, View};
 
 use crate::seeds::seeds_or;
 use crate::support::numbers::Numbers;
@@ -181,6 +181,35 @@ fn a_member_with_an_older_flash_says_that_it_is_excluded() {
     cluster.boards.write_image(3, older);
     cluster.power_on(3);
     assert_eq!(cluster.read(3), Err(Error::Excluded));
+}
+
+#[test]
+fn a_board_with_the_last_copy_says_so_until_it_is_overwritten() {
+    let mut cluster = Cluster::started(3, 8);
+    cluster.boards.run(2_000);
+    let kept = usize::from(cluster.services[0].status().leader.unwrap());
+    let (rolled_back, absent) = (kept % 3 + 1, (kept + 1) % 3 + 1);
+    cluster.isolate(absent, true);
+    let older = cluster.boards.image(rolled_back);
+    assert_eq!(cluster.write(kept, 1), Ok(2));
+    cluster.isolate(kept, true);
+    cluster.boards.power_off(rolled_back);
+    cluster.boards.write_image(rolled_back, older);
+    cluster.power_on(rolled_back);
+    cluster.boards.set_cut(rolled_back, absent, false);
+    assert_eq!(cluster.write(absent, 7), Ok(2));
+    cluster.isolate(kept, false);
+    cluster.boards.run(5_000);
+    let service = cluster.services[kept - 1];
+    let error = service.status().background_error;
+    assert_eq!(error, Some(BackgroundError::LeaderLacksCommits));
+    assert_eq!(service.stopped(), None);
+
+    for number in 0..150 {
+        cluster.write(absent, number).expect("a majority is left");
+    }
+    assert_eq!(cluster.read(kept).unwrap()[..2], [0, 7]);
+    assert_eq!(service.status().background_error, None);
 }
 
 #[test]

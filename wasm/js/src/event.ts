@@ -16,6 +16,9 @@ export type TransferOutcome = "done" | "timed-out" | "aborted" | "leadership-los
  * Something that has happened at a node, for logs and counters; see {@link RaftNode.nextEvent}. Later versions may add
  * types.
  *
+ * You need to act only on `leaderLacksCommits`: the leader and this node have committed different entries at one index.
+ * Stop this node and keep its store, which may have the only copy of its entries.
+ *
  * ```ts
  * for (let event; (event = node.nextEvent()) !== undefined; ) {
  *   if (event.type === "steppedDown") console.log(`no longer the leader: ${event.reason}`);
@@ -28,7 +31,8 @@ export type NodeEvent =
   | { readonly type: "configCommitted"; readonly position: LogPosition }
   | { readonly type: "snapshotWanted"; readonly node: bigint }
   | { readonly type: "followerLostTail"; readonly node: bigint }
-  | { readonly type: "transferEnded"; readonly target: bigint; readonly outcome: TransferOutcome };
+  | { readonly type: "transferEnded"; readonly target: bigint; readonly outcome: TransferOutcome }
+  | { readonly type: "leaderLacksCommits" };
 
 /** @internal Reads an event, or undefined. */
 export function readEvent(wire: Wire): NodeEvent | undefined {
@@ -45,6 +49,8 @@ export function readEvent(wire: Wire): NodeEvent | undefined {
       return { type, node: wire.integer() };
     case "transferEnded":
       return { type, target: wire.integer(), outcome: wire.word(TransferOutcomeCode) };
+    case "leaderLacksCommits":
+      return { type };
     case "none":
       return undefined;
     default:

@@ -87,6 +87,24 @@ for (const [name, api] of Object.entries(entries)) {
     assert.equal(`${node}`, "5 follower t2 vote - commit 0 snapshot {} log 0/0[term(2)]");
   });
 
+  test(`${name}: a node reports a leader that has committed another entry`, () => {
+    const { nodes, leader, run } = cluster(Node);
+    const { currentTerm } = leader;
+    const older = leader.log;
+    leader.proposeCommand();
+    run();
+    for (const id of [2n, 3n]) nodes.set(id, Node.restart(id, currentTerm, undefined, older));
+    nodes.delete(1n);
+    nodes.get(2n).handleElectionTimeout();
+    run();
+    nodes.set(1n, leader);
+    leader.setOptions({ events: true });
+    nodes.get(2n).handleElectionTimeout();
+    run();
+    const events = Array.from({ length: 3 }, () => leader.nextEvent());
+    assert.deepEqual(events.slice(1), [{ type: "leaderLacksCommits" }, undefined]);
+  });
+
   test(`${name}: a leader transfers leadership, and reports it`, () => {
     const { nodes, leader, run } = cluster(Node);
     for (const node of nodes.values()) node.setOptions({ stableLeadership: { silentTimeouts: 8 }, events: true });

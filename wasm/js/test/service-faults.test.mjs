@@ -185,6 +185,31 @@ test("a node whose store went back says that it is excluded", async () => {
   await stop(services);
 });
 
+test("a node with the last copy of a write says so, and keeps that write", async () => {
+  const disks = ids.map(() => new Disk());
+  const { services, network } = await start({ stores: disks.map((disk) => disk.store()) });
+  await ended(Promise.all(services.map((service) => service.write("item"))));
+  await ended(wait(1_000));
+  const keptId = services[0].status.leader;
+  const kept = services[keptId - 1];
+  const [rolledBack, absent] = ids.filter((id) => id !== keptId);
+  await stop([services[absent - 1]]);
+  const older = new Map(disks[rolledBack - 1].rows);
+  await ended(kept.write("only here"));
+  network.cut.add(keptId);
+  await stop([services[rolledBack - 1]]);
+  disks[rolledBack - 1].rows = older;
+  const stores = disks.map((disk, place) => (ids[place] === keptId ? undefined : disk.store()));
+  const others = (await start({ network, stores, nodes: [rolledBack, absent] })).services;
+  await ended(others[0].write("later"));
+  network.cut.clear();
+  await ended(wait(5_000));
+  assert.equal(kept.status.role, "follower");
+  assert.match(kept.status.problems.join("\n"), /^the leader lacks writes.*the only copy.*$/);
+  assert.equal(kept.state.at(-1), "only here");
+  await stop([kept, ...others]);
+});
+
 test("without a majority, calls end with an error", async () => {
   const { services, network } = await start();
   await ended(services[0].write("item"));

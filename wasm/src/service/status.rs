@@ -44,6 +44,7 @@ pub enum ProblemCode {
     /// A problem that only other runtimes should have.
     Unknown = 15,
     MemberOutpaced = 16,
+    LeaderLacksCommits = 17,
 }
 
 impl ProblemCode {
@@ -119,6 +120,7 @@ fn problem_code(problem: Problem) -> (ProblemCode, u64) {
         Problem::MemberSilent(id) => (ProblemCode::MemberSilent, id.get()),
         Problem::MemberLostData(id) => (ProblemCode::MemberLostData, id.get()),
         Problem::LostData => (ProblemCode::LostData, 0),
+        Problem::LeaderLacksCommits => (ProblemCode::LeaderLacksCommits, 0),
         Problem::SnapshotDamaged => (ProblemCode::SnapshotDamaged, 0),
         Problem::MemberRejectsSnapshot(id) => (ProblemCode::MemberRejectsSnapshot, id.get()),
         Problem::MemberTakesNothing(id) => (ProblemCode::MemberTakesNothing, id.get()),
