@@ -33,6 +33,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 use raftbare_server::ctl;
+use raftbare_server::custom::has_last_copy;
 use raftbare_server::internal::folder;
 use raftbare_server::internal::log;
 use tracing::level_filters::LevelFilter;
@@ -214,6 +215,10 @@ async fn run_witness(args: WitnessArgs) -> Result<(), Failure> {
 
 async fn recover(args: RecoverArgs) -> Result<(), Failure> {
     let id = args.id;
+    // The only member needs a recovery just to delete the marker of a last copy.
+    if args.others.is_empty() && !has_last_copy(id, &args.dir) {
+        return Err(recovery::needs_others());
+    }
     let options = recovery::Options {
         id,
         dir: args.dir,

@@ -8,6 +8,7 @@ pub(crate) mod certificates;
 pub(crate) mod discovery;
 pub(crate) mod duplicates;
 pub(crate) mod join;
+pub(crate) mod last_copy;
 pub(crate) mod peer_list;
 pub(crate) mod problem_table;
 pub(crate) mod problems;

@@ -22,6 +22,7 @@ mod split;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod two_leaders;
 
 use census::{Census, Server};
 pub use diagnosis::{Cause, Condition, Diagnosis, Step};
@@ -48,6 +49,7 @@ pub fn diagnose(observations: &[Observation]) -> Diagnosis {
         || split::removed(&servers, &mut diagnosis);
     if !is_split {
         match Census::take(observations, &servers) {
+            Some(census) if two_leaders::in_one_term(&census, &mut diagnosis) => {}
             Some(census) if has_hidden_members => tls::urgent(&census, &mut diagnosis),
             Some(census) => diagnose_members(observations, &census, &mut diagnosis),
             None if has_hidden_members => {}

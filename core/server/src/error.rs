@@ -198,6 +198,9 @@ pub enum StopKind {
     Panic,
     /// None of the above. A later version can give such a failure its own kind, so match it with `_`.
     Other,
+    /// The leader lacks writes that this node has committed, so its data directory may have the only copy of them. The node
+    /// refuses to start until you [`recover`](crate::recover) it.
+    LastCopy,
 }
 
 impl Stop {
@@ -221,6 +224,7 @@ impl Stop {
             StopKind::MissingData | StopKind::WrongData => Action::MountVolume,
             StopKind::UnreadableData | StopKind::Panic => Action::CorrectBinary,
             StopKind::Damaged | StopKind::Refused | StopKind::Removed => Action::RunDoctor,
+            StopKind::LastCopy => Action::Stop,
             StopKind::Unreachable | StopKind::Other => Action::Restart,
         };
         Some(self.action.unwrap_or(usual).here())
@@ -233,7 +237,7 @@ impl Stop {
     /// | 0 | [`Service::shutdown`](crate::Service::shutdown) |
     /// | 1 | the port cannot be opened, or the running node cannot continue, as when it runs out of file descriptors |
     /// | 2 | the settings are wrong, or the cluster has not granted the request to join |
-    /// | 3 | the store cannot be used, or the cluster refuses a former member permanently |
+    /// | 3 | the store cannot be used or [must be kept](StopKind::LastCopy), or the cluster refuses a former member permanently |
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         self.code

@@ -45,6 +45,7 @@ use tokio::sync::watch;
 use crate::backend::Backend;
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
+use crate::cluster::last_copy;
 use crate::cluster::quorum::Quorum;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::channel::Receiver;
@@ -173,6 +174,7 @@ impl<M: StateMachine + Send> Node<M> {
         let begun = Instant::now();
         // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
         let now_ms = self.handle_inputs(first, begun)?;
+        last_copy::stop_if_contradicted(&self.store_dir, self.engine.replica())?;
         if let Some(stop) = self.poll_shutdown(now_ms) {
             return Err(stop);
         }

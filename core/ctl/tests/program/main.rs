@@ -5,6 +5,7 @@ mod access;
 mod cluster;
 mod data;
 mod doctor;
+mod last_copy;
 
 use std::path::Path;
 use std::process::Command;

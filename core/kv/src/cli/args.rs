@@ -247,8 +247,9 @@ pub(crate) struct RecoverArgs {
     /// The data directory of this server
     #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
     pub(super) dir: PathBuf,
-    /// All other members, including a witness. They can never rejoin
-    #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
+    /// All other members, including a witness. They can never rejoin. Required, except for a server that has stopped with the
+    /// last copy of writes, and is already the only member
+    #[arg(long, value_parser = lists::ids, value_name = "ID,ID,...")]
     pub(super) others: Vec<List<u64>>,
     /// As for `serve`. The witness must be reachable, so that it can be fenced against the other servers
     #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use raftbare_server::StopKind;
 use raftbare_server::custom::{self, Witnesses};
 
 use crate::server::open_store;
@@ -35,5 +36,16 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         false => Witnesses::Dismiss(options.witness),
     };
     let store = open_store(id, &options.dir, Form::Log, true)?;
-    Ok(custom::recover(id, store, &options.others, witnesses).await?)
+    let lacks_others = options.others.is_empty() && custom::has_last_copy(id, &options.dir);
+    match custom::recover_in(id, &options.dir, store, &options.others, witnesses).await {
+        Err(stop) if lacks_others && stop.kind() == StopKind::InvalidSettings => {
+            Err(needs_others())
+        }
+        recovered => Ok(recovered?),
+    }
+}
+
+/// The failure of a command line without `--others`.
+pub(crate) fn needs_others() -> Failure {
+    Failure::usage("--others is required: list the node IDs of all other members")
 }

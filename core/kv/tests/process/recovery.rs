@@ -1,5 +1,7 @@
 //! Quorum loss, and `recover` beside members that are still running.
 
+use std::fs;
+
 use raftbare_kit::ports;
 
 use crate::harness::Nodes;
@@ -46,6 +48,32 @@ fn recover_refuses_until_the_quorum_is_lost() {
         code == Some(3) && error.contains("node-2.removed"),
         "{error}"
     );
+}
+
+#[test]
+fn only_a_sole_member_with_the_marker_of_a_last_copy_is_recovered_without_others() {
+    let mut nodes = Nodes::running(2);
+    (1..=2).for_each(|id| nodes[id].kill());
+    let dir = nodes.dir.clone();
+    let recover_alone = || said(&kv(&["recover", "--id=1", "--dir", dir.to_str().unwrap()]));
+    let assert_needs_others = || {
+        let (code, error) = recover_alone();
+        assert!(code == Some(2) && error.contains("--others"), "{error}");
+    };
+    let marker = dir.join("node-1.last-copy");
+    assert_needs_others();
+    fs::write(&marker, "").unwrap();
+    assert_needs_others();
+    assert_eq!(recover_first(&nodes, "2").0, Some(0));
+    assert_needs_others();
+
+    fs::write(&marker, "").unwrap();
+    nodes.start(1, &[]);
+    let (code, error) = nodes.exit_of(1);
+    assert!(code == Some(3) && error.contains("only copy"), "{error}");
+    assert_eq!(recover_alone(), (Some(0), String::new()));
+    nodes.start(1, &[]);
+    assert_eq!(nodes.run(&["get", "color"]), "red");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored, StoredError};
@@ -12,12 +12,14 @@ use raftbare_service::engine::{Member, MemberState, Membership, member_entry, me
 mod inspect;
 mod quorum;
 
+use crate::cluster::last_copy;
 use crate::cluster::witness_links::{WitnessEndpoint, is_of_cluster};
 use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
+use crate::storage::data_dir;
 use crate::storage::log::Payload;
 use crate::storage::log::{LogStore, Store, StoreError};
-use crate::storage::open::{MAX_MEMBERSHIP, STORE, open};
+use crate::storage::open::{MAX_MEMBERSHIP, STORE, failure, open};
 use crate::{Stop, StopKind};
 
 /// Makes node `id` the only member of its cluster, after a majority of the nodes is permanently lost.
@@ -30,6 +32,8 @@ use crate::{Stop, StopKind};
 /// 3. Call this function for that node. `others` are the node IDs of all other members, whether lost or stopped. If an ID is
 ///    missing or superfluous, nothing changes, and the error names the ID.
 /// 4. Start the node, and add new nodes with [`Builder::join`](crate::Builder::join).
+///
+/// This is also how you keep the writes of a node that has stopped with [`StopKind::LastCopy`], even if its log is older.
 ///
 /// The other members can never come back: a former member that reaches the cluster is refused, and stops. For a cluster with
 /// a witness, use [`Builder::recover`](crate::Builder::recover).
@@ -87,6 +91,8 @@ pub(crate) struct Recovery {
     membership: Membership,
     /// Whether the log has a membership. Stores of the key-value server from before 0.1.4 have none.
     pub(crate) has_membership: bool,
+    /// The marker of a node that has stopped because the others lack its writes. Their newer logs then do not count.
+    pub(crate) last_copy: Option<PathBuf>,
 }
 
 impl Recovery {
@@ -97,7 +103,13 @@ impl Recovery {
             crate::storage::database::check_recovery(data_dir, &stored)
                 .map_err(|it| cannot(id, it.into_stop()))?;
         }
-        Self::of(id, (Box::new(store), stored), others)
+        Ok(Self::of(id, (Box::new(store), stored), others)?.in_directory(data_dir))
+    }
+
+    /// Looks for the marker of a last copy in the data directory of this node.
+    pub(crate) fn in_directory(mut self, data_dir: &Path) -> Self {
+        self.last_copy = last_copy::marker(&data_dir.join(STORE), self.replica.node().id());
+        self
     }
 
     pub(crate) fn of(
@@ -142,6 +154,7 @@ impl Recovery {
         Ok(Self {
             removed: removed.collect(),
             has_membership: !membership.members().is_empty(),
+            last_copy: None,
             membership,
             store,
             replica,
@@ -230,7 +243,13 @@ impl Recovery {
     pub(crate) fn finish(mut self) -> Result<(), Stop> {
         let id = self.replica.node().id().get();
         append_members(self.replica, self.removed, &mut *self.store)
-            .map_err(|error| cannot(id, error.into_stop()))
+            .map_err(|error| cannot(id, error.into_stop()))?;
+        // The marker goes last, so that a crash leaves no member of the old cluster without it.
+        if let Some(marker) = self.last_copy {
+            fs::remove_file(&marker).map_err(failure)?;
+            data_dir::sync_name(&marker).map_err(failure)?;
+        }
+        Ok(())
     }
 }
 

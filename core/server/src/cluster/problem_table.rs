@@ -145,6 +145,11 @@ table! {
     LostData = "lost_data" {
         problem(LostData) => DOCTOR, "this node has lost data and is excluded";
     }
+    LeaderLacksCommits = "leader_lacks_commits" {
+        problem(LeaderLacksCommits) => here(Stop),
+            "the leader lacks writes that this node has committed, so its data directory may have the only copy. The node exits, \
+             and refuses to start until you recover it";
+    }
 
     // TLS.
     CertificateExpiring = "certificate_expiring" {
@@ -447,6 +452,12 @@ table! {
     }
 
     // Only the doctor finds these, by comparing what the nodes say.
+    TwoLeaders = "two_leaders" {
+        named(TWO_LEADERS) => DOCTOR,
+            "node {node} and node {other} both lead in term {term}, so a store was rolled back or copied. Each can have \
+             acknowledged writes that the other lacks, and a restart can overwrite or mix them. Stop all servers, and copy their \
+             data directories first. Then `recover` one of the two leaders, which gives up the writes that only the other has";
+    }
     PeerAbsent = "peer_absent" {
         named(PEER_ABSENT) => DOCTOR,
             "{address} is in the peer list, but is not a member and does not answer: {reason}";

@@ -9,7 +9,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftbare::Node;
+use raftbare::{Node, NodeId};
 use tracing::warn;
 
 use crate::storage::atomic_file::replace;
@@ -23,7 +23,7 @@ const MARKER: &str = "removed";
 pub(crate) fn remember(store: &Path, node: &Node, stop: &Stop) {
     if stop.kind() == StopKind::Removed
         && node.config().voters.contains(&node.id())
-        && let Err(error) = replace(&path(store, node), &[])
+        && let Err(error) = replace(&path(store, node.id(), MARKER), &[])
     {
         warn!(%error, "cannot write the removal marker: do not restart this node");
     }
@@ -31,14 +31,14 @@ pub(crate) fn remember(store: &Path, node: &Node, stop: &Stop) {
 
 /// Returns the file which says that this node was removed, if that file exists.
 pub(crate) fn marker(store: &Path, node: &Node) -> Option<PathBuf> {
-    Some(path(store, node)).filter(|it| it.exists())
+    Some(path(store, node.id(), MARKER)).filter(|it| it.exists())
 }
 
-/// A custom node has no such store directory, and can share its data directory with other nodes.
-fn path(store: &Path, node: &Node) -> PathBuf {
+/// Returns the path of a marker. A custom node has no such store directory, and can share its data directory with other nodes.
+pub(super) fn path(store: &Path, id: NodeId, marker: &str) -> PathBuf {
     match store.is_dir() {
-        true => store.join(MARKER),
-        false => store.with_file_name(format!("node-{}.{MARKER}", node.id())),
+        true => store.join(marker),
+        false => store.with_file_name(format!("node-{id}.{marker}")),
     }
 }
 

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::marker::PhantomData;
 use std::net::IpAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftbare::NodeId;
 use raftbare::replica::Stored;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, ClientWrite, Engine, Error, Member};
@@ -16,6 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::admin::recover::Recovery;
+use crate::cluster::last_copy;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::inbox::{self, Call};
 use crate::net::accept::{ConnectionPermit, accept};
@@ -25,6 +28,7 @@ use crate::node::launch::launch;
 use crate::rpc::connection::Connections;
 use crate::storage::disk::StoreTimes;
 use crate::storage::log::{Payload, Store};
+use crate::storage::open::STORE;
 use crate::telemetry::recorder::Recorder;
 use crate::util::tasks::{Task, task};
 use crate::{Builder, Service, Status, Stop, StopKind};
@@ -83,13 +87,35 @@ pub enum Witnesses {
 }
 
 /// Like [`Builder::recover`], for a store that is already open. Refuses while the other members have a quorum.
+pub async fn recover_in(
+    id: u64,
+    data_dir: &Path,
+    store: (Box<dyn Store>, Stored<Payload>),
+    others: &[u64],
+    witnesses: Witnesses,
+) -> Result<(), Stop> {
+    let recovery = Recovery::of(id, store, others)?.in_directory(data_dir);
+    finish_recovery(id, recovery, witnesses).await
+}
+
+/// Like [`recover_in`], but keeps the marker of a last copy.
+#[deprecated(note = "use `recover_in`")]
 pub async fn recover(
     id: u64,
     store: (Box<dyn Store>, Stored<Payload>),
     others: &[u64],
     witnesses: Witnesses,
 ) -> Result<(), Stop> {
-    let recovery = Recovery::of(id, store, others)?;
+    finish_recovery(id, Recovery::of(id, store, others)?, witnesses).await
+}
+
+/// Returns whether node `id` has stopped with [`StopKind::LastCopy`], and was not recovered since.
+#[must_use]
+pub fn has_last_copy(id: u64, data_dir: &Path) -> bool {
+    last_copy::marker(&data_dir.join(STORE), NodeId::new(id)).is_some()
+}
+
+async fn finish_recovery(id: u64, recovery: Recovery, witnesses: Witnesses) -> Result<(), Stop> {
     if !recovery.has_membership {
         let text = format!(
             "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"

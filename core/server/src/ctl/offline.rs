@@ -155,7 +155,7 @@ impl Recover {
         let found = markers::service(&dir.join(STORE)).map_err(Stop::of_file)?;
         self.service.check(service, "this data directory", &found)?;
         let (id, others) = (recovery.id(), recovery.removed_ids());
-        if others.is_empty() {
+        if others.is_empty() && recovery.last_copy.is_none() {
             drop(progress);
             print(format_args!(
                 "Node {id} is already the only member: start it."
@@ -171,12 +171,20 @@ impl Recover {
             ));
         }
         if !self.accept_data_loss {
+            let choice = match recovery.last_copy.is_some() {
+                true => {
+                    "This node may have the only copy of other writes, even if its log is older. If several nodes have stopped \
+                     for that reason, recover only the one with the highest term, and then the highest index"
+                }
+                false => {
+                    "If you can repair a majority, do that instead. If several nodes have their data, recover only the one \
+                     with the highest term, and then the highest index"
+                }
+            };
             return Err(Failure::unconfirmed(&format!(
                 "the log of node {id} ends at term {}, index {}. Recovery removes the members {others:?} for good, and \
-                 loses all writes that only they have, even acknowledged writes. If you can repair a majority, do that \
-                 instead. If several nodes have their data, recover only the one with the highest term, and then the \
-                 highest index. A server that this node cannot reach may still be serving, also with only a witness: check \
-                 it on its own host first.",
+                 loses all writes that only they have, even acknowledged writes. {choice}. A server that this node cannot \
+                 reach may still be serving, also with only a witness: check it on its own host first.",
                 last.term, last.index
             )));
         }

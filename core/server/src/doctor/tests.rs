@@ -142,6 +142,22 @@ fn recovered(view: &mut View) {
 }
 
 #[test]
+#[rustfmt::skip]
+fn two_leaders_in_one_term_get_no_advice_but_to_stop() {
+    let leads = |term| move |view: &mut View| (view.leader, view.term) = (Some(view.id), term);
+    let two_leaders = |term| cluster("sss").with(1, leads(4)).with(3, leads(term));
+    two_leaders(4).gives("two_leaders: Stop1; Stop2; Stop3");
+    two_leaders(4).says(3, Problem::MemberTakesNothing(node(1))).troubled(1, 2, ConsistencyCheck::DIVERGED)
+        .gives("two_leaders: Stop1; Stop2; Stop3");
+    two_leaders(4).down(2).gives("two_leaders: Stop1; Stop3");
+    // A deposed leader has yet to hear of the next term.
+    two_leaders(5).gives(": ");
+    // Separate clusters count their own terms.
+    let separate = diagnose(&two_leaders(4).with(3, recovered).0);
+    assert_eq!(separate.causes[0].kind, "two_clusters");
+}
+
+#[test]
 fn a_node_with_invalid_tls_files_does_not_give_up_silent_peers() {
     let invalid = detailed_trouble::new(CERTIFICATE_INVALID, &[("defect", &"expired")]);
     let case = cluster("sss").leaderless().down(2).down(3);

@@ -24,8 +24,8 @@ use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
 use crate::cluster::join;
 use crate::cluster::peer_list::waiting;
-use crate::cluster::removal;
 use crate::cluster::witness_links::WitnessLinks;
+use crate::cluster::{last_copy, removal};
 use crate::inbox::channel::{Receiver, channel};
 use crate::inbox::read_queue::ReadQueue;
 use crate::inbox::{InboxSender, Input};
@@ -145,6 +145,7 @@ fn create_node<M: StateMachine + Send>(
         engine.hold_upgrades();
     }
     let node = engine.replica().node();
+    last_copy::check(&store_dir, node.id())?;
     // This input precedes all frames and the first turn. `start` succeeds, as for a node that has yet to learn of its removal.
     if let Err(stop) = removal::check(&store_dir, node) {
         let _ = channels.inbox.send(Input::Failed(stop));

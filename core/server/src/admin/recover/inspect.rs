@@ -80,13 +80,21 @@ impl Recovery {
             .removed
             .iter()
             .filter_map(|it| self.membership.get(it.id));
+        let advice = match self.last_copy.is_some() {
+            true => {
+                "Only to give up the writes that this node lacks, stop all nodes and repeat this"
+            }
+            false => {
+                "If a majority can run, start this node instead. Otherwise, stop all nodes, and compare their last log \
+                 entries with this command"
+            }
+        };
         for server in others.filter(|it| it.witness_address().is_none()) {
             let (id, address) = (server.id, &server.address);
             let reason = match dial(address, &Hello::Witness, &Details::default(), tls).await {
-                Ok((_, Ok(peer), _)) if peer.store == server.store => format!(
-                    "node {id} is running at {address} with its data. If a majority can run, start this node instead. \
-                     Otherwise, stop all nodes, and compare their last log entries with this command"
-                ),
+                Ok((_, Ok(peer), _)) if peer.store == server.store => {
+                    format!("node {id} is running at {address} with its data. {advice}")
+                }
                 // Without the right certificate, a running member would pass for a lost one.
                 Err(error) if error.kind() == ErrorKind::InvalidData => format!(
                     "something runs at {address}, the address of node {id} ({error}): give the TLS options of the nodes, \

@@ -28,9 +28,13 @@ impl Recovery {
         let Some(member) = members.find(|it| it.serves() || has_majority(it)) else {
             return Ok(());
         };
+        let instead = match self.last_copy.is_some() {
+            true => "",
+            false => "Start this node instead, and it catches up. ",
+        };
         let text = format!(
-            "its cluster still has a quorum at node {}, and can have writes that this node lacks. Nothing has changed. Start \
-             this node instead, and it catches up. Only to give up those writes, stop all servers and repeat this",
+            "its cluster still has a quorum at node {}, and can have writes that this node lacks. Nothing has changed. \
+             {instead}Only to give up those writes, stop all servers and repeat this",
             member.id
         );
         let id = self.replica.node().id().get();

@@ -70,6 +70,7 @@ impl Fields {
             | Problem::BeingRemoved
             | Problem::SnapshotDamaged
             | Problem::LostData
+            | Problem::LeaderLacksCommits
             | Problem::NotFounded
             | Problem::NotJoined => {}
             Problem::MemberLostData(node)

@@ -1,0 +1,58 @@
+//! Stops a node that may have the last copy of acknowledged writes, and keeps it stopped.
+//!
+//! The node knows this only from its commit index, which it does not store. After a restart, the leader would overwrite its log.
+//! So the node writes a marker beside that of a [removal](super::removal): the empty file `store/last-copy`, or
+//! `node-ID.last-copy`. Only `recover` deletes it. Releases up to 0.1.10 ignore it.
+
+use std::path::{Path, PathBuf};
+
+use raftbare::NodeId;
+use raftbare::replica::{Problem, Replica};
+use tracing::warn;
+
+use super::removal::path;
+use crate::storage::atomic_file::replace;
+use crate::storage::log::Payload;
+use crate::{Stop, StopKind};
+
+const MARKER: &str = "last-copy";
+
+/// Writes the marker and returns the reason to stop, if the leader lacks writes that this node has committed.
+///
+/// Call this between the inputs and the turn, because the turn can store the leader's snapshot or install a database.
+pub(crate) fn stop_if_contradicted(store: &Path, replica: &Replica<Payload>) -> Result<(), Stop> {
+    let mut problems = replica.problems();
+    if !problems.any(|problem| problem == Problem::LeaderLacksCommits) {
+        return Ok(());
+    }
+    let id = replica.node().id();
+    if let Err(error) = replace(&path(store, id, MARKER), &[]) {
+        warn!(%error, "cannot write the marker of the last copy: do not restart this node");
+    }
+    Err(reason(store, id))
+}
+
+/// Returns the file which says that this node has stopped for this reason, if that file exists.
+pub(crate) fn marker(store: &Path, id: NodeId) -> Option<PathBuf> {
+    Some(path(store, id, MARKER)).filter(|marker| marker.exists())
+}
+
+/// Refuses the start of a node with the marker, even if it is the only member: a member of its former cluster can still call it.
+pub(crate) fn check(store: &Path, id: NodeId) -> Result<(), Stop> {
+    match marker(store, id) {
+        Some(_) => Err(reason(store, id)),
+        None => Ok(()),
+    }
+}
+
+fn reason(store: &Path, id: NodeId) -> Stop {
+    let text = format!(
+        "the leader lacks writes that node {id} has committed, as after the rollback of a disk. {} may have the only copy of \
+         acknowledged writes: copy that directory first. Then choose one side. To keep the writes of this node, stop all \
+         servers and `recover` this node, which gives up the writes that only the leader's side has. To keep the leader's \
+         writes, replace this node, which gives up the writes that only this side has. If no quorum is left for a replacement, \
+         stop all servers and `recover` the last leader",
+        store.parent().unwrap_or(store).display()
+    );
+    Stop::store(StopKind::LastCopy, text)
+}
