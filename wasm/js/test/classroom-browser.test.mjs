@@ -151,6 +151,57 @@ test("the page fills a projector, marks the leader, and shows a rejection", { ti
   await watch(".rejection", "✕");
 });
 
+/** Runs in the page. Returns the sender and the receiver of messages, as their arrowheads show them. */
+function readArrows(selector) {
+  const centreOf = (element) => new DOMPoint(0, 0).matrixTransform(element.getScreenCTM());
+  return [...document.querySelectorAll(`[data-message] ${selector}`)].map((message) => {
+    const arrowhead = message.querySelector(".arrowhead");
+    const centre = centreOf(message);
+    const tip = arrowhead.getPointAtLength(0).matrixTransform(arrowhead.getScreenCTM());
+    const heading = Math.atan2(tip.y - centre.y, tip.x - centre.x);
+    const nodeTowards = (angle) =>
+      [...document.querySelectorAll("[data-node]")].find((node) => {
+        const { x, y } = centreOf(node);
+        return Math.cos(Math.atan2(y - centre.y, x - centre.x) - angle) > 0.999;
+      })?.dataset.node;
+    return `${nodeTowards(heading + Math.PI)}>${nodeTowards(heading)}`;
+  });
+}
+
+test("a message points from its sender to its receiver", { timeout: TIMEOUT }, async (t) => {
+  const { page, watch } = await visit(t, example, DESKTOP);
+  await watch(".vote", "?", 4);
+  assert.deepEqual(await page.evaluate(readArrows, ".vote"), ["2>1", "2>3", "2>4", "2>5"]);
+  await watch(".vote.reply", "✓", 4);
+  assert.deepEqual((await page.evaluate(readArrows, ".reply")).sort(), ["1>2", "3>2", "4>2", "5>2"]);
+});
+
+test("the guide's exercise: the others reject the old leader, which then rejects the new one", {
+  timeout: TIMEOUT,
+}, async (t) => {
+  const { page, texts, watch, press } = await visit(t, example, DESKTOP);
+  await page.selectOption("#speed", "0.04");
+  await watch("td.committed", "no-op", 5);
+  for (const tool of ["partition", "command"]) {
+    await page.selectOption("#tool", tool);
+    await press('[data-node="2"] .disc');
+  }
+  await watch("g.leader", "", 2);
+  const newLeader = (await texts("g.leader .name")).find((id) => id !== "2");
+  await page.selectOption("#speed", "0.01");
+  await press("#mend");
+
+  const rejections = new Set();
+  for (let frame = 0; frame < 300 && String(await texts("td")).includes("x=1"); frame += 1) {
+    for (const arrow of await page.evaluate(readArrows, ".rejection")) rejections.add(arrow);
+    await page.evaluate("passTime(100)");
+  }
+  const arrows = [...rejections];
+  assert.deepEqual([arrows.slice(0, 4).sort(), arrows.slice(4)], [["1>2", "3>2", "4>2", "5>2"], [`2>${newLeader}`]]);
+  assert.deepEqual(await texts("g.leader .name"), [newLeader]);
+  assert.doesNotMatch(String(await texts("td")), /x=1/);
+});
+
 test("a response has no mark if the cluster does not know its answer", { timeout: TIMEOUT }, async (t) => {
   // Node 1 gets a heartbeat before the entry that precedes it, and answers both with one response.
   const merge = `
