@@ -44,12 +44,16 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
       return new DOMRect(corner.x, corner.y, width * matrix.a, height * matrix.d);
     }
 
-    /** Whether any two parts overlap, or are less than `gap` pixels apart sideways. */
+    const boxesOf = (selector: string): DOMRect[] => (queryAll(selector) as SVGGraphicsElement[]).map(boxOf);
+
+    /** Whether two boxes overlap, or are less than `gap` pixels apart sideways. */
+    function overlap(a: DOMRect, b: DOMRect, gap: number): boolean {
+      return a.left < b.right + gap && b.left < a.right + gap && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+    }
+
     function anyOverlap(selector: string, gap: number): boolean {
-      const boxes = (queryAll(selector) as SVGGraphicsElement[]).map(boxOf);
-      const overlap = (a: DOMRect, b: DOMRect): boolean =>
-        a.left < b.right + gap && b.left < a.right + gap && a.top < b.bottom - 1 && b.top < a.bottom - 1;
-      return boxes.some((box, at) => boxes.slice(0, at).some((other) => overlap(box, other)));
+      const boxes = boxesOf(selector);
+      return boxes.some((box, at) => boxes.slice(0, at).some((other) => overlap(box, other, gap)));
     }
 
     /** A message must be in the row of its sender or its receiver, and an arrow must lead from one to the other. */
@@ -94,6 +98,9 @@ export function layoutProblems(page: Page, keys: readonly string[] = [""]): Prom
         );
       }
       if (anyOverlap(".token .tag", -2)) problems.push("messages cover each other");
+      const nodeIds = boxesOf(".stage .node .id");
+      if (boxesOf(".stage .tag").some((tag) => nodeIds.some((id) => overlap(tag, id, 0))))
+        problems.push("a message covers a node ID");
       problems.push(...queryAll(".flight").flatMap(messageProblems));
       if (anyOverlap(".column-headers text", 4)) problems.push("indexes run together");
       if (queryAll(".node").length === 0 || queryAll(".node .log-background").length === 0)

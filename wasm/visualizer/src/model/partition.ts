@@ -46,12 +46,16 @@ export function blockedMessages(timeline: Timeline): BlockedMessage[] {
   return [...shown.values()];
 }
 
-/** The path of a blocked message: left from its sender, then up or down to the edge of its receiver's row. */
+/**
+ * The path of a blocked message: left from its sender, then up or down to the edge of its receiver's row. `position` is
+ * the centre of its token, which stays clear of the nodes.
+ */
 export function blockedRoute(
   layout: Layout,
   fromRow: number,
   toRow: number,
   progress: number,
+  tokenWidth: number,
 ): Record<"start" | "end" | "position", Coordinates> {
   const { left, right } = laneOf(layout);
   const direction = Math.sign(toRow - fromRow);
@@ -62,7 +66,10 @@ export function blockedRoute(
 
   const width = start.x - x;
   const distance = progress * (width + Math.abs(end.y - start.y) - STOP_DISTANCE);
-  const position = { x: Math.max(x, start.x - distance), y: start.y + direction * Math.max(0, distance - width) };
+  const position = {
+    x: Math.min(right - tokenWidth / 2, Math.max(x, start.x - distance)),
+    y: start.y + direction * Math.max(0, distance - width),
+  };
   return { start, end, position };
 }
 

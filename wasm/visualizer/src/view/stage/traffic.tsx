@@ -94,17 +94,18 @@ function FlightMark({ flight, trip, token }: { flight: Flight; trip: Trip; token
 /** A message that runs into a partition. A tag disappears there, because it would cover the messages in other lanes. */
 function Blocked({ message: { from, to, text, progress } }: { message: BlockedMessage }) {
   const payload = payloadOf(text);
-  const { start, end, position } = blockedRoute(layout.value, rowOf(from), rowOf(to), progress);
   const word = flightLabel(payload, view.value.moment.commands, isSimplified.value);
   // Like a response, the tag points away from the node in whose row it starts.
   const trip = { caller: undefined, callerId: undefined, callee: rowOf(from), isResponse: true, share: progress, word };
+  const token = placeTokens(layout.value, [trip])[0]!;
+  const { start, end, position } = blockedRoute(layout.value, rowOf(from), rowOf(to), progress, token.width);
   return (
     <g class={`blocked ${termClass(payload)}`}>
       <path class="blocked-route" d={`M ${start.x} ${start.y} H ${end.x} V ${end.y}`} />
       <path class="cross" d={`M ${end.x - 6} ${end.y - 6} l 12 12 m 0 -12 l -12 12`} />
       <g transform={`translate(${position.x} ${position.y})`}>
         {word === undefined && <HeartOrDot payload={payload} />}
-        {word !== undefined && progress < 1 && <Tag token={placeTokens(layout.value, [trip])[0]!} trip={trip} />}
+        {word !== undefined && progress < 1 && <Tag token={token} trip={trip} />}
       </g>
     </g>
   );
