@@ -134,6 +134,18 @@ test("the glossary, and the headlines that a lecture shows, state the rules of Â
   expect(lecture("election-restriction")).toContainEqual(expect.stringMatching(/newer.*last term.*length/));
 });
 
+test("the first step that shows a no-op entry names it", () => {
+  const stepsWithNoOp = LESSONS.filter(({ isSimplified }) => !isSimplified).flatMap((lesson) => {
+    const { run, marks } = playLesson(lesson);
+    return lesson.steps.filter((_, at) => {
+      run.seek(marks[at]!.lines, marks[at]!.time);
+      const { rows } = stageTable(run.servers, run.moment, false);
+      return rows.some(({ cells }) => cells.some(({ kind }) => kind === "term"));
+    });
+  });
+  expect(stepsWithNoOp[0]!.explanation).toContain("[[no-op]]");
+});
+
 test("the names of lessons are unique, and safe in a URL", () => {
   expect(new Set(LESSONS.map(({ name }) => name)).size).toBe(LESSONS.length);
   for (const { name } of LESSONS) expect(name).toMatch(/^[a-z0-9-]+$/);

@@ -51,7 +51,7 @@ export const election: Lesson = {
     {
       headline: "Three of five votes are a [[majority]]: node 5 is the leader.",
       explanation:
-        "Any two majorities have a node in common, and that node votes only once. So no term has two leaders.",
+        "Any two majorities share a node, which votes only once, so no term has two leaders. The new cell is a [[no-op]] entry: each leader begins its term with one.",
       counts: [{ votesFor: 5 }],
       script: [until(has("leader", 5))],
       nodes: [5],

@@ -10,7 +10,7 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
     "A leader commits an entry of its own term once a majority has stored it, and with it all earlier entries: they are never lost. For an entry of an older term, a majority alone is not enough.",
   configuration: "The list of nodes that belong to the cluster. It is an entry of the log, too.",
   disk: "It keeps the data that a node must not forget: its term, its vote and its log. This data survives a crash.",
-  entry: "One place in the log: a command, the start of a term, or a new configuration.",
+  entry: "One place in the log: a command, the no-op that begins a term, or a new configuration.",
   follower: "A node that does as the leader says. It never gives orders itself.",
   heartbeat: "A small message by which the leader says that it is still there.",
   "joint consensus": "While the members change, a majority of the old ones and a majority of the new ones must agree.",
@@ -20,6 +20,8 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   majority: "More than half: two of three, three of five. Any two majorities have a node in common.",
   "next index":
     "Where the leader's next request to a follower begins. The paper's leader stores it; this library sends new entries to all nodes, so the flag moves on even for a node that is down.",
+  "no-op":
+    "An entry without a command, which a new leader adds to its log at once; its cell shows only the term. When the leader commits it, all earlier entries are committed too.",
   node: "One computer of the cluster, or one program that runs Raft.",
   partition: "The network is broken in two: nodes on one side hear nothing of those on the other side.",
   position: "The name of an entry: its term and its index, such as 2/5. It says nothing about the command.",

@@ -13,7 +13,7 @@ export const replication: Lesson = {
     {
       headline: "Each [[node]] has a copy of the [[log]], and only the [[leader]] adds to it.",
       explanation:
-        "The same commands in the same order lead to the same value. The first two cells are for Raft itself: the members, and the start of [[term]] 1.",
+        "The same commands in the same order lead to the same value. The first two cells are for Raft itself: the members, and the [[no-op]] of [[term]] 1.",
       script: [cluster(5, { seed: 11 }), until(has("leader", 5)), wait(125)],
       nodes: [5],
     },
