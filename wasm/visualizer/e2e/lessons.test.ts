@@ -222,6 +222,19 @@ test("a step plays up to its end, and the keys n and b change the step", () =>
     { hash: "#lesson=election" },
   ));
 
+test("the slider of a lesson gives the length of the run, and only the playground calls a moment the past", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      const end = page.locator(".timeline .end");
+      expect(await end.innerText()).toMatch(/^of \d\.\d{3} s$/);
+      await button(page, "Leave the lesson").click();
+      await button(page, "Back by an event").click();
+      await expect.poll(() => end.innerText()).toMatch(/^the past; to /);
+    },
+    { hash: "#lesson=election", drawers: [] },
+  ));
+
 test("an intervention during a lesson is kept as a branch, and leaves the lesson's run unchanged", () =>
   withPage(
     DESKTOP,

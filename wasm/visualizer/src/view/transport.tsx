@@ -66,6 +66,8 @@ function pauseForDrag({ button }: PointerEvent): void {
 
 export function Transport() {
   const { now, end, lines, isAtEnd, isOver } = view.value;
+  // A lesson is played to its end before it is shown, but its reader is not looking back.
+  const endText = isInLesson.value ? `of ${seconds(end)}` : `the past; to ${seconds(end)}`;
   const seek = (event: Event): void => {
     isPlaying.value = false;
     const time = Number((event.currentTarget as HTMLInputElement).value);
@@ -126,9 +128,7 @@ export function Transport() {
           onPointerDown={pauseForDrag}
           onInput={seek}
         />
-        <span class="end">
-          {isOver ? "ended" : isAtEnd || isFollowing.value ? "now" : `the past; to ${seconds(end)}`}
-        </span>
+        <span class="end">{isOver ? "ended" : isAtEnd || isFollowing.value ? "now" : endText}</span>
         <label class="speed">
           <span>Speed</span>
           <Menu
