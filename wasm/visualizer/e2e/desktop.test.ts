@@ -233,7 +233,7 @@ test("a scenario of the crate plays in the page, and an invalid address is repor
   await withPage(
     DESKTOP,
     async (page) => {
-      expect(await page.getByRole("status").innerText()).toMatch(/cannot be played: the link is cut off/);
+      expect(await page.locator(".headline").innerText()).toMatch(/cannot be played: the link is cut off/);
       await leaderId(page);
     },
     { hash: "#s=AAAA" },
@@ -249,7 +249,9 @@ test("a link of 64 MB opens, a larger one is refused, and a larger run is offere
       const linkOf = (size: number) => `#s=${deflateRawSync(textOf(size)).toString("base64url")}`;
       const status = () => page.getByRole("status").innerText();
       await goToHash(page, linkOf(64_000_001));
-      await expect.poll(status).toMatch(/cannot be played: it is larger than 64 MB/);
+      await expect
+        .poll(() => page.locator(".headline").innerText())
+        .toMatch(/cannot be played: it is larger than 64 MB/);
       await goToHash(page, linkOf(64_000_000));
       await expect.poll(() => rolesByNode(page)).toEqual({ 1: "follower" });
 

@@ -1,6 +1,7 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { DRAWER_TABS } from "../src/view/drawer-state.js";
+import { layoutProblems } from "./layout-checks.js";
 import {
   PAGE_URL,
   DESKTOP,
@@ -214,7 +215,7 @@ test("an address with an unknown lesson says so, and offers the lessons", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
-      expect(await page.locator(".message").innerText()).toContain("“paxos”");
+      expect(await page.locator(".headline").innerText()).toContain("“paxos”");
       expect(await page.getByRole("navigation", { name: "Lessons" }).count()).toBe(1);
     },
     { hash: "#lesson=paxos&step=2", drawers: [] },
@@ -278,3 +279,25 @@ test("in a lecture, Page Down advances even while a menu in a drawer has the foc
     },
     { hash: "#lesson=joint-consensus&step=8&lecture", drawers: [] },
   ));
+
+test.each([
+  ["#s=AAAA", /^The scenario cannot be played: the link is cut off/],
+  ["#lesson=elec", /^There is no lesson “elec”/],
+  [`#text=${"x".repeat(500)}`, /^The scenario cannot be played: line 1: "x+/],
+])("the error of a damaged link is the headline until the user goes on (%#)", (link, error) =>
+  withPage(
+    SHORT_PHONE,
+    async (page) => {
+      const headline = page.locator(".headline");
+      expect(await headline.innerText()).toMatch(error);
+      // On a phone this short, the drawers' tabs scroll sideways, which the check also reports.
+      expect((await layoutProblems(page)).join()).not.toMatch(/the headline|small nodes|the page scrolls/);
+      // A paused page writes its run into the address after 400 ms.
+      await page.waitForTimeout(1_000);
+      expect([await headline.innerText(), await hash(page)]).toEqual([expect.stringMatching(error), link]);
+      await button(page, "Play").click();
+      await expect.poll(() => headline.innerText()).not.toMatch(error);
+    },
+    { hash: link, isPaused: false, drawers: [] },
+  ),
+);

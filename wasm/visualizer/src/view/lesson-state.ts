@@ -16,6 +16,7 @@ import {
   message,
   move,
   recording,
+  refuseLink,
   chosenNode,
   showBranch,
   stopAt,
@@ -123,7 +124,7 @@ export function openLessonOf(hash: string): boolean {
   if (named === undefined) {
     leaveLesson();
     if (wanted !== null) {
-      message.value = `There is no lesson “${wanted.slice(0, 30)}”. Choose one from the list.`;
+      refuseLink(`There is no lesson “${wanted.slice(0, 30)}”. Choose one from the list.`);
       openDrawer("Lessons");
     }
     return false;

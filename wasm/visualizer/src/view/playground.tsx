@@ -2,7 +2,7 @@ import { computed } from "@preact/signals";
 import { flawLabel } from "../engine/flaws.js";
 import { crashLeader, restartAll, send } from "./user-actions.js";
 import { Situation, suggestion } from "./situation.js";
-import { branch, servers, view } from "./store.js";
+import { branch, linkError, servers, view } from "./store.js";
 
 const command = computed(() => {
   void view.value; // The run is not a signal, so this subscribes to its changes.
@@ -11,6 +11,7 @@ const command = computed(() => {
 const hasLeader = computed(() => servers.value.some(({ node }) => node?.role === "leader"));
 const isAllUp = computed(() => servers.value.every(({ node }) => node !== undefined));
 const subtitle = computed(() => {
+  if (linkError.value !== undefined) return "The cluster below is not from the link.";
   const { flaw, broken } = view.value.moment;
   if (flaw !== undefined)
     return `This run has a planted bug, “${flawLabel(flaw)}”. “Calm cluster”, under “Break it”, starts without one.`;
@@ -25,7 +26,13 @@ export function Playground() {
   return (
     <section class="narration playground" aria-label="Playground">
       <div class="narration-text">
-        <Situation />
+        {linkError.value === undefined ? (
+          <Situation />
+        ) : (
+          <p class="headline link-error" role="alert">
+            {linkError.value}
+          </p>
+        )}
         <p class="explanation">{subtitle.value}</p>
       </div>
       <div class="row">

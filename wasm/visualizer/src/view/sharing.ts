@@ -7,7 +7,17 @@ import { download } from "./download.js";
 import { lesson, lessonHash, openLessonOf, stepIndex } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
 import { startPlayground } from "./start-playground.js";
-import { startCluster, startScenario, branch, isPlaying, message, recording, view } from "./store.js";
+import {
+  startCluster,
+  startScenario,
+  branch,
+  isPlaying,
+  linkError,
+  message,
+  recording,
+  refuseLink,
+  view,
+} from "./store.js";
 
 /** A longer history is put into a link only on request. */
 const MAX_LINES = 20_000;
@@ -83,6 +93,8 @@ export function startSharing(): void {
     clearTimeout(timer);
     if (lesson.value !== undefined) return;
     cancelPendingHash();
+    // A damaged link stays in the address bar, where the user can correct it.
+    if (linkError.value !== undefined) return;
     if (isPlaying.value || recording.value !== undefined || lines > MAX_LINES || isWatchAddress()) return;
     timer = window.setTimeout(async () => {
       const scenario = currentScenario();
@@ -113,6 +125,6 @@ export async function openHash(): Promise<void> {
     else return;
     isPlaying.value = false;
   } catch (error) {
-    message.value = `The scenario in the address cannot be played: ${error instanceof Error ? error.message : error}`;
+    refuseLink(`The scenario cannot be played: ${error instanceof Error ? error.message : error}`);
   }
 }

@@ -44,6 +44,8 @@ export const readOnly = computed(() => (recording.value?.live ? LIVE : READ_ONLY
 export const focusedRow = signal<number | undefined>(undefined);
 /** The last error or result, shown to the user. */
 export const message = signal("");
+/** Why the page does not show what its address names. This is the headline until the shown moment changes. */
+export const linkError = signal<string | undefined>(undefined);
 /** Counts the changes of the shown moment, which is not a signal itself. */
 const tick = signal(0);
 
@@ -68,7 +70,21 @@ export const selectedNode = computed(() => {
 });
 
 export function changed(): void {
+  linkError.value = undefined;
   tick.value += 1;
+}
+
+/** Says why a link cannot be opened, and pauses the simulation, which could be mistaken for the link's run. */
+export function refuseLink(reason: string): void {
+  // The headline of a recording has its name and its controls.
+  if (recording.value !== undefined) {
+    message.value = reason;
+    return;
+  }
+  batch(() => {
+    linkError.value = reason;
+    isPlaying.value = false;
+  });
 }
 
 /** Says why the page does not do what the user has asked for. The control returns to what is in force. */
