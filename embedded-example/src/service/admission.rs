@@ -59,6 +59,14 @@ pub(super) struct Capacity {
     pub(super) snapshot: usize,
 }
 
+/// Whether an estimate of the heap includes the reserve for [`fragmentation`].
+#[derive(Clone, Copy)]
+enum Holes {
+    Reserved,
+    /// Only for an update of the presence, which a full state must not prevent.
+    Ignored,
+}
+
 pub(super) struct AdmissionControl<'a, B> {
     board: &'a B,
     capacity: Capacity,
@@ -155,7 +163,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     ) -> Result<Usage, FormatError> {
         let free = self.board.heap_free();
         let Some(_copy) = self.copy(state).transpose()? else {
-            let mut usage = self.usage(state, replica, free, [0; 2]);
+            let mut usage = self.usage(state, replica, free, [0; 2], Holes::Reserved);
             if usage.bytes > self.max_copy {
                 usage.max_heap_bytes = usage.heap_bytes;
             }
@@ -163,7 +171,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         };
         let heap = free.saturating_sub(self.board.heap_free());
         // In the worst case, the state is one `Vec`, which doubles.
-        Ok(self.usage(state, replica, free, [heap; 2]))
+        Ok(self.usage(state, replica, free, [heap; 2], Holes::Reserved))
     }
 
     /// Estimates the usage of a state that takes `present` bytes of the heap, while `free` bytes are free. A command
@@ -174,6 +182,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         replica: &Replica<Payload>,
         free: usize,
         [present, growth]: [usize; 2],
+        holes: Holes,
     ) -> Usage {
         let bytes = state.state_len();
         let head = head_len(state);
@@ -184,8 +193,11 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         // allocation.
         let resident = 1 + usize::from(self.is_watched);
         let snapshot = head + bytes;
-        // Half a snapshot is the margin that the firmware `full-state` tests.
-        let reserve = fragmentation(snapshot) + snapshot / 2;
+        let reserve = match holes {
+            // Half a snapshot is the margin that the firmware `full-state` tests.
+            Holes::Reserved => fragmentation(snapshot) + snapshot / 2,
+            Holes::Ignored => 0,
+        };
         let transient = snapshot + present + (snapshot + reserve).max(2 * growth);
         let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();
@@ -222,11 +234,15 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             let snapshot_before = head_len(&copy) + before;
             copy.apply(proposal.index(), &proposal.entry()).ok()?;
             let growth = taken().saturating_sub(present);
-            let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
-            let snapshot = head_len(&copy) + usage.bytes;
-            let overflows = snapshot > self.capacity.snapshot;
             let is_presence_update =
                 !self.presence_update.is_empty() && proposal.command == self.presence_update;
+            let holes = match is_presence_update {
+                true => Holes::Ignored,
+                false => Holes::Reserved,
+            };
+            let usage = self.usage(&copy, proposal.replica, free, [present, growth], holes);
+            let snapshot = head_len(&copy) + usage.bytes;
+            let overflows = snapshot > self.capacity.snapshot;
             let is_refused = match usage.bytes.cmp(&before) {
                 // A full state must not keep a failed board present, so only the physical limits apply.
                 Ordering::Greater if is_presence_update => {

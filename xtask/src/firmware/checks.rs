@@ -70,6 +70,7 @@ fn fill_states(program: &Path) -> Result<()> {
         // The case with the most fragmentation, in a heap that is full before the store.
         cases.push(format!("collection=map heap=45056 margin={HEAP_MARGIN}"));
     }
+    cases.push("collection=list heap=45056 failure=true".to_owned());
     cases.extend(stored_states.iter().map(ToString::to_string));
     for case in cases {
         emulate(program, &Vec::from_iter(case.split(' ')))?;

@@ -12,6 +12,8 @@ pub(crate) struct Case {
     pub(crate) collection: Collection,
     /// Whether a task of the leader watches the state.
     pub(crate) watcher: bool,
+    /// Whether the leader tracks the presence, and node 3 fails once the state is full.
+    pub(crate) failure: bool,
     /// The ID of the node that writes.
     pub(crate) writer: u8,
     /// The size of the leader's heap in bytes.
@@ -27,6 +29,7 @@ impl Case {
         let mut case = Self {
             collection: Collection::List,
             watcher: true,
+            failure: false,
             writer: 1,
             heap: HEAP_LEN,
             margin: 0,
@@ -38,6 +41,7 @@ impl Case {
             match argument.split_once('=') {
                 Some(("collection", value)) => case.collection = parse(value),
                 Some(("watcher", value)) => case.watcher = parse(value),
+                Some(("failure", value)) => case.failure = parse(value),
                 Some(("writer", value)) => case.writer = parse(value),
                 Some(("heap", value)) => case.heap = parse(value),
                 Some(("margin", value)) => case.margin = parse(value),

@@ -15,12 +15,13 @@ mod shelf;
 use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
+use core::future::pending;
 use core::hint::black_box;
 use core::mem::MaybeUninit;
 use core::pin::pin;
 
 use embassy_futures::poll_once;
-use embassy_futures::select::select;
+use embassy_futures::select::{select, select3};
 use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
 use embassy_sync::pipe::Pipe;
 use embassy_sync::signal::Signal;
@@ -57,6 +58,7 @@ const LAYOUT: Layout = Layout {
 static WIRES: [[Wire; 2]; 3] = [const { [const { Pipe::new() }; 2] }; 3];
 
 static POWER_CUT: Signal<CriticalSectionRawMutex, ()> = Signal::new();
+static FAILURE: Signal<CriticalSectionRawMutex, ()> = Signal::new();
 
 enum Chip {
     Leader { margin: usize },
@@ -87,7 +89,17 @@ async fn leader(service: Rc<Service<Shelf>>, case: Case) {
     let _watcher = case.watcher.then(|| service.watch());
     let margin = case.margin;
     let node = run(service.clone(), LEADER, Chip::Leader { margin });
-    select(node, POWER_CUT.wait()).await;
+    let presence = async {
+        match case.failure {
+            true => {
+                service
+                    .track_presence(|shelf| &shelf.boards, Command::Roll)
+                    .await
+            }
+            false => pending::<()>().await,
+        }
+    };
+    select3(node, presence, POWER_CUT.wait()).await;
 }
 
 /// The three nodes, from a boot to the next power cut.
@@ -107,11 +119,15 @@ impl<'a> Cluster<'a> {
         let services: [Rc<Service<Shelf>>; 3] = elsewhere(Default::default);
         let task = leader(services[0].clone(), case).expect("the leader is off");
         machine.spawner().spawn(task);
-        let follower = |id: u8| -> Program {
-            let service = services[usize::from(id) - 1].clone();
-            Box::pin(run(service, id, Chip::Follower))
-        };
-        machine.replace_others(|| Vec::from([follower(2), follower(3)]));
+        let follower = |id: u8| run(services[usize::from(id) - 1].clone(), id, Chip::Follower);
+        machine.replace_others(|| {
+            let third = follower(3);
+            let until_failure = async {
+                select(third, FAILURE.wait()).await;
+                pending().await
+            };
+            Vec::from([Box::pin(follower(2)) as Program, Box::pin(until_failure)])
+        });
         machine.run(2_000);
         Self {
             machine,
@@ -159,6 +175,14 @@ impl<'a> Cluster<'a> {
         }
     }
 
+    /// Stops node 3. Returns whether the state then no longer lists that node as present.
+    fn notices_failure(&mut self) -> bool {
+        FAILURE.signal(());
+        self.machine.run(10_000);
+        let read = self.services[0].read_stale(|shelf| !shelf.boards.contains(3));
+        self.machine.wait(pin!(read)) == Ok(true)
+    }
+
     /// Returns the latency of the slowest write.
     fn overwrite(&mut self, count: usize) -> Duration {
         let collection = self.case.collection;
@@ -188,6 +212,12 @@ fn main() -> ! {
         cluster.power_off();
         cluster = Cluster::boot(machine, case);
         assert_eq!(cluster.push(), Err(Error::StateTooLong));
+    }
+    if case.failure {
+        assert!(
+            cluster.notices_failure(),
+            "a full state keeps a failed board present"
+        );
     }
     let slowest = cluster.overwrite(count);
     // Only a state above the limit may pause the leader.

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::str::FromStr;
 
+use raftbare_embedded::service::{Presence, Roll};
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +17,9 @@ pub(crate) struct Shelf {
     list: Vec<String>,
     map: BTreeMap<u16, String>,
     bytes: Vec<u8>,
+    pub(crate) boards: Presence,
+    /// Takes more of the heap than an item, while a board is absent.
+    alarm: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -44,6 +48,7 @@ pub(crate) enum Command {
     /// Replaces the first item by another of the same length.
     Overwrite(Collection, String),
     Clear,
+    Roll(Roll),
 }
 
 /// Returns an item that differs from the item with the previous number.
@@ -56,7 +61,7 @@ impl StateMachine for Shelf {
     /// The number of items after the command.
     type Answer = usize;
 
-    fn apply(&mut self, command: Command, _context: &Context) -> usize {
+    fn apply(&mut self, command: Command, context: &Context) -> usize {
         match command {
             Command::Push(Collection::List, item) => self.list.push(item),
             Command::Push(Collection::Map, item) => {
@@ -71,6 +76,10 @@ impl StateMachine for Shelf {
                 self.bytes[..ITEM_LEN].copy_from_slice(item.as_bytes());
             }
             Command::Clear => *self = Self::default(),
+            Command::Roll(roll) => {
+                self.boards.apply(roll, context);
+                self.alarm = self.boards.absent().next().map(|_| item(0).repeat(4));
+            }
         }
         self.list.len() + self.map.len() + self.bytes.len() / ITEM_LEN
     }
