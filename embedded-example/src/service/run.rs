@@ -56,7 +56,8 @@ impl<M: StateMachine> Service<M> {
             self.status
                 .lock(|status| status.borrow_mut().wiring = wiring);
         }));
-        join3(outlined(links), outlined(node), monitor).await.1
+        // The node is not outlined, here or below, because the frames of nested futures would add up on the stack.
+        join3(outlined(links), node, monitor).await.1
     }
 
     /// Runs the node forever, as [`run`](Self::run) does, but on a [`Network`] of your own.
@@ -104,7 +105,7 @@ impl<M: StateMachine> Service<M> {
             let erase = &self.control.erase;
             let ended = {
                 let node = pin!(run_node(io, &config, capacity, heap, fatal));
-                select(erase.requested(), outlined(node)).await
+                select(erase.requested(), node).await
             };
             // The watchdog is also fed during an erase, which can take many seconds.
             let erasing = pin!(async {
@@ -133,9 +134,7 @@ impl<M: StateMachine> Service<M> {
                 self.control.stack_free.respond(board.stack_free());
             }
         });
-        join4(outlined(flash), blinking, outlined(node), stack)
-            .await
-            .2
+        join4(outlined(flash), blinking, node, stack).await.2
     }
 
     pub(super) fn set_stopped(&self, stop: Stop) {
