@@ -426,10 +426,16 @@ for (const omitsClose of [true, false]) {
     const { sockets, connect } = simulate(t, (ask) => idle(ask, "running"), network);
     const startMs = Date.now();
     assert.equal((await connect({ timeoutMs: 2_000 })).state, "running");
-    assert.equal(Date.now() - startMs, 50);
+    assert.equal(Date.now() - startMs, omitsClose ? 100 : 50); // Each timer takes a tick of 50 ms here.
     assert.deepEqual(sockets.map(isFirst), [true, false]);
   });
 }
+
+test("a client does not close a socket that has failed and closed by itself", async (t) => {
+  const { sockets, connect } = simulate(t, idle, { error: new Error("connect ECONNREFUSED"), fails: isFirst });
+  await connect();
+  assert.equal(sockets[0].isClosed, undefined);
+});
 
 test("an error without a message or a code is not named as the cause", async (t) => {
   const { connect } = simulate(t, idle, { error: new TypeError() });

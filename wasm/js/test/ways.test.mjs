@@ -196,6 +196,15 @@ test("a node dials again after an error, equally often with and without a close 
   }
 });
 
+test("a node does not close a socket that has failed and closed by itself", (t) => {
+  const net = simulate(t);
+  const { mock } = t.mock.method(net.WebSocket.prototype, "close");
+  net.failure = ["error", "close"];
+  const node = net.guest(2);
+  net.pass(6_000);
+  assert.deepEqual([node.codes(), mock.callCount()], [["unreachable"], 0]);
+});
+
 test("an address function renews a token, and a refusal is reported once, with backoff", async (t) => {
   const net = simulate(t);
   const { connect } = relay();

@@ -60,8 +60,8 @@ export class SocketLink implements Link {
     socket.addEventListener("close", (event?: { readonly code: number; readonly reason: string }) => {
       this.#detach()?.end(false, event?.code === POLICY_VIOLATION ? event.reason : undefined);
     });
-    // Node.js 22 sends no `close` if the socket has never opened. Otherwise `close` follows, and its code can matter.
-    socket.addEventListener("error", () => wasOpen || this.#abort(false));
+    // Node.js 22 sends no `close` if the socket has never opened. A `close` that does follow goes first: its code can matter.
+    socket.addEventListener("error", () => wasOpen || setTimeout(() => this.#abort(false)));
   }
 
   /** Sends a packet if the connection is open. */
