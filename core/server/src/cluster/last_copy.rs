@@ -51,7 +51,7 @@ fn reason(store: &Path, id: NodeId) -> Stop {
          acknowledged writes: copy that directory first. Then choose one side. To keep the writes of this node, stop all \
          servers and `recover` this node, which gives up the writes that only the leader's side has. To keep the leader's \
          writes, replace this node, which gives up the writes that only this side has. If no quorum is left for a replacement, \
-         stop all servers and `recover` the last leader",
+         that leader still runs: stop it, and `recover` it",
         store.parent().unwrap_or(store).display()
     );
     Stop::store(StopKind::LastCopy, text)

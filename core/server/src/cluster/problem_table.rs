@@ -131,7 +131,8 @@ table! {
     }
     MemberRejectsEntries = "member_rejects_entries" {
         problem(MemberTakesNothing(_)) => at_node(CorrectSettings),
-            "node {node} rejects log entries. Its limits may be lower than the leader's";
+            "node {node} rejects log entries. Its limits may be lower than the leader's. But if a disk was rolled back, that node \
+             may have the only copy of acknowledged writes: then stop it, and copy its data directory before you start it";
     }
     MemberRejectsSnapshot = "member_rejects_snapshot" {
         problem(MemberRejectsSnapshot(_)) => DOCTOR, "the snapshot of this node arrives at node {node} with a wrong checksum";
@@ -147,8 +148,9 @@ table! {
     }
     LeaderLacksCommits = "leader_lacks_commits" {
         problem(LeaderLacksCommits) => here(Stop),
-            "the leader lacks writes that this node has committed, so its data directory may have the only copy. The node exits, \
-             and refuses to start until you recover it";
+            "the leader lacks writes that this node has committed, so this node may have the only copy. It exits, and refuses to \
+             start. Copy its data directory. Then `recover` it, which gives up the writes that only the leader's side has, or \
+             replace it, which gives up its own";
     }
 
     // TLS.
@@ -457,6 +459,10 @@ table! {
             "node {node} and node {other} both lead in term {term}, so a store was rolled back or copied. Each can have \
              acknowledged writes that the other lacks, and a restart can overwrite or mix them. Stop all servers, and copy their \
              data directories first. Then `recover` one of the two leaders, which gives up the writes that only the other has";
+        named(AHEAD_OF_LEADER) => DOCTOR,
+            "node {other} has entries of term {term} that its leader, node {node}, never had, so a store was rolled back or \
+             copied. Stop all servers, and copy their data directories first. Then `recover` one of these two nodes, which gives \
+             up the writes that only the other has";
     }
     PeerAbsent = "peer_absent" {
         named(PEER_ABSENT) => DOCTOR,

@@ -12,7 +12,8 @@ use super::target::{Target, command_line, program};
 use crate::Action;
 use crate::admin::protocol::Request;
 use crate::admin::socket;
-use crate::doctor::{Answer, Condition, Health, Observation, Step, View, diagnose};
+use crate::cluster::problem_table::Kind;
+use crate::doctor::{Answer, Cause, Condition, Health, Observation, Step, View, diagnose};
 use crate::net::tls_report::HANDSHAKE_FAILS;
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -86,7 +87,14 @@ impl Doctor {
             for (number, step) in (1..).zip(&diagnosis.steps) {
                 print(format_args!("{number}. {}", printer.text(step)));
             }
-            print("\nThen run the doctor again. It has changed nothing.");
+            let is_two_leaders = |cause: &Cause| cause.kind == Kind::TwoLeaders.label();
+            // At stopped servers, the doctor would advise a start.
+            print(match diagnosis.causes.iter().any(is_two_leaders) {
+                true => {
+                    "\nThen copy all data directories. Start no server until you have recovered one, as above."
+                }
+                false => "\nThen run the doctor again. It has changed nothing.",
+            });
         }
         exit(diagnosis.health)
     }

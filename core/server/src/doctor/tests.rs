@@ -150,6 +150,9 @@ fn two_leaders_in_one_term_get_no_advice_but_to_stop() {
     two_leaders(4).says(3, Problem::MemberTakesNothing(node(1))).troubled(1, 2, ConsistencyCheck::DIVERGED)
         .gives("two_leaders: Stop1; Stop2; Stop3");
     two_leaders(4).down(2).gives("two_leaders: Stop1; Stop3");
+    let ahead = || cluster("sss").with(3, leads(4)).all(|view| view.last_entry = (4, 9)).with(1, |view| view.last_entry = (4, 20));
+    ahead().says(3, Problem::MemberTakesNothing(node(1))).gives("two_leaders: Stop1; Stop2; Stop3");
+    ahead().says(3, Problem::MemberTakesNothing(node(2))).gives("member_rejects_entries: CorrectSettings2");
     // A deposed leader has yet to hear of the next term.
     two_leaders(5).gives(": ");
     // Separate clusters count their own terms.
