@@ -10,7 +10,7 @@ use std::{
 
 use super::build;
 use crate::util::{
-    process::{cargo, root, run as run_command, target_dir},
+    process::{cargo, root, target_dir},
     selected_tests, workspace,
 };
 

@@ -9,7 +9,7 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
     let output = run_and_read(command)?;
     ensure!(
         has_passed_a_test(&output),
-        "`{}` has run no test: correct its filter",
+        "`{}` has run no test: its filter is wrong, or the tests need another platform",
         shown(command)
     );
     Ok(())
