@@ -342,6 +342,7 @@
 //!   Let only one process open a store at a time.
 //! - A lost store looks like a new one, so create a store only on an explicit command. Never reuse the node ID of a node whose
 //!   store is lost: [remove](Replica::remove_member) that node, and [add](Replica::add_member) a new one.
+//! - At [`Problem::LeaderLacksCommits`], stop before the next batch, and do not restart the node. Its store may be the last copy.
 //! - Call [`create_cluster`](Replica::create_cluster) only for a new cluster, and never at a node that joins.
 //!
 //! **Batches and outputs**
