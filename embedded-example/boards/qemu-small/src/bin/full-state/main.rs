@@ -177,10 +177,15 @@ impl<'a> Cluster<'a> {
 
     /// Stops node 3. Returns whether the state then no longer lists that node as present.
     fn notices_failure(&mut self) -> bool {
+        assert_eq!(self.is_present(3), Ok(true));
         FAILURE.signal(());
         self.machine.run(10_000);
-        let read = self.services[0].read_stale(|shelf| !shelf.boards.contains(3));
-        self.machine.wait(pin!(read)) == Ok(true)
+        self.is_present(3) == Ok(false)
+    }
+
+    fn is_present(&mut self, node: u8) -> Result<bool, Error> {
+        let read = self.services[0].read_stale(move |shelf| shelf.boards.contains(node));
+        self.machine.wait(pin!(read))
     }
 
     /// Returns the latency of the slowest write.
