@@ -460,7 +460,8 @@ table! {
              acknowledged writes that the other lacks, and a restart can overwrite or mix them. Stop all servers, and copy their \
              data directories first. Then `recover` one of the two leaders, which gives up the writes that only the other has";
         named(AHEAD_OF_LEADER) => DOCTOR,
-            "node {other} has entries of term {term} that its leader, node {node}, never had, so a store was rolled back or \
+            "node {other} has entries of term {term} that its leader, node {node}, never had. Run the doctor once more, \
+             because a node that is just catching up can look like this. If the doctor says the same, a store was rolled back or \
              copied. Stop all servers, and copy their data directories first. Then `recover` one of these two nodes, which gives \
              up the writes that only the other has";
     }

@@ -153,6 +153,9 @@ fn two_leaders_in_one_term_get_no_advice_but_to_stop() {
     let ahead = || cluster("sss").with(3, leads(4)).all(|view| view.last_entry = (4, 9)).with(1, |view| view.last_entry = (4, 20));
     ahead().says(3, Problem::MemberTakesNothing(node(1))).gives("two_leaders: Stop1; Stop2; Stop3");
     ahead().says(3, Problem::MemberTakesNothing(node(2))).gives("member_rejects_entries: CorrectSettings2");
+    let both = ahead().with(2, |view| view.last_entry = (4, 30));
+    let both = both.says(3, Problem::MemberTakesNothing(node(1))).says(3, Problem::MemberTakesNothing(node(2)));
+    assert!(diagnose(&both.0).causes[0].fact.starts_with("node 2 has entries"), "the newest log is named");
     // A deposed leader has yet to hear of the next term.
     two_leaders(5).gives(": ");
     // Separate clusters count their own terms.

@@ -1,5 +1,7 @@
 //! The rules for two leaders in one term, which takes a node that has forgotten its vote (§5.2).
 
+use std::cmp::Reverse;
+
 use super::Diagnosis;
 use super::census::{Census, Server};
 use crate::Action;
@@ -14,9 +16,12 @@ pub(super) fn in_one_term(census: &Census<'_>, diagnosis: &mut Diagnosis) -> boo
     let mut servers = census.servers.clone();
     servers.retain(|server| server.has_data());
     servers.sort_by_key(|server| server.id);
+    // The fact advises a recovery of a node that it names, so it must name the newest log of the other side.
+    let mut newest_first = servers.clone();
+    newest_first.sort_by_key(|server| Reverse(server.last_entry));
     let mut leaders = servers.iter().filter(|server| leads(server));
     let Some(fact) = leaders.find_map(|leader| {
-        let mut others = servers.iter().filter(|other| other.id != leader.id);
+        let mut others = newest_first.iter().filter(|other| other.id != leader.id);
         others.find_map(|other| evidence(census, leader, other))
     }) else {
         return false;
