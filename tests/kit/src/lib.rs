@@ -23,7 +23,7 @@ pub use raftbare_ports as ports;
 /// Says that the calling test cannot run on this machine, and why. Under `cargo xtask test --strict`, that fails the test.
 #[track_caller]
 pub fn skip(reason: &str) {
-    assert!(std::env::var_os("RAFTBARE_STRICT").is_none(), "{reason}");
+    assert!(std::env::var_os("XTASK_STRICT").is_none(), "{reason}");
     // The test harness would hide the output of `eprintln!`.
     let _ = writeln!(stderr(), "skipped: {reason}");
 }

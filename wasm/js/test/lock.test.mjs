@@ -19,7 +19,7 @@ const LINUX = { ...TIMEOUT, skip: process.platform !== "linux" && "only Linux lo
 /** As in a container, the process has PID 1 and a network of its own. It ends with `unshare`. */
 const CONTAINER = ["unshare", "--map-root-user", "--pid", "--net", "--mount-proc", "--kill-child"];
 const hasContainers = spawnSync(CONTAINER[0], [...CONTAINER.slice(1), "true"]).status === 0;
-const maySkip = !hasContainers && process.env.RAFTBARE_STRICT === undefined;
+const maySkip = !hasContainers && process.env.XTASK_STRICT === undefined;
 const CONTAINERS = { ...TIMEOUT, skip: maySkip && "this needs `unshare` (util-linux) and user namespaces" };
 
 /** Each line of input names a method of the store and a directory. The response is `ok`, or the error. */

@@ -136,7 +136,7 @@ pub(super) fn command(step: &Step, passed: &[&Step], mode: Mode) -> Result<Comma
     }
     command.arg(step.name).stdin(Stdio::null());
     command.envs(mode.is_long.then_some((LONG, "1")));
-    command.envs(mode.is_strict.then_some(("RAFTBARE_STRICT", "1")));
+    command.envs(mode.is_strict.then_some(("XTASK_STRICT", "1")));
     if passed.iter().any(|step| step.name == built_page::STEP) {
         built_page::announce(&mut command);
     }
