@@ -61,7 +61,7 @@ export class SocketLink implements Link {
       this.#detach()?.end(false, event?.code === POLICY_VIOLATION ? event.reason : undefined);
     });
     // Node.js 22 sends no `close` if the socket has never opened. A `close` that does follow goes first: its code can matter.
-    socket.addEventListener("error", () => wasOpen || setTimeout(() => this.#abort(false)));
+    socket.addEventListener("error", () => wasOpen || setTimeout(() => this.#abort(false), 0));
   }
 
   /** Sends a packet if the connection is open. */
