@@ -69,6 +69,8 @@ async fn after_rollback<M: Counter>(writes: u64, elections: u64) -> Cluster<M> {
     write(&cluster, 1, 1).await;
     raise_term(&cluster, [1, 2], cluster[1].status().term + elections).await;
     write(&cluster, 1, writes - 1).await;
+    // A follower can answer a write before it learns of the commit.
+    cluster[1].read(|_| ()).await.unwrap();
 
     cluster.proxy(1).set(Link::Cut);
     cluster.kill(2).await;
@@ -84,6 +86,9 @@ async fn after_rollback<M: Counter>(writes: u64, elections: u64) -> Cluster<M> {
 }
 
 /// As [`after_rollback`]. Nodes 2 and 3 then acknowledge `later_writes` in a higher term, and node 1 stops when it hears them.
+///
+/// Nodes 2 and 3 pass through the term of node 1, and append up to three entries in it. `writes` must be well above that, because
+/// entries with the same term and index count as equal (§5.3).
 async fn with_node_1_stopped<M: Counter>(writes: u64, later_writes: u64) -> Cluster<M> {
     let mut cluster = after_rollback(writes, 0).await;
     raise_term(&cluster, [2, 3], cluster[1].status().term).await;
@@ -140,7 +145,7 @@ async fn beside_a_longer_log_the_node_stops_and_recover_brings_its_writes_back()
     if has_passed_in_own_process() {
         return;
     }
-    let mut cluster = with_node_1_stopped::<Sum>(3, 40).await;
+    let mut cluster = with_node_1_stopped::<Sum>(10, 40).await;
     let dir = cluster.path(1);
     expect(
         &dir,
@@ -150,7 +155,7 @@ async fn beside_a_longer_log_the_node_stops_and_recover_brings_its_writes_back()
     );
     cluster.kill_all().await;
     expect(&dir, "recover", 2, "even if its log is older");
-    assert_recovers(&mut cluster, 1, 3).await;
+    assert_recovers(&mut cluster, 1, 10).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,8 +163,8 @@ async fn recover_brings_back_the_rows_of_a_database() {
     if has_passed_in_own_process() {
         return;
     }
-    let mut cluster = with_node_1_stopped::<Sqlite<Rows>>(3, 8).await;
-    assert_recovers(&mut cluster, 1, 3).await;
+    let mut cluster = with_node_1_stopped::<Sqlite<Rows>>(10, 20).await;
+    assert_recovers(&mut cluster, 1, 10).await;
 }
 
 /// Returns a cluster in which node 1 has 5 writes and the highest term. Nodes 2 and 3 have stopped with 9 other writes.
