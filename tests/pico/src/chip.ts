@@ -4,7 +4,7 @@ import { connectPinReset, restorePeripherals, type PeripheralState, savePeripher
 import { Flash } from "./flash.js";
 import { failOnWarning, trapUnsupported } from "./unsupported.js";
 import type { Random } from "./random.js";
-import { addDormantWake, flashCache, regulator, RingOscillator } from "./registers.js";
+import { addDormantWake, completeI2c, flashCache, regulator, RingOscillator } from "./registers.js";
 import { isInFlash, Rom } from "./rom.js";
 import { Uart } from "./uart.js";
 
@@ -99,6 +99,7 @@ export class Chip {
     rp.peripherals[VREG] = regulator(rp);
     rp.peripherals[ROSC] = new RingOscillator(rp, random);
     addDormantWake(rp);
+    completeI2c(rp);
     trapUnsupported(rp);
     this.connectResets();
     connectPinReset(rp);

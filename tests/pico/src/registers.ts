@@ -75,3 +75,18 @@ export function addDormantWake(chip: RP2040): void {
   bank.readUint32 = (offset) => (isAdded(offset) ? added.readUint32(offset) : read(offset));
   bank.writeUint32 = (offset, value) => (isAdded(offset) ? added.writeUint32(offset, value) : write(offset, value));
 }
+
+/** Adds the two registers of I2C that embassy-rp writes, and rp2040js lacks. */
+export function completeI2c(chip: RP2040): void {
+  const interruptMask = 0x30;
+  const dataHoldTime = 0x7c;
+  for (const bus of chip.i2c) {
+    const write = bus.writeUint32.bind(bus);
+    bus.writeUint32 = (offset, value) => {
+      if (offset === interruptMask) {
+        bus.intEnable = value;
+        bus.checkInterrupts();
+      } else if (offset !== dataHoldTime) write(offset, value);
+    };
+  }
+}

@@ -177,3 +177,15 @@ test("two leaders of a term, and two entries at an index, are seen", () => {
   checker.recordLine(other, { time: 3, text: "* 3/7 put a b" });
   assert.throws(() => checker.recordLine(other, { time: 3, text: "* 4/7 put a b" }), /two entries at index 7/);
 });
+
+test("I2C takes the settings of embassy-rp, and interrupts when nobody acknowledges", () => {
+  const { rp } = chip();
+  const [data, interruptMask, enable, dataHoldTime, aborted] = [0x10, 0x30, 0x6c, 0x7c, 1 << 6];
+  const [bus] = rp.i2c;
+  assert.ok(bus);
+  bus.writeUint32(dataHoldTime, 38);
+  bus.writeUint32(enable, 1);
+  bus.writeUint32(interruptMask, aborted);
+  bus.writeUint32(data, 0);
+  assert.equal(bus.intStatus, aborted);
+});
