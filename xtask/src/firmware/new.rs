@@ -41,10 +41,14 @@ pub(super) struct Options {
 pub(super) fn run(options: &Options) -> Result<()> {
     let (example, board) = example_and_board(&options.board)?;
     let libraries = Libraries::of(&root())?;
-    create(package(example, board)?, &options.directory, &libraries)?;
+    let mut package = package(example, board)?;
+    let name = package_name(&options.directory, example, &package);
+    package.rename_from(example, &name);
+    create(package, &options.directory, &libraries)?;
     let target_directory = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     let steps = NextSteps {
         example,
+        name: &name,
         board,
         directory: &absolute(&options.directory),
         target_directory: target_directory.as_ref(),
@@ -58,6 +62,24 @@ fn example_and_board(choice: &str) -> Result<(&'static str, &'static Board)> {
     match choice {
         UART => Ok((UART, boards::find("pico")?)),
         board => Ok((LIGHTS, boards::find(board)?)),
+    }
+}
+
+/// Names a package after its directory, as `cargo new` does. In a shared target directory, cargo takes packages with the
+/// same name for one, and links a program with the build script of another board.
+///
+/// A name that cargo would refuse, or that a library has, gets the example's name as a prefix.
+fn package_name(directory: &Path, example: &str, package: &Package) -> String {
+    const RESERVED: &str = "alloc build core deps examples incremental std test";
+    let Some(name) = directory.file_name() else {
+        return example.to_owned();
+    };
+    let name = name.to_string_lossy();
+    let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+    let is_taken = RESERVED.split(' ').any(|word| word == name) || package.locks(&name);
+    match name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !is_taken {
+        true => name,
+        false => format!("{example}-{name}"),
     }
 }
 
@@ -189,6 +211,16 @@ mod tests {
             let target = boards::find(choice).unwrap().target;
             assert!(row.is_some_and(|row| row.contains(target)), "{choice}");
         }
+    }
+
+    #[test]
+    fn a_package_has_the_name_of_its_directory() {
+        let package = Package::lights().unwrap();
+        let name = |directory| package_name(Path::new(directory), LIGHTS, &package);
+        assert_eq!(name("../lights"), "lights");
+        assert_eq!(name("../my door"), "my-door");
+        assert_eq!(name("../3 doors"), "lights-3-doors");
+        assert_eq!(name("../pico"), "lights-pico");
     }
 
     #[test]

@@ -18,6 +18,8 @@ const ESP_RUST_VERSION: &str = "1.95";
 
 pub(super) struct NextSteps<'a> {
     pub(super) example: &'a str,
+    /// The name of the package, and of its program.
+    pub(super) name: &'a str,
     pub(super) board: &'a Board,
     /// The absolute path of the package.
     pub(super) directory: &'a Path,
@@ -46,7 +48,7 @@ impl Display for NextSteps<'_> {
 
 impl NextSteps<'_> {
     fn summary(&self) -> String {
-        let (example, board) = (self.example, self.board.name);
+        let (name, board) = (self.name, self.board.name);
         let directory = self.directory.display();
         let source = match self.libraries {
             Libraries::Git { commit, .. } => {
@@ -59,7 +61,7 @@ impl NextSteps<'_> {
             }
         };
         format!(
-            "Created the package `{example}` for {board} in {directory}. Your application is src/main.rs.\n\
+            "Created the package `{name}` for {board} in {directory}. Your application is src/main.rs.\n\
              {source} Keep the checkout where it is.\n\
              The firmware has run only in emulators, never on real boards."
         )
@@ -188,7 +190,7 @@ impl NextSteps<'_> {
     fn program(&self) -> PathBuf {
         // `join` keeps an absolute path as it is.
         let mut path = self.directory.join(self.target_directory);
-        path.extend([self.board.target, "release", self.example]);
+        path.extend([self.board.target, "release", self.name]);
         path
     }
 }
@@ -217,6 +219,7 @@ mod tests {
     fn steps_for(board: &str) -> String {
         let steps = NextSteps {
             example: LIGHTS,
+            name: LIGHTS,
             board: find(board).unwrap(),
             directory: Path::new("my lights"),
             target_directory: Path::new("target"),

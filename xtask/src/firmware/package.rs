@@ -88,8 +88,17 @@ impl Package {
 
     /// Renames `lights`, so that its binary does not overwrite another one in a shared target directory.
     pub(super) fn rename(&mut self, name: &str) {
+        self.rename_from(LIGHTS, name);
+    }
+
+    pub(super) fn rename_from(&mut self, example: &str, name: &str) {
         let line = |name| format!("name = \"{name}\"");
-        self.edit(MANIFEST, |text| text.replace(&line(LIGHTS), &line(name)));
+        self.edit(MANIFEST, |text| text.replace(&line(example), &line(name)));
+    }
+
+    /// Returns whether the lock file has a package of this name.
+    pub(super) fn locks(&self, name: &str) -> bool {
+        self.files["Cargo.lock"].contains(&format!("name = \"{name}\""))
     }
 
     pub(super) fn set(&mut self, file: &str, text: String) {
