@@ -86,7 +86,7 @@ fn package_name(directory: &Path, example: &str, package: &Package) -> String {
 fn package(example: &str, board: &Board) -> Result<Package> {
     match example {
         UART => Package::uart(),
-        _ => Package::lights_for(board),
+        _ => Package::lights_for(board).map(Package::testable_on_host),
     }
 }
 

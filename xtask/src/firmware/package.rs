@@ -67,6 +67,18 @@ impl Package {
         Ok(package)
     }
 
+    /// Makes the board's libraries, which do not compile for a host, dependencies only of builds for the board.
+    ///
+    /// The example itself must stay as it is: tests build it on the trees of releases, where cargo would then fail to find the
+    /// workspace of the boards.
+    pub(super) fn testable_on_host(mut self) -> Self {
+        const TABLE: &str = "
+# Only for the board, so that `cargo test --lib --target host-tuple` can test a state machine in src/lib.rs.
+[target.'cfg(target_os = \"none\")'.dependencies]";
+        self.edit(MANIFEST, |text| text.replace("# The board:", TABLE));
+        self
+    }
+
     fn example(name: &str, more_files: &[&str]) -> Result<Self> {
         let mut package = Self {
             files: BTreeMap::new(),
