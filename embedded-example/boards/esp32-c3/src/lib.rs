@@ -13,6 +13,7 @@
 
 #[macro_use]
 mod free;
+mod heap;
 mod reset;
 mod stack;
 
@@ -37,9 +38,7 @@ use raftbare_embedded::store::{Layout, Store};
 use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 
 pub use free::FreePeripherals;
-
-/// The size of the heap in bytes.
-const HEAP_LEN: usize = 48 * 1024;
+pub use heap::Heap;
 
 /// The baud rate of the serial links, the same on all boards of a cluster.
 const BAUD: u32 = if cfg!(feature = "fast-links") {
@@ -106,8 +105,15 @@ impl Esp {
     ///
     /// See [`raftbare_embedded::watchdog`] for how to choose it.
     pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
-        esp_alloc::heap_allocator!(size: HEAP_LEN);
+        Self::take_with_heap::<MS>(Heap::default()).await
+    }
+
+    /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
+    /// `Esp::take_with_heap::<8_000>(esp32_c3::heap!(128 * 1024))`. Give all boards of a cluster the same size.
+    pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
         let mut parts = esp_hal::init(esp_hal::Config::default());
+        // SAFETY: a second call has panicked above.
+        unsafe { heap.install() };
         let TimerGroup {
             timer0, mut wdt, ..
         } = TimerGroup::new(parts.TIMG0);

@@ -14,6 +14,7 @@
 mod free;
 mod links;
 
+use cortex_m::peripheral::SCB;
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_nrf::buffered_uarte::{BufferedUarteRx, BufferedUarteTx};
 use embassy_nrf::config::{HfclkSource, LfclkSource};
@@ -27,6 +28,7 @@ use embassy_time::Timer;
 use raftbare_embedded::store::Store;
 use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 
+pub use board_common::{Heap, heap};
 pub use free::FreePeripherals;
 
 /// The shortest and the longest election timeout of the settings firmware.
@@ -121,7 +123,13 @@ impl Dk {
     ///
     /// See [`raftbare_embedded::watchdog`] for how to choose it.
     pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
-        let panic = board_common::start();
+        Self::take_with_heap::<MS>(Heap::default()).await
+    }
+
+    /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
+    /// `take_with_heap::<8_000>(nrf52840_dk::heap!(64 * 1024))`. Give all boards of a cluster the same size.
+    pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
+        let panic = board_common::start_with(heap, SCB::sys_reset);
         let mut clocks = embassy_nrf::config::Config::default();
         // USB does nothing without the crystal, and the links' speed is exact with it.
         clocks.hfclk_source = HfclkSource::ExternalXtal;

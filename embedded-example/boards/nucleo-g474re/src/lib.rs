@@ -17,6 +17,7 @@ mod flash;
 #[macro_use]
 mod free;
 
+use cortex_m::peripheral::SCB;
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_stm32::flash::{Blocking, Flash};
 use embassy_stm32::gpio::{Input, Level, Output, Pull, Speed};
@@ -32,6 +33,7 @@ use raftbare_embedded::store::Store;
 use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 use static_cell::StaticCell;
 
+pub use board_common::{Heap, heap};
 pub use free::FreePeripherals;
 
 /// The address of the flash.
@@ -127,7 +129,13 @@ impl Nucleo {
     ///
     /// See [`raftbare_embedded::watchdog`] for how to choose it.
     pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
-        let panic = board_common::start();
+        Self::take_with_heap::<MS>(Heap::default()).await
+    }
+
+    /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
+    /// `take_with_heap::<8_000>(nucleo_g474re::heap!(64 * 1024))`. Give all boards of a cluster the same size.
+    pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
+        let panic = board_common::start_with(heap, SCB::sys_reset);
         flash::disable_boot0_pin();
         let mut config = embassy_stm32::Config::default();
         config.rcc.hse = Some(Hse {
