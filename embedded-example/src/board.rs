@@ -30,6 +30,14 @@ pub trait Board {
         usize::MAX
     }
 
+    /// Number of free bytes in a spare heap, which the allocator uses for what does not fit into the heap.
+    ///
+    /// It absorbs fragmentation and the peaks of concurrent calls. A service admits no state that needs it permanently, so
+    /// the boards of a cluster can have spare heaps of different sizes, or none.
+    fn spare_heap_free(&self) -> usize {
+        0
+    }
+
     /// Number of bytes of the stack that were never used.
     fn stack_free(&self) -> usize {
         0

@@ -12,8 +12,13 @@ SECTIONS
   } > RAM
 } INSERT BEFORE .data;
 
-PROVIDE(_stack_start = ADDR(.statics_start));
+PROVIDE(_stack_start = _spare_heap_start);
 PROVIDE(_stack_end = ORIGIN(RAM));
+
+/* The spare heap lies between the two. It takes up to 16 KiB, in whole KiB, of what the stack has beyond `_stack_kept`. */
+PROVIDE(_stack_kept = 96K);
+_spare_heap_end = ABSOLUTE(ADDR(.statics_start));
+_spare_heap_start = _spare_heap_end - (MIN(16K, _spare_heap_end - MIN(_spare_heap_end, _stack_end + _stack_kept)) & -1K);
 
 /* Only for programs that use `heap!`: the others choose their statics, and so their stack, by themselves. */
 ASSERT(!DEFINED(board_custom_heap) || SIZEOF(.data) + SIZEOF(.bss) + SIZEOF(.uninit) + 32K <= LENGTH(RAM),

@@ -16,5 +16,7 @@ MEMORY
 _store_sector_len = 2K;
 _store_snapshot_len = 4K;
 _store_after = 84K;
+/* Up to 16 KiB of what the stack has beyond this become a spare heap. */
+_stack_kept = 40K;
 INCLUDE store.x
 INCLUDE stack.x

@@ -70,6 +70,8 @@ enum Holes {
 pub(super) struct AdmissionControl<'a, B> {
     board: &'a B,
     capacity: Capacity,
+    /// The size of the [spare heap](Board::spare_heap_free).
+    spare: usize,
     /// Number of log entries that triggers compaction.
     snapshot_after: usize,
     /// The index of the entry or snapshot at which the board has panicked. Until the state is past that index, there
@@ -99,6 +101,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         Self {
             board,
             capacity,
+            spare: board.spare_heap_free(),
             snapshot_after: snapshot_after as usize,
             poison_index: None,
             poison_command: None,
@@ -109,6 +112,20 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             tracks_presence: false,
             presence_update: Vec::new(),
         }
+    }
+
+    /// Returns the free bytes of the heap and the spare heap.
+    fn free(&self) -> usize {
+        let spare = self.board.spare_heap_free();
+        self.board.heap_free().saturating_add(spare)
+    }
+
+    /// Returns whether the spare heap makes a reserve for fragmentation unnecessary.
+    ///
+    /// Small allocations fit into the holes of the heap, so the spare heap stays in one piece. It must hold the snapshots of
+    /// the flash and of a dry run, and one more as a margin.
+    fn has_spare_for(&self, snapshot: usize) -> bool {
+        self.spare >= 3 * snapshot
     }
 
     pub(super) fn is_banned(&self, command: &[u8]) -> bool {
@@ -152,7 +169,11 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     ) -> Result<bool, FormatError> {
         let snapshot = head_len(state) + state.state_len();
         let _copy = self.copy(state).transpose()?;
-        Ok(self.board.heap_free() >= 2 * snapshot + fragmentation(snapshot))
+        let free = match self.has_spare_for(snapshot) {
+            true => self.free(),
+            false => self.board.heap_free(),
+        };
+        Ok(free >= 2 * snapshot + fragmentation(snapshot))
     }
 
     /// Measures a state. Only a copy can show how much of the heap it takes, so this fails if the copy fails.
@@ -161,7 +182,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         state: &Replicated<M>,
         replica: &Replica<Payload>,
     ) -> Result<Usage, FormatError> {
-        let free = self.board.heap_free();
+        let free = self.free();
         let Some(_copy) = self.copy(state).transpose()? else {
             let mut usage = self.usage(state, replica, free, [0; 2], Holes::Reserved);
             if usage.bytes > self.max_copy {
@@ -169,7 +190,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             }
             return Ok(usage);
         };
-        let heap = free.saturating_sub(self.board.heap_free());
+        let heap = free.saturating_sub(self.free());
         // In the worst case, the state is one `Vec`, which doubles.
         Ok(self.usage(state, replica, free, [heap; 2], Holes::Reserved))
     }
@@ -195,8 +216,10 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         let snapshot = head + bytes;
         let reserve = match holes {
             // Half a snapshot is the margin that the firmware `full-state` tests.
-            Holes::Reserved => fragmentation(snapshot) + snapshot / 2,
-            Holes::Ignored => 0,
+            Holes::Reserved if !self.has_spare_for(snapshot) => {
+                fragmentation(snapshot) + snapshot / 2
+            }
+            _ => 0,
         };
         let transient = snapshot + present + (snapshot + reserve).max(2 * growth);
         let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
@@ -206,6 +229,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             .map(Vec::len)
             .sum();
         let unused = free.saturating_add(resident * present + log);
+        let unused = unused.saturating_sub(self.spare);
         let room = self.capacity.snapshot.saturating_sub(reserved);
         Usage {
             bytes,
@@ -221,8 +245,8 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         &self,
         proposal: &Proposal<'_, M, Payload>,
     ) -> Option<Error> {
-        let free = self.board.heap_free();
-        let taken = || free.saturating_sub(self.board.heap_free());
+        let free = self.free();
+        let taken = || free.saturating_sub(self.free());
         let own = Note::dry_run(proposal.command);
         let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?.ok()?;
         let present = taken();

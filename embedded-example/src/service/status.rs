@@ -145,10 +145,13 @@ impl fmt::Display for Waiting {
 /// The size of a state, and its two limits. The leader refuses commands that would make it grow beyond either.
 ///
 /// The heap must hold the state twice, once more if you watch it, and four snapshots, two of which are a reserve for
-/// fragmentation. A `Vec` that doubles needs up to three times its size on top. The smallest useful heap has 24 kB.
+/// fragmentation. A [spare heap](crate::Board::spare_heap_free) for three snapshots replaces that reserve. A `Vec` that doubles
+/// needs up to three times its size on top. The smallest useful heap has 24 kB.
 ///
-/// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong), and other commands still work. Only the leader
-/// checks, so give all boards the same memory. It cannot refuse growth in `wake`.
+/// A refused `write` returns [`StateTooLong`](super::Error::StateTooLong). Commands that do not lengthen the state still work,
+/// but a larger number can take one more byte. **So cap your collections in `apply`: a full state also refuses to count.**
+///
+/// Only the leader checks, so give all boards the same store and heap. It cannot refuse growth in `wake`.
 ///
 /// # Old answers
 ///

@@ -36,7 +36,8 @@ def recurse(bench: Bench, board: Esp32C3, frame_len: int, *prologue: int) -> Non
 
 @pytest.mark.parametrize("frame_len", [16, 2048])
 def test_an_overflow_stops_before_the_statics(bench: Bench, board: Esp32C3, frame_len: int) -> None:
-    canary, address = b"\xa5" * 4096, board.image.symbols["_stack_end"]
+    # The guard begins above the spare heap.
+    canary, address = b"\xa5" * 4096, board.image.symbols["__stack_chk_guard"] + 4 + 16 * 1024
     board.processor.write(address, canary)
     recurse(bench, board, frame_len)
     assert board.processor.read(address, len(canary)) == canary

@@ -36,6 +36,13 @@ const STORED_STATES: [&str; 4] = [
     "collection=bytes earlier_heap=52736",
 ];
 
+/// With the default heap and a spare heap, the leader admits what 0.1.10 admitted, and survives as many writers as it takes calls.
+const CONCURRENT: [&str; 3] = [
+    "collection=map tasks=8 spare=16384 min_items=65",
+    "collection=list tasks=8 spare=16384 min_items=67",
+    "collection=bytes tasks=8 spare=16384 min_items=64",
+];
+
 /// Builds the check binaries, and returns their directory.
 pub(crate) fn compile() -> Result<PathBuf> {
     // The feature changes only the memory map of the binary `durable`.
@@ -58,8 +65,10 @@ pub(crate) fn all() -> Result<()> {
 fn fill_states(program: &Path) -> Result<()> {
     let mut cases = Vec::new();
     let mut stored_states = &STORED_STATES[..1];
+    let mut concurrent = &CONCURRENT[..1];
     if env::var_os(LONG).is_some() {
         stored_states = &STORED_STATES;
+        concurrent = &CONCURRENT;
         for collection in ["list", "map", "bytes"] {
             for (watcher, writer) in [(true, 1), (true, 2), (false, 1), (false, 2)] {
                 let case = format!("collection={collection} watcher={watcher} writer={writer}");
@@ -71,7 +80,12 @@ fn fill_states(program: &Path) -> Result<()> {
         cases.push(format!("collection=map heap=45056 margin={HEAP_MARGIN}"));
     }
     cases.push("collection=list heap=45056 failure=true".to_owned());
-    cases.extend(stored_states.iter().map(ToString::to_string));
+    cases.extend(
+        stored_states
+            .iter()
+            .chain(concurrent)
+            .map(ToString::to_string),
+    );
     for case in cases {
         emulate(program, &Vec::from_iter(case.split(' ')))?;
     }

@@ -1,13 +1,65 @@
 //! The global allocator, and [`Heap`], its memory.
 
+use core::alloc::{GlobalAlloc, Layout};
+use core::arch::global_asm;
 use core::mem::MaybeUninit;
+use core::ops::Range;
 
 use embedded_alloc::LlffHeap;
 
 use crate::heap::HEAP_LEN;
 
 #[global_allocator]
-static ALLOCATOR: LlffHeap = LlffHeap::empty();
+static ALLOCATOR: Allocator = Allocator {
+    main: LlffHeap::empty(),
+    spare: LlffHeap::empty(),
+};
+
+struct Allocator {
+    main: LlffHeap,
+    /// Takes what does not fit into `main`.
+    spare: LlffHeap,
+}
+
+// SAFETY: it delegates to one of the heaps, and frees each block to the heap from which it came.
+unsafe impl GlobalAlloc for Allocator {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: the caller upholds the same contract.
+        match unsafe { self.main.alloc(layout) } {
+            // SAFETY: as above.
+            block if block.is_null() => unsafe { self.spare.alloc(layout) },
+            block => block,
+        }
+    }
+
+    unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        let heap = match spare_memory().contains(&block.addr()) {
+            true => &self.spare,
+            false => &self.main,
+        };
+        // SAFETY: the caller upholds the same contract.
+        unsafe { heap.dealloc(block, layout) };
+    }
+}
+
+// Without `stack.x`, the weak symbols are 0.
+global_asm!(
+    ".weak _spare_heap_start, _spare_heap_end",
+    ".global board_spare_heap",
+    ".pushsection .rodata.board_spare_heap, \"a\"",
+    ".balign 4",
+    "board_spare_heap: .word _stack_start, _spare_heap_start, _spare_heap_end",
+    ".popsection",
+);
+
+/// Returns the addresses that `stack.x` has left free for the spare heap. There are none if `memory.x` places the stack itself.
+fn spare_memory() -> Range<usize> {
+    unsafe extern "C" {
+        safe static board_spare_heap: [usize; 3];
+    }
+    let [stack_start, start, end] = board_spare_heap;
+    start..if stack_start == start { end } else { start }
+}
 
 /// The memory for the heap: [`HEAP_LEN`] bytes by default, or the size given to [`heap!`](crate::heap!).
 pub struct Heap(*mut [MaybeUninit<u8>]);
@@ -24,7 +76,16 @@ impl Heap {
     /// Gives the memory to the allocator. Panics if the allocator already has memory.
     pub(crate) fn install(self) {
         // SAFETY: only a `Heap` uses this memory, and a second call panics.
-        unsafe { ALLOCATOR.init(self.0.expose_provenance(), self.0.len()) };
+        unsafe {
+            ALLOCATOR
+                .main
+                .init(self.0.expose_provenance(), self.0.len());
+        }
+        let spare = spare_memory();
+        if !spare.is_empty() {
+            // SAFETY: neither the stack nor a static is there.
+            unsafe { ALLOCATOR.spare.init(spare.start, spare.len()) };
+        }
     }
 }
 
@@ -50,7 +111,12 @@ macro_rules! heap {
     }};
 }
 
-/// Returns the number of free bytes in the heap.
+/// Returns the number of free bytes in the heap, without the spare heap.
 pub fn heap_free() -> usize {
-    ALLOCATOR.free()
+    ALLOCATOR.main.free()
+}
+
+/// Returns the number of free bytes in the spare heap, which takes what does not fit into the heap.
+pub fn spare_heap_free() -> usize {
+    ALLOCATOR.spare.free()
 }

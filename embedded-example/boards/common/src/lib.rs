@@ -26,6 +26,7 @@
 //! |---|---|
 //! | `_store_before = 384K;`, `_store_after = 212K;` | levels the wear over this much more flash around `STORE`, which extends its lifetime in proportion. `FLASH` must leave room |
 //! | `_store_snapshot_len = 8K;` | sets the size limit of the state. Lengthen `STORE` by twice the increase |
+//! | `_stack_kept = 40K;` | the stack keeps this much, by default 96 KiB. Up to 16 KiB of the rest become a [spare heap](raftbare_embedded::Board::spare_heap_free) |
 //!
 //! | Board | Store | Program |
 //! |---|---|---|
@@ -59,7 +60,7 @@ use core::ptr;
 use cortex_m::peripheral::SCB;
 use raftbare_embedded::store::Layout;
 
-pub use allocator::{Heap, heap_free};
+pub use allocator::{Heap, heap_free, spare_heap_free};
 pub use heap::HEAP_LEN;
 pub use reset::restart;
 pub use rest::{Rest, Watchdog};

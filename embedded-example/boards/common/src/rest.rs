@@ -51,6 +51,10 @@ impl<L: OutputPin, W: Watchdog> Board for Rest<L, W> {
         crate::heap_free()
     }
 
+    fn spare_heap_free(&self) -> usize {
+        crate::spare_heap_free()
+    }
+
     fn stack_free(&self) -> usize {
         crate::stack_free()
     }

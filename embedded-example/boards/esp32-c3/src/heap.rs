@@ -1,8 +1,10 @@
-//! [`Heap`], the memory of the allocator.
+//! [`Heap`], the memory of the allocator, and the spare heap.
 
 use core::mem::MaybeUninit;
 
 use esp_alloc::{HEAP, HeapRegion, MemoryCapability};
+
+use crate::stack;
 
 /// The default size of the heap in bytes.
 const HEAP_LEN: usize = 48 * 1024;
@@ -45,4 +47,26 @@ macro_rules! heap {
         // SAFETY: no other code can name this static.
         unsafe { $crate::Heap::new(&raw mut MEMORY) }
     }};
+}
+
+/// Makes the memory that the stack can spare the allocator's last region. Returns the index of that region.
+///
+/// The allocator has only three regions, and the application's come first. So this waits until a service starts.
+///
+/// # Safety
+///
+/// Call this only once.
+pub(crate) unsafe fn add_spare() -> Option<usize> {
+    let index = HEAP.stats().region_stats.iter().position(Option::is_none)?;
+    let spare = Some(stack::spare()).filter(|spare| !spare.is_empty())?;
+    let start = core::ptr::with_exposed_provenance_mut(spare.start);
+    // SAFETY: the stack ends above this memory.
+    unsafe { Heap::new(core::ptr::slice_from_raw_parts_mut(start, spare.len())).install() };
+    Some(index)
+}
+
+/// Returns the number of free bytes in a region of the allocator.
+pub(crate) fn free_in(region: Option<usize>) -> usize {
+    let free = |index: usize| Some(HEAP.stats().region_stats.get(index)?.as_ref()?.free);
+    region.and_then(free).unwrap_or(0)
 }

@@ -17,7 +17,7 @@ mod heap;
 mod reset;
 mod stack;
 
-use core::cell::RefCell;
+use core::cell::{OnceCell, RefCell};
 
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_time::Timer;
@@ -183,6 +183,7 @@ impl Esp {
                 )),
                 watchdog: RefCell::new(wdt),
                 start_reason: reset::take_reason(),
+                spare_region: OnceCell::new(),
             },
         };
         (board, free_peripherals!(parts))
@@ -220,6 +221,8 @@ pub struct Rest {
     led: RefCell<Output<'static>>,
     watchdog: RefCell<Wdt<TIMG0<'static>>>,
     start_reason: &'static str,
+    /// The allocator's region with the spare heap, if there is room for one.
+    spare_region: OnceCell<Option<usize>>,
 }
 
 impl Board for Rest {
@@ -232,7 +235,14 @@ impl Board for Rest {
     }
 
     fn heap_free(&self) -> usize {
-        esp_alloc::HEAP.free()
+        let spare = heap::free_in(self.spare_region.get().copied().flatten());
+        esp_alloc::HEAP.free().saturating_sub(spare)
+    }
+
+    fn spare_heap_free(&self) -> usize {
+        // SAFETY: there is only one `Rest`.
+        let add = || unsafe { heap::add_spare() };
+        heap::free_in(*self.spare_region.get_or_init(add))
     }
 
     fn stack_free(&self) -> usize {

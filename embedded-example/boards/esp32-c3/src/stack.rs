@@ -20,13 +20,30 @@ const PAINT: u32 = 0xcccc_cccc;
 /// Stays unpainted below the stack pointer, for the functions that an unoptimized build calls while it paints.
 const MARGIN: usize = 512;
 
+/// The spare heap takes up to `MAX_SPARE` bytes of what the stack has beyond `KEPT`, as `stack.x` does on a Cortex-M.
+const KEPT: usize = 96 * 1024;
+const MAX_SPARE: usize = 16 * 1024;
+
+unsafe extern "C" {
+    /// The word that esp-hal watches, near the end of the stack.
+    static __stack_chk_guard: u32;
+    static _stack_end: u32;
+    static _stack_start: u32;
+}
+
+/// Returns the addresses of the spare heap, below the guard.
+pub(crate) fn spare() -> Range<usize> {
+    let start = (&raw const __stack_chk_guard).addr() + 4;
+    let room = ((&raw const _stack_start).addr() - start).saturating_sub(KEPT);
+    start..start + room.min(MAX_SPARE) / 1024 * 1024
+}
+
 /// Returns the addresses of the guard, and of the usable stack above it.
 fn regions() -> (Range<usize>, Range<usize>) {
-    unsafe extern "C" {
-        static _stack_end: u32;
-        static _stack_start: u32;
-    }
-    let bottom = (&raw const _stack_end).addr();
+    let bottom = match spare() {
+        spare if spare.is_empty() => (&raw const _stack_end).addr(),
+        spare => spare.end,
+    };
     let top = (&raw const _stack_start).addr();
     let limit = (bottom + (top - bottom) / 16).next_multiple_of(4);
     (bottom..limit, limit..top)

@@ -14,10 +14,12 @@ use semihosting::println;
 /// In the PSRAM of the machine, behind the flashes: the stack of the other nodes ends where their heap begins.
 const OTHER_HEAP: usize = crate::flash::START + (2 << 20);
 const OTHER_HEAP_LEN: usize = 12 << 20;
+const SPARE_HEAP: usize = OTHER_HEAP + OTHER_HEAP_LEN;
 
 #[global_allocator]
 static HEAP: Heaps = Heaps {
     own: LlffHeap::empty(),
+    spare: LlffHeap::empty(),
     others: LlffHeap::empty(),
     is_elsewhere: AtomicBool::new(false),
     peak: AtomicUsize::new(0),
@@ -26,6 +28,8 @@ static HEAP: Heaps = Heaps {
 struct Heaps {
     /// The heap of the small chip.
     own: LlffHeap,
+    /// As on the boards, this takes what does not fit into `own`. Empty by default.
+    spare: LlffHeap,
     others: LlffHeap,
     /// Whether one of the other nodes is running.
     is_elsewhere: AtomicBool,
@@ -41,15 +45,20 @@ unsafe impl GlobalAlloc for Heaps {
             return unsafe { self.others.alloc(layout) };
         }
         // SAFETY: the caller upholds the same contract.
-        let pointer = unsafe { self.own.alloc(layout) };
+        let mut pointer = unsafe { self.own.alloc(layout) };
+        if pointer.is_null() {
+            // SAFETY: the caller upholds the same contract.
+            pointer = unsafe { self.spare.alloc(layout) };
+        }
         self.peak.fetch_max(self.own.used(), Ordering::Relaxed);
         pointer
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        let heap = match pointer.addr() >= OTHER_HEAP {
-            true => &self.others,
-            false => &self.own,
+        let heap = match pointer.addr() {
+            SPARE_HEAP.. => &self.spare,
+            OTHER_HEAP.. => &self.others,
+            _ => &self.own,
         };
         // SAFETY: the caller upholds the same contract.
         unsafe { heap.dealloc(pointer, layout) };
@@ -65,9 +74,21 @@ pub(crate) fn start<const LEN: usize>(heap: &'static mut [MaybeUninit<u8>; LEN])
     }
 }
 
+/// Gives the small chip a spare heap of this many bytes. Panics if it already has one.
+pub fn add_spare_heap(len: usize) {
+    assert!(len <= 1 << 20);
+    // SAFETY: nothing else uses this memory, and a second call panics.
+    unsafe { HEAP.spare.init(SPARE_HEAP, len) };
+}
+
 /// Free bytes of the small chip's heap.
 pub fn heap_free() -> usize {
     HEAP.own.free()
+}
+
+/// Free bytes of the small chip's spare heap.
+pub fn spare_heap_free() -> usize {
+    HEAP.spare.free()
 }
 
 /// Returns the peak use of the small chip's heap since the last call, in bytes.

@@ -16,6 +16,12 @@ pub(crate) struct Case {
     pub(crate) failure: bool,
     /// The ID of the node that writes.
     pub(crate) writer: u8,
+    /// The number of its tasks that overwrite items at the same time, up to 8.
+    pub(crate) tasks: usize,
+    /// The size of the leader's spare heap in bytes.
+    pub(crate) spare: usize,
+    /// The number of items that the leader must admit.
+    pub(crate) min_items: usize,
     /// The size of the leader's heap in bytes.
     pub(crate) heap: usize,
     /// The bytes of that heap which the leader counts as free, but cannot allocate.
@@ -31,6 +37,9 @@ impl Case {
             watcher: true,
             failure: false,
             writer: 1,
+            tasks: 1,
+            spare: 0,
+            min_items: 1,
             heap: HEAP_LEN,
             margin: 0,
             earlier_heap: None,
@@ -43,6 +52,9 @@ impl Case {
                 Some(("watcher", value)) => case.watcher = parse(value),
                 Some(("failure", value)) => case.failure = parse(value),
                 Some(("writer", value)) => case.writer = parse(value),
+                Some(("tasks", value)) => case.tasks = parse(value),
+                Some(("spare", value)) => case.spare = parse(value),
+                Some(("min_items", value)) => case.min_items = parse(value),
                 Some(("heap", value)) => case.heap = parse(value),
                 Some(("margin", value)) => case.margin = parse(value),
                 Some(("earlier_heap", value)) => case.earlier_heap = Some(parse(value)),

@@ -20,13 +20,16 @@ use core::hint::black_box;
 use core::mem::MaybeUninit;
 use core::pin::pin;
 
+use embassy_futures::join::join_array;
 use embassy_futures::poll_once;
 use embassy_futures::select::{select, select3};
 use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
 use embassy_sync::pipe::Pipe;
 use embassy_sync::signal::Signal;
 use embassy_time::{Duration, Instant};
-use qemu_small::{Flash, Machine, Program, Wire, elsewhere, heap_free};
+use qemu_small::{
+    Flash, Machine, Program, Wire, add_spare_heap, elsewhere, heap_free, spare_heap_free,
+};
 use raftbare_embedded::Board;
 use raftbare_embedded::service::{Config, Error, Service};
 use raftbare_embedded::store::{Layout, Store};
@@ -71,6 +74,10 @@ impl Board for Chip {
             Self::Leader { margin } => heap_free() + margin,
             Self::Follower => usize::MAX,
         }
+    }
+
+    fn spare_heap_free(&self) -> usize {
+        spare_heap_free()
     }
 }
 
@@ -194,11 +201,28 @@ impl<'a> Cluster<'a> {
         let mut slowest = Duration::MIN;
         for number in 1..=OVERWRITES {
             let start = Instant::now();
-            let answer = self.write(|| Command::Overwrite(collection, item(number)));
+            let answer = self.write(|| Command::Overwrite(collection, 0, item(number)));
             assert_eq!(answer, Ok(count), "overwrite {number}");
             slowest = slowest.max(start.elapsed());
         }
         slowest
+    }
+
+    /// Lets several tasks of the leader overwrite all items in turn.
+    fn overwrite_concurrently(&mut self, count: usize) {
+        let Case {
+            collection, tasks, ..
+        } = self.case;
+        let service = &self.services[0];
+        let task = async |first: usize| {
+            for number in (first..OVERWRITES).step_by(tasks).filter(|_| first < tasks) {
+                let index = (number * 7 % count) as u8;
+                let command = Command::Overwrite(collection, index, item(number));
+                assert_eq!(service.write(command).await, Ok(count));
+            }
+        };
+        let tasks = join_array([0, 1, 2, 3, 4, 5, 6, 7].map(|first| task(first)));
+        self.machine.wait(pin!(tasks));
     }
 }
 
@@ -208,11 +232,17 @@ fn main() -> ! {
         ConstStaticCell::new([MaybeUninit::uninit(); MAX_HEAP]);
     let machine = &mut Machine::start(HEAP.take(), Vec::new);
     let case = Case::from_arguments();
+    if case.spare > 0 {
+        add_spare_heap(case.spare);
+    }
     let heap = case.earlier_heap.unwrap_or(case.heap);
     let mut cluster = Cluster::boot(machine, Case { heap, ..case });
     let count = cluster.fill();
     println!("{case:?}: {count} items");
-    assert!(count > 0, "the leader has admitted nothing");
+    assert!(
+        count >= case.min_items,
+        "the leader has admitted too little"
+    );
     if case.earlier_heap.is_some() {
         cluster.power_off();
         cluster = Cluster::boot(machine, case);
@@ -223,6 +253,9 @@ fn main() -> ! {
             cluster.notices_failure(),
             "a full state keeps a failed board present"
         );
+    }
+    if case.tasks > 1 {
+        cluster.overwrite_concurrently(count);
     }
     let slowest = cluster.overwrite(count);
     // Only a state above the limit may pause the leader.

@@ -45,8 +45,8 @@ impl FromStr for Collection {
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Command {
     Push(Collection, String),
-    /// Replaces the first item by another of the same length.
-    Overwrite(Collection, String),
+    /// Replaces the item at an index by another of the same length.
+    Overwrite(Collection, u8, String),
     Clear,
     Roll(Roll),
 }
@@ -68,12 +68,15 @@ impl StateMachine for Shelf {
                 self.map.insert(self.map.len() as u16, item);
             }
             Command::Push(Collection::Bytes, item) => self.bytes.extend(item.as_bytes()),
-            Command::Overwrite(Collection::List, item) => self.list[0] = item,
-            Command::Overwrite(Collection::Map, item) => {
-                self.map.insert(0, item);
+            Command::Overwrite(Collection::List, index, item) => {
+                self.list[usize::from(index)] = item
             }
-            Command::Overwrite(Collection::Bytes, item) => {
-                self.bytes[..ITEM_LEN].copy_from_slice(item.as_bytes());
+            Command::Overwrite(Collection::Map, index, item) => {
+                self.map.insert(index.into(), item);
+            }
+            Command::Overwrite(Collection::Bytes, index, item) => {
+                let start = usize::from(index) * ITEM_LEN;
+                self.bytes[start..][..ITEM_LEN].copy_from_slice(item.as_bytes());
             }
             Command::Clear => *self = Self::default(),
             Command::Roll(roll) => {
