@@ -196,6 +196,9 @@ mod tests {
                 _ => (board.chip.unwrap(), "memory.x"),
             };
             assert!(config.contains(runner), "{choice}");
+            let may_reset = config.contains(" --no-catch-reset --no-catch-hardfault\"");
+            let has_own_probe = ["nrf52840-dk", "nucleo-g474re"].contains(&choice);
+            assert_eq!(may_reset, has_own_probe, "{choice}");
             for file in [layout, "Cargo.lock"] {
                 assert!(directory.join(file).is_file(), "{choice}: {file}");
             }
