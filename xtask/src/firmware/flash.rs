@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{Args, builder::PossibleValuesParser};
 use std::{
     io::{self, BufRead},
-    process::Command,
+    process::{Command, Stdio},
 };
 
 const WARNING: &str = "a store may hold the last copy of acknowledged writes. Erase it only after another board has \
@@ -127,14 +127,17 @@ fn chip(board: &Board) -> Result<&'static str> {
 }
 
 fn probe_rs(subcommand: &str, chip: &str) -> Command {
-    let mut command = program("probe-rs");
-    command.args([subcommand, "--chip", chip]);
-    command
+    tool("probe-rs", &[subcommand, "--chip", chip])
 }
 
 fn espflash(subcommand: &str) -> Command {
-    let mut command = program("espflash");
-    command.arg(subcommand);
+    tool("espflash", &[subcommand])
+}
+
+/// If several boards are attached, the tool asks which one to take.
+fn tool(name: &str, arguments: &[&str]) -> Command {
+    let mut command = program(name);
+    command.args(arguments).stdin(Stdio::inherit());
     command
 }
 
