@@ -10,6 +10,8 @@ const SECTOR: u32 = 16;
 const MAGIC: [u32; 2] = [0x0a32_4655, 0x9e5d_5157];
 const END: u32 = 0x0ab1_6f30;
 const HAS_FAMILY: u32 = 0x2000;
+/// The RP2350 writes this family to its addresses. It confines [`Family::Rp2350`] to a partition, if the flash has any.
+const ABSOLUTE: u32 = 0xe48b_ff57;
 
 /// The chip families, as their boot loaders identify them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +24,10 @@ pub(crate) enum Family {
 /// Returns the UF2 file for these segments. It has no gaps: the RP2040's boot ROM erases a sector at every 16th *block*, so
 /// if blocks and pages are out of step, it skips sectors or erases what it has just written.
 pub(crate) fn file(segments: &[Segment<'_>], family: Family) -> Vec<u8> {
+    blocks(segments, family as u32)
+}
+
+fn blocks(segments: &[Segment<'_>], family: u32) -> Vec<u8> {
     let mut pages = BTreeMap::<u32, [u8; PAGE as usize]>::new();
     for segment in segments {
         for (address, &byte) in (segment.address..).zip(segment.bytes) {
@@ -46,7 +52,7 @@ pub(crate) fn file(segments: &[Segment<'_>], family: Family) -> Vec<u8> {
             PAGE,
             number,
             count,
-            family as u32,
+            family,
         ];
         file.extend(head.into_iter().flat_map(u32::to_le_bytes));
         file.extend_from_slice(bytes);
@@ -65,7 +71,10 @@ pub(crate) fn blank(len: u32, family: Family) -> Vec<u8> {
         memory: len,
         is_writable: false,
     };
-    file(&[flash], family)
+    match family {
+        Family::Rp2040 => file(&[flash], family),
+        Family::Rp2350 => blocks(&[flash], ABSOLUTE),
+    }
 }
 
 #[cfg(test)]
@@ -94,6 +103,13 @@ mod tests {
         }
         assert_eq!(file[32], 7);
         assert_eq!(file[1024 + 32 + 0x0f..1024 + 32 + 0x11], [0, 9]);
+    }
+
+    #[test]
+    fn a_blank_image_ignores_partitions() {
+        for (family, id) in [(Family::Rp2040, 0xe48b_ff56), (Family::Rp2350, 0xe48b_ff57)] {
+            assert_eq!(blank(PAGE, family)[28..32], u32::to_le_bytes(id));
+        }
     }
 
     #[test]
