@@ -31,7 +31,7 @@ pub(super) struct FlashOptions {
     /// Use 1,000,000 baud for the links instead of 115,200; all boards of a cluster must use the same speed
     #[arg(long)]
     fast: bool,
-    /// Erase the whole chip if it is locked, as a new nRF52840 is; asks for confirmation
+    /// Erase the whole chip if it is locked, as a new or erased nRF52840 is; asks for confirmation
     #[arg(long)]
     unlock: bool,
 }
@@ -78,7 +78,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
     }
     run(download.arg(build()?)).inspect_err(|_| {
         if chip == LOCKED_CHIP && !options.unlock {
-            console::note("if probe-rs says that the chip is locked, as a new one is, add --unlock: that erases the chip");
+            console::note("if probe-rs says that the chip is locked, as a new or erased one is, add --unlock: that erases the chip");
         }
     })?;
     run(&mut probe_rs("reset", chip))

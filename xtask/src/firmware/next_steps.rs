@@ -16,6 +16,8 @@ use std::{
 /// The `rust-version` of the crate `esp32-c3`.
 const ESP_RUST_VERSION: &str = "1.95";
 
+const PROBE_SETUP: &str = "https://probe.rs/docs/getting-started/probe-setup/";
+
 pub(super) struct NextSteps<'a> {
     pub(super) example: &'a str,
     /// The name of the package, and of its program.
@@ -98,12 +100,19 @@ impl NextSteps<'_> {
     }
 
     fn wire(&self) -> Vec<String> {
-        vec![
+        let mut lines = vec![
             "Wire three boards in a ring, and give them the node IDs 1, 2 and 3. See \"Wiring\" in".into(),
             format!("{}.", hardware_guide().display()),
             "src/main.rs names the pins of the button and the LED. Connect each part from its pin to ground, the LED through".into(),
             "330 ohms, unless the part is on the board.".into(),
-        ]
+        ];
+        if self.is_esp() {
+            lines.push("Not every ESP32-C3 board has the pins and the native USB that this needs: the guide names one.".into());
+        }
+        if !self.has_drive() {
+            lines.push("Then attach all three by USB, and keep them powered together: a running board can damage an unpowered one.".into());
+        }
+        lines
     }
 
     fn erase(&self) -> Vec<String> {
@@ -115,7 +124,11 @@ impl NextSteps<'_> {
             lines.extend([
                 "Both erasing and flashing need this tool:".into(),
                 self.install_tool(),
-                "To erase the attached board:".into(),
+                match self.is_esp() {
+                    true => "If it cannot connect, hold BOOT while you press the reset button. After flashing, reset again.".into(),
+                    false => format!("Linux needs udev rules, and Windows may need a driver: {PROBE_SETUP}"),
+                },
+                "To erase a board, which the tool lets you choose:".into(),
             ]);
         }
         lines.extend([
@@ -142,16 +155,16 @@ impl NextSteps<'_> {
                 "Flash each board. Hold BOOTSEL while you plug it in, and copy the .uf2 file from this command to its drive:".into(),
                 change_to(&root()),
                 command(&format!("cargo xtask firmware convert {board} {program}")),
-                "Or flash through a debug probe:".into(),
+                format!("Or flash through a debug probe, which you set up as in {PROBE_SETUP}"),
                 self.install_tool(),
             ]);
         } else {
-            lines.push("Attach one board at a time by USB, and flash it. Then end the command with Ctrl-C:".into());
+            lines.push("Flash each board: choose it when the tool asks, and then end the command with Ctrl-C:".into());
         }
         lines.extend(run);
         if self.board.chip == Some(LOCKED_CHIP) {
             lines.extend([
-                "A new nRF52840 is locked. Unlocking erases the whole chip, so do this only for a board without data:".into(),
+                "A new or erased nRF52840 is locked. Unlocking erases the whole chip, so do this only for a board without data:".into(),
                 command("cargo run --release -- --allow-erase-all"),
             ]);
         }
@@ -237,6 +250,8 @@ mod tests {
             ("firmware convert", &["pico", "pico2"]),
             ("--allow-erase-all", &["nrf52840-dk"]),
             ("in either direction", &["nucleo-g474re"]),
+            ("powered together", &boards[2..]),
+            ("probe-setup", &boards[..4]),
             ("needs Rust", &["esp32-c3"]),
             ("espflash", &["esp32-c3"]),
         ] {
