@@ -1,11 +1,5 @@
-/* The program has 384 KiB of the flash, and the store the last 128 KiB. The first 256 KiB are a bank of their own: a program
-   that is larger stalls while the store erases a sector, and has never run, not even on the chip's model.
-
-   This layout overlaps that of the crate `nucleo-g474re`, whose store begins at 0x08040000. Change the layout, in either
-   direction, only after `cargo xtask firmware erase nucleo-g474re`. Otherwise a board can start an empty cluster, or revive an
-   older store. Erasing deletes the board's data. To keep the cluster's data, keep the application the same, and change one
-   board at a time: `remove` it at the console of another board, erase it, flash it, `replace` it, and wait for `healthy`.
-   If `remove` fails, or the cluster does not become `healthy`, erase nothing more. */
+/* The program has 384 KiB of the flash, and the store the last 128 KiB. This overlaps the layout of the crate `nucleo-g474re`.
+   Before you switch, or if your program exceeds 256 KiB, read "The flash area of the store" in raftbare's docs/guides/hardware.md. */
 MEMORY
 {
   FLASH : ORIGIN = 0x08000000, LENGTH = 384K

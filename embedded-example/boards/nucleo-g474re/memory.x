@@ -1,7 +1,7 @@
 /* The program has one half of the flash, the store is in the other one: the chip goes on while it erases that.
 
-   The layout in `lights.x` has room for a larger program, and overlaps this layout. Change the layout, in either direction, only
-   after `cargo xtask firmware erase nucleo-g474re`. First read in `lights.x` how to keep the cluster's data. */
+   The layout in `lights.x` has room for a larger program, and overlaps this layout. Before you switch, read
+   "The flash area of the store" in docs/guides/hardware.md. */
 MEMORY
 {
   FLASH : ORIGIN = 0x08000000, LENGTH = 256K

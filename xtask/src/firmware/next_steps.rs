@@ -139,7 +139,7 @@ impl NextSteps<'_> {
             lines.extend([
                 "The layout in this package's memory.x overlaps that of the board crate, which the demos use. Change the layout,".into(),
                 "in either direction, only after `firmware erase`. Otherwise a board can start an empty cluster, or revive an".into(),
-                "older store. memory.x says how to keep the data of the same application. Another application cannot take over".into(),
+                "older store. The guide says how to keep the data of the same application. Another application cannot take over".into(),
                 "a cluster's data, so read out what you need first.".into(),
             ]);
         }

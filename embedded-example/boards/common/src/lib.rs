@@ -41,11 +41,8 @@
 //! later firmware can extend the store, but must not shrink or move it.**
 //!
 //! The Nucleo has no `_store_before`, so a larger program must move the store. Copy `nucleo-g474re/lights.x` into your
-//! package as `memory.x`: it has 384 KiB of `FLASH`, `STORE` at 0x08060000, and `_store_after = 84K`. **The two layouts
-//! overlap, so change the layout, in either direction, only after `cargo xtask firmware erase nucleo-g474re`.** To keep
-//! the cluster's data, keep the application the same, and change one board at a time: `remove` it at the console of
-//! another board, erase it, flash it, `replace` it, and wait for `healthy`. If `remove` fails, or the cluster does not
-//! become `healthy`, erase nothing more.
+//! package as `memory.x`: it has 384 KiB of `FLASH`, `STORE` at 0x08060000, and `_store_after = 84K`. **First read
+//! "The flash area of the store" in `docs/guides/hardware.md`: the two layouts overlap.**
 #![no_std]
 
 mod allocator;
