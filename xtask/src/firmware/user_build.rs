@@ -11,7 +11,7 @@ use crate::{
     },
     util::{
         console,
-        process::{ask, root, run, target_dir},
+        process::{root, run, target_dir},
     },
 };
 use anyhow::{Context, Result, ensure};
@@ -99,15 +99,14 @@ fn compile(manifest: &Path, target: &str, selection: &[&str]) -> Result<PathBuf>
 
 /// Flags for the compiler, so that panics name files as on a user's machine. The last prefix that matches applies.
 fn user_paths() -> Result<Vec<String>> {
-    let sysroot = ask(rustc::command().args(["--print", "sysroot"]));
-    let sysroot = sysroot.context("rustc does not print its sysroot")?;
+    let sysroot = rustc::sysroot().context("rustc does not print its sysroot")?;
     let version = rustc::version().context("rustc does not print its version")?;
     let boards = format!("{CHECKOUT}/embedded-example/boards");
     let prefixes = [
         // Cargo passes relative paths for the members of a workspace. To a user, the board crates are git dependencies.
         (PathBuf::new(), boards.as_str()),
         (root(), CHECKOUT),
-        (sysroot.into(), TOOLCHAIN),
+        (sysroot, TOOLCHAIN),
         (target_dir().join("library").join(version), TOOLCHAIN),
     ];
     let registries = registry_sources().map(|path| (path, REGISTRY));

@@ -23,6 +23,11 @@ pub(crate) fn host() -> Result<String> {
     ask(command().args(["--print", "host-tuple"])).context("rustc does not print its host")
 }
 
+/// The directory of the active toolchain.
+pub(crate) fn sysroot() -> Option<PathBuf> {
+    ask(command().args(["--print", "sysroot"])).map(PathBuf::from)
+}
+
 /// Whether the active toolchain has a standard library for the target.
 pub(super) fn has_target(target: &str) -> bool {
     ask(command().args(["--print", "target-libdir", "--target", target]))

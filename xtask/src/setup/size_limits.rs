@@ -9,8 +9,7 @@ use anyhow::Result;
 /// Ends the error of each limit that only catches accidental growth.
 pub(crate) const MAY_BE_RAISED: &str = "This limit only catches accidents, so a fix may raise it";
 
-const NOT_CHECKED: &str = "size limits are not checked: that needs a toolchain without ready-made libraries for other targets, \
-                           and `micromamba`, which fetches the library's sources";
+const NOT_CHECKED: &str = "size limits are not checked: for that, run `rustup component add rust-src`, and set XTASK_BUILD_STD=1";
 
 /// Whether the size limits hold for builds for this target. If they do not, it prints why.
 pub(crate) fn hold_for(target: &str) -> Result<bool> {

@@ -1,13 +1,13 @@
 //! Provides the standard library for a cross target. The compiler is always the active one.
 //!
 //! `rustup target add` installs a missing library. On a machine with `micromamba`, the sources from conda-forge come first,
-//! because the size limits hold only for a library that is built from source.
+//! because the size limits hold only for a library that is built from source. [`BUILD_STD`] demands such a build.
 
 use crate::{
     setup::{conda, debian::Found, rustc},
     util::process::{is_installed, program, run, target_dir},
 };
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use std::{
     env,
     path::{Path, PathBuf},
@@ -19,6 +19,19 @@ pub(super) const PICO: &str = "thumbv6m-none-eabi";
 
 /// The target for which conda-forge's library is installed ready-made. For all others, it is built from its sources.
 pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
+
+/// With this variable, the library for a chip or for WebAssembly is built from source even if the toolchain has it.
+const BUILD_STD: &str = "XTASK_BUILD_STD";
+
+/// The active sysroot, if [`BUILD_STD`] is set and rustup has installed the library's sources.
+pub(super) static RUST_SRC: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
+    env::var_os(BUILD_STD)?;
+    let sysroot = rustc::sysroot()?;
+    sysroot.join(SOURCES).is_dir().then_some(sysroot)
+});
+
+/// Where a sysroot has the sources.
+pub(super) const SOURCES: &str = "lib/rustlib/src/rust/library";
 
 /// A sysroot with the library of the active compiler, from conda-forge. It is installed when it is first needed.
 static CONDA: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
@@ -35,9 +48,8 @@ static CONDA: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
 pub(super) enum Source {
     /// The active toolchain has the library.
     Active,
-    Conda {
-        sysroot: &'static Path,
-    },
+    /// A sysroot has the source code. That of conda-forge also has the library for [`WINDOWS`].
+    Code { sysroot: &'static Path },
     /// rustup adds the library to the active toolchain.
     Rustup,
 }
@@ -60,6 +72,13 @@ pub(super) fn find() -> Found {
 }
 
 fn source_of(target: &str) -> Result<Source> {
+    let has_size_limits = target.contains("-none") || target.starts_with("wasm32");
+    if has_size_limits && env::var_os(BUILD_STD).is_some() {
+        let sysroot = RUST_SRC.as_deref().or_else(|| CONDA.as_deref());
+        return sysroot.map(|sysroot| Source::Code { sysroot }).context(
+            "the size limits need the sources of the standard library: run `rustup component add rust-src`",
+        );
+    }
     if rustc::has_target(target) {
         return Ok(Source::Active);
     }
@@ -81,7 +100,7 @@ fn source_of_missing(
     auto_install: Option<&str>,
 ) -> Result<Source> {
     match conda {
-        Some(sysroot) => Ok(Source::Conda { sysroot }),
+        Some(sysroot) => Ok(Source::Code { sysroot }),
         None if has_rustup && auto_install != Some("0") => Ok(Source::Rustup),
         None => bail!(
             "the standard library for {target} is missing: run `rustup target add {target}`. Without rustup, install \
@@ -99,7 +118,7 @@ mod tests {
         assert_eq!(source_of(&rustc::host()?)?, Source::Active);
         let sysroot = Path::new("library");
         let source = |conda| source_of_missing(PICO, conda, true, None);
-        assert_eq!(source(Some(sysroot))?, Source::Conda { sysroot });
+        assert_eq!(source(Some(sysroot))?, Source::Code { sysroot });
         assert_eq!(source(None)?, Source::Rustup);
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Prepares cargo commands for a cross target, with the same flags on every machine.
 
 use crate::{
-    setup::std_library::{self, Source, WINDOWS},
+    setup::std_library::{self, RUST_SRC, SOURCES, Source, WINDOWS},
     util::process::{cargo, root, target_dir},
 };
 use anyhow::Result;
@@ -50,15 +50,14 @@ impl Toolchain {
                 command.env_remove(name);
             }
         }
-        let Source::Conda { sysroot } = self.library else {
+        let Source::Code { sysroot } = self.library else {
             return;
         };
         if self.builds_library() {
-            let sources = sysroot.join("lib/rustlib/src/rust/library");
             command
                 .env("RUSTC_BOOTSTRAP", "1")
                 // Cargo has no other way to take the sources from outside of the toolchain.
-                .env("__CARGO_TESTS_ONLY_SRC_ROOT", sources);
+                .env("__CARGO_TESTS_ONLY_SRC_ROOT", sysroot.join(SOURCES));
         } else {
             let flag = format!("--sysroot={}", sysroot.display());
             command.env("CARGO_ENCODED_RUSTFLAGS", flag);
@@ -67,7 +66,7 @@ impl Toolchain {
 
     /// Whether cargo builds the standard library from its sources.
     pub(super) fn builds_library(&self) -> bool {
-        matches!(self.library, Source::Conda { .. }) && self.target != WINDOWS
+        matches!(self.library, Source::Code { .. }) && self.target != WINDOWS
     }
 
     /// The crates of the standard library that cargo builds, if any.
@@ -83,6 +82,7 @@ pub(crate) fn remapped_paths() -> Vec<String> {
     let registries = registry_sources().map(|path| (path, "crates"));
     [(root(), "."), (target_dir().join("library"), "")]
         .into_iter()
+        .chain(RUST_SRC.clone().map(|sysroot| (sysroot, "rustup")))
         .chain(registries)
         .map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()))
         .collect()
