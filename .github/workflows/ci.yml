@@ -48,6 +48,30 @@ jobs:
       - run: cargo xtask npm --pack
       - run: cargo xtask firmware build pico
 
+  # These steps of `cargo xtask test --long` guard the Raft rules, the API, the oldest compilers and the size limits.
+  long:
+    if: github.event_name != 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [proof, semver, oldest-rust, chip-images]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    env:
+      XTASK_BUILD_STD: "1"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # `semver` compares with the commit of the newest release.
+          fetch-depth: 0
+      # It downloads Lean, cargo-semver-checks and the oldest compilers.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      # The size limits and cargo-semver-checks depend on the version of Rust.
+      - run: rustup toolchain install 1.95 --profile minimal --component rust-src
+      - run: cargo +1.95 xtask ${{ matrix.step }}
+
   deny:
     strategy:
       fail-fast: false
