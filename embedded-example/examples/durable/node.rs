@@ -1,9 +1,9 @@
-//! A durable node for 140 kB of flash and 20 kB of RAM: `Replica`, the flash store, snapshots and two UARTs.
+//! A durable node for 128 KiB of flash and 20 kB of RAM: `Replica`, the flash store, snapshots and two UARTs.
 //! Three boards with the node IDs 1 to 3 are a cluster. Each has wires to both others.
 //!
 //! Copy this file and `port.rs`, implement [`Application`], and call [`run`] with the UARTs and the flash of your HAL.
-//! The firmware needs a heap of 8 KiB and a driver for `embassy-time`. To fit, it also needs `opt-level = "z"`, fat LTO
-//! and one codegen unit.
+//! The firmware needs a heap of 8 KiB and a driver for `embassy-time`. To fit, it also needs `opt-level = "z"`, fat LTO,
+//! one codegen unit, and a panic handler that ignores its argument.
 //!
 //! Unlike `Service`, this node does not forward commands to the leader, or deduplicate them. Its members are fixed, so a
 //! board that has lost its store cannot return. It has no linearizable reads, no upgrades and no watchdog.

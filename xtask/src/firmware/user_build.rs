@@ -30,7 +30,8 @@ struct Flash {
     store: u64,
 }
 
-/// What the manual promises for the durable node.
+/// The manual promises 128 KiB for the durable node with a HAL and without panic messages. This image has the test's code and
+/// those messages instead, which take 20 kB more. So within this limit, an application has about 10 kB.
 const DURABLE_NODE: Flash = Flash {
     total: 140_000,
     store: 7 * KIB,
