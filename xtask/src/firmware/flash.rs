@@ -10,7 +10,7 @@ use crate::util::{
 use anyhow::{Context, Result, ensure};
 use clap::{Args, builder::PossibleValuesParser};
 use std::{
-    io::{self, BufRead},
+    io::{self, BufRead, BufReader},
     process::{Command, Stdio},
 };
 
@@ -19,6 +19,9 @@ const WARNING: &str = "a store may hold the last copy of acknowledged writes. Er
 
 const NEXT: &str = "For a new cluster, erase all boards before you flash any. To rejoin a cluster, type \
                     `replace NODE` at another board. With the settings firmware, first set a node ID that was never used";
+
+const SLOW_PROBE: &str = "erasing the whole chip through a probe takes many minutes. Without --probe, this command \
+                          writes a .uf2 file, which is quicker";
 
 /// This chip leaves the factory locked. Only a full erase unlocks it.
 pub(super) const LOCKED_CHIP: &str = "nRF52840_xxAA";
@@ -41,7 +44,7 @@ pub(super) struct EraseOptions {
     /// Board to erase
     #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
     board: String,
-    /// Erase a Pico through a debug probe, instead of writing an erasing .uf2 file
+    /// Erase a Pico through a debug probe, instead of writing an erasing .uf2 file; takes many minutes
     #[arg(long)]
     probe: bool,
     /// Do not ask for confirmation
@@ -73,7 +76,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
         ));
     })?;
     if options.unlock {
-        confirm(io::stdin().lock())?;
+        confirm(standard_input()?)?;
         download.arg("--allow-erase-all");
     }
     run(download.arg(build()?)).inspect_err(|_| {
@@ -99,12 +102,16 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
         ));
         return Ok(());
     }
+    if let Some(ImageFormat::Uf2(_)) = board.format {
+        console::note(SLOW_PROBE);
+    }
     let mut command = installed(erase_command(board)?)?;
     if !options.yes {
-        confirm(io::stdin().lock())?;
+        confirm(standard_input()?)?;
     }
-    run(&mut command)
-        .context("the board may still have its store: check its cable, and try again")?;
+    run(&mut command).context(
+        "the board may still have its store: fix what the tool reports above, and try again",
+    )?;
     console::note(&format!("the board is blank. {NEXT}"));
     Ok(())
 }
@@ -152,6 +159,14 @@ fn installed(command: Command) -> Result<Command> {
     Ok(command)
 }
 
+/// On Unix, this does not read ahead, so the rest of a piped input is left for the tool.
+fn standard_input() -> Result<impl BufRead> {
+    let input = io::stdin();
+    #[cfg(unix)]
+    let input = std::fs::File::from(std::os::fd::AsFd::as_fd(&input).try_clone_to_owned()?);
+    Ok(BufReader::with_capacity(1, input))
+}
+
 fn confirm(mut input: impl BufRead) -> Result<()> {
     console::note(WARNING);
     eprint!("Type `yes` to erase the firmware and the store of the attached board: ");
@@ -168,6 +183,26 @@ fn confirm(mut input: impl BufRead) -> Result<()> {
 mod tests {
     use super::*;
     use crate::util::process::shown;
+    use std::fs;
+
+    #[test]
+    fn only_the_runners_of_the_nucleo_and_the_dk_let_the_chip_reset() {
+        const FLAGS: &str = " --no-catch-reset --no-catch-hardfault\"";
+        for (packages, may_reset) in [
+            ("nucleo-g474re nucleo-pump nrf52840-dk", true),
+            ("pico pico2 pico-defmt pico-junction pico-pump", false),
+            ("pico-tank ../lights ../uart", false),
+        ] {
+            for package in packages.split(' ') {
+                let path = format!("embedded-example/boards/{package}/.cargo/config.toml");
+                let config = fs::read_to_string(root().join(path)).unwrap();
+                let runner = config.lines().find(|line| line.starts_with("runner"));
+                let runner = runner.unwrap();
+                assert_eq!(runner.ends_with(FLAGS), may_reset, "{package}");
+                assert_eq!(runner.contains("--no-catch"), may_reset, "{package}");
+            }
+        }
+    }
 
     #[test]
     fn only_yes_confirms() {
@@ -195,5 +230,69 @@ mod tests {
             );
         }
         assert!(erase_command(find("qemu-mps2").unwrap()).is_err());
+    }
+
+    /// Runs `erase` in a child process, which has its own standard input and `PATH`.
+    #[cfg(unix)]
+    mod with_several_probes {
+        use super::*;
+        use clap::FromArgMatches;
+        use std::{env, os::unix::fs::PermissionsExt};
+
+        const ARGUMENTS: &str = "XTASK_TEST_ERASE";
+        const TOOL: &str =
+            "#!/bin/sh\necho Selection: >&2\nread -r probe && echo \"erased $probe\" >&2\n";
+
+        /// Returns whether the command succeeds, and its standard error.
+        fn erase_with(arguments: &str, input: &str) -> (bool, String) {
+            let directory = tempfile::tempdir().unwrap();
+            let answers = directory.path().join("answers");
+            fs::write(&answers, input).unwrap();
+            let output = Command::new(env::current_exe().unwrap())
+                .args(["--nocapture", "flash::tests::with_several_probes"])
+                .env(ARGUMENTS, arguments)
+                .env("PATH", directory.path())
+                .stdin(fs::File::open(answers).unwrap())
+                .output()
+                .unwrap();
+            let text = String::from_utf8(output.stderr).unwrap();
+            (output.status.success(), text)
+        }
+
+        /// The child writes the tools: in the parent, a fork of another test could keep them open, and so not executable.
+        fn child(arguments: &str) -> Result<()> {
+            for name in ["probe-rs", "espflash"] {
+                let path = format!("{}/{name}", env::var("PATH")?);
+                fs::write(&path, TOOL)?;
+                fs::set_permissions(path, fs::Permissions::from_mode(0o755))?;
+            }
+            let parser = EraseOptions::augment_args(clap::Command::new("erase"));
+            let matches = parser
+                .no_binary_name(true)
+                .try_get_matches_from(arguments.split(' '))?;
+            erase(&EraseOptions::from_arg_matches(&matches)?)
+        }
+
+        #[test]
+        fn the_tool_asks_after_the_confirmation() -> Result<()> {
+            if let Ok(arguments) = env::var(ARGUMENTS) {
+                return child(&arguments);
+            }
+            for (arguments, input, succeeds, expected) in [
+                ("nucleo-g474re --yes", "2\n", true, "erased 2"),
+                ("esp32-c3 --yes", "2\n", true, "erased 2"),
+                ("nrf52840-dk", "yes\n2\n", true, "erased 2"),
+                ("pico --probe", "yes\n2\n", true, "many minutes"),
+                ("nucleo-g474re", "2\n2\n", false, "nothing was erased"),
+                ("nucleo-g474re", "yes\n", false, "what the tool reports"),
+            ] {
+                let (has_succeeded, text) = erase_with(arguments, input);
+                assert_eq!(has_succeeded, succeeds, "{arguments}: {text}");
+                assert!(text.contains(expected), "{arguments}: {text}");
+                let is_confirmed = arguments.contains("--yes") || input.starts_with("yes");
+                assert_eq!(text.contains("Selection:"), is_confirmed, "{text}");
+            }
+            Ok(())
+        }
     }
 }
