@@ -97,11 +97,11 @@ pub(super) struct AdmissionControl<'a, B> {
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
-    pub(super) fn new(board: &'a B, capacity: Capacity, snapshot_after: u64) -> Self {
+    pub(super) fn new(board: &'a B, capacity: Capacity, spare: usize, snapshot_after: u64) -> Self {
         Self {
             board,
             capacity,
-            spare: board.spare_heap_free(),
+            spare,
             snapshot_after: snapshot_after as usize,
             poison_index: None,
             poison_command: None,

@@ -82,8 +82,9 @@ impl<M: StateMachine> Service<M> {
             state: store.max_state(),
             snapshot: store.max_service_snapshot(),
         };
-        // Measured before the store is opened, which loads the log into the heap.
+        // Measured before the store is opened, which loads the log and the state into the heaps.
         let heap = board.heap_free();
+        let spare = board.spare_heap_free();
         if heap == usize::MAX {
             log!(warn, "no heap limit: implement `Board::heap_free`");
         }
@@ -104,7 +105,7 @@ impl<M: StateMachine> Service<M> {
         let node = pin!(async {
             let erase = &self.control.erase;
             let ended = {
-                let node = pin!(run_node(io, &config, capacity, heap, fatal));
+                let node = pin!(run_node(io, &config, capacity, heap, spare, fatal));
                 select(erase.requested(), node).await
             };
             // The watchdog is also fed during an erase, which can take many seconds.

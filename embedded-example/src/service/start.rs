@@ -40,6 +40,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
     config: &Config,
     capacity: Capacity,
     heap: usize,
+    spare: usize,
     mut fatal: Option<Work>,
 ) -> Stop {
     let snapshot_after = match heap >= LARGE_HEAP {
@@ -56,7 +57,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
             Ok(started) => started,
             Err(stop) => return stop,
         };
-        let mut admission = AdmissionControl::new(io.board, capacity, snapshot_after);
+        let mut admission = AdmissionControl::new(io.board, capacity, spare, snapshot_after);
         match fatal.take() {
             Some(Work::State(index)) => admission.poison_index = Some(engine.halt_before(index)),
             Some(Work::DryRun(command)) => admission.poison_command = Some(command),
