@@ -36,11 +36,26 @@ const STORED_STATES: [&str; 4] = [
     "collection=bytes earlier_heap=52736",
 ];
 
-/// With the default heap and a spare heap, the leader admits what 0.1.10 admitted, and survives as many writers as it takes calls.
-const CONCURRENT: [&str; 3] = [
-    "collection=map tasks=8 spare=16384 min_items=65",
-    "collection=list tasks=8 spare=16384 min_items=67",
-    "collection=bytes tasks=8 spare=16384 min_items=64",
+/// Cases with the default heap and a spare heap. Each limit is that of 0.1.10. A short run has only the first four.
+const WITH_SPARE: [&str; 14] = [
+    // As many writers as a board takes calls.
+    "collection=map limit=65 tasks=8",
+    // Without a spare heap, these writers exhaust the heap even at the lower limit.
+    "collection=map tasks=6",
+    // Numbers rise in a state that has 85 % of the limit.
+    "collection=counts earlier_heap=61440 items=162",
+    // A follower without a spare heap holds the full state.
+    "collection=counts limit=191 demotion=true",
+    "collection=list limit=67 tasks=8",
+    "collection=bytes limit=64 tasks=8",
+    "collection=map limit=65 tasks=8 watcher=false",
+    "collection=list limit=67 tasks=8 watcher=false",
+    "collection=bytes limit=65 tasks=8 watcher=false",
+    "collection=counts earlier_heap=61440 items=227 watcher=false",
+    "collection=counts limit=267 demotion=true watcher=false",
+    "collection=map limit=65 demotion=true",
+    "collection=list limit=67 demotion=true",
+    "collection=bytes limit=64 demotion=true",
 ];
 
 /// Builds the check binaries, and returns their directory.
@@ -65,10 +80,10 @@ pub(crate) fn all() -> Result<()> {
 fn fill_states(program: &Path) -> Result<()> {
     let mut cases = Vec::new();
     let mut stored_states = &STORED_STATES[..1];
-    let mut concurrent = &CONCURRENT[..1];
+    let mut with_spare = &WITH_SPARE[..4];
     if env::var_os(LONG).is_some() {
         stored_states = &STORED_STATES;
-        concurrent = &CONCURRENT;
+        with_spare = &WITH_SPARE;
         for collection in ["list", "map", "bytes"] {
             for (watcher, writer) in [(true, 1), (true, 2), (false, 1), (false, 2)] {
                 let case = format!("collection={collection} watcher={watcher} writer={writer}");
@@ -80,12 +95,8 @@ fn fill_states(program: &Path) -> Result<()> {
         cases.push(format!("collection=map heap=45056 margin={HEAP_MARGIN}"));
     }
     cases.push("collection=list heap=45056 failure=true".to_owned());
-    cases.extend(
-        stored_states
-            .iter()
-            .chain(concurrent)
-            .map(ToString::to_string),
-    );
+    cases.extend(stored_states.iter().map(ToString::to_string));
+    cases.extend(with_spare.iter().map(|case| format!("{case} spare=true")));
     for case in cases {
         emulate(program, &Vec::from_iter(case.split(' ')))?;
     }

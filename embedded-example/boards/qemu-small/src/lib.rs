@@ -9,7 +9,7 @@ mod flash;
 mod memory;
 
 pub use flash::Flash;
-pub use memory::{Limits, add_spare_heap, elsewhere, heap_free, spare_heap_free, take_heap_peak};
+pub use memory::{Limits, elsewhere, heap_free, set_spare_heap, spare_heap_free, take_heap_peak};
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;

@@ -15,11 +15,13 @@ use semihosting::println;
 const OTHER_HEAP: usize = crate::flash::START + (2 << 20);
 const OTHER_HEAP_LEN: usize = 12 << 20;
 const SPARE_HEAP: usize = OTHER_HEAP + OTHER_HEAP_LEN;
+const SPARE_HEAP_LEN: usize = 16 * 1024;
 
 #[global_allocator]
 static HEAP: Heaps = Heaps {
     own: LlffHeap::empty(),
     spare: LlffHeap::empty(),
+    has_spare: AtomicBool::new(false),
     others: LlffHeap::empty(),
     is_elsewhere: AtomicBool::new(false),
     peak: AtomicUsize::new(0),
@@ -28,8 +30,9 @@ static HEAP: Heaps = Heaps {
 struct Heaps {
     /// The heap of the small chip.
     own: LlffHeap,
-    /// As on the boards, this takes what does not fit into `own`. Empty by default.
+    /// As on the boards, this takes what does not fit into `own`.
     spare: LlffHeap,
+    has_spare: AtomicBool,
     others: LlffHeap,
     /// Whether one of the other nodes is running.
     is_elsewhere: AtomicBool,
@@ -46,7 +49,7 @@ unsafe impl GlobalAlloc for Heaps {
         }
         // SAFETY: the caller upholds the same contract.
         let mut pointer = unsafe { self.own.alloc(layout) };
-        if pointer.is_null() {
+        if pointer.is_null() && self.has_spare.load(Ordering::Relaxed) {
             // SAFETY: the caller upholds the same contract.
             pointer = unsafe { self.spare.alloc(layout) };
         }
@@ -71,14 +74,13 @@ pub(crate) fn start<const LEN: usize>(heap: &'static mut [MaybeUninit<u8>; LEN])
     unsafe {
         HEAP.own.init(heap.as_mut_ptr().expose_provenance(), LEN);
         HEAP.others.init(OTHER_HEAP, OTHER_HEAP_LEN);
+        HEAP.spare.init(SPARE_HEAP, SPARE_HEAP_LEN);
     }
 }
 
-/// Gives the small chip a spare heap of this many bytes. Panics if it already has one.
-pub fn add_spare_heap(len: usize) {
-    assert!(len <= 1 << 20);
-    // SAFETY: nothing else uses this memory, and a second call panics.
-    unsafe { HEAP.spare.init(SPARE_HEAP, len) };
+/// Sets whether the small chip has a spare heap. At first, it has none.
+pub fn set_spare_heap(has_spare: bool) {
+    HEAP.has_spare.store(has_spare, Ordering::Relaxed);
 }
 
 /// Free bytes of the small chip's heap.
@@ -88,7 +90,7 @@ pub fn heap_free() -> usize {
 
 /// Free bytes of the small chip's spare heap.
 pub fn spare_heap_free() -> usize {
-    HEAP.spare.free()
+    usize::from(HEAP.has_spare.load(Ordering::Relaxed)) * HEAP.spare.free()
 }
 
 /// Returns the peak use of the small chip's heap since the last call, in bytes.

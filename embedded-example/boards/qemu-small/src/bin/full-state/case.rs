@@ -18,10 +18,14 @@ pub(crate) struct Case {
     pub(crate) writer: u8,
     /// The number of its tasks that overwrite items at the same time, up to 8.
     pub(crate) tasks: usize,
-    /// The size of the leader's spare heap in bytes.
-    pub(crate) spare: usize,
-    /// The number of items that the leader must admit.
-    pub(crate) min_items: usize,
+    /// Whether the leader has a spare heap.
+    pub(crate) spare: bool,
+    /// The number of items that the leader must admit, no more and no fewer.
+    pub(crate) limit: Option<usize>,
+    /// The number of items at which the state stops growing, if it is not to become full.
+    pub(crate) items: Option<usize>,
+    /// Whether the leader of the full state restarts as a follower without a spare heap.
+    pub(crate) demotion: bool,
     /// The size of the leader's heap in bytes.
     pub(crate) heap: usize,
     /// The bytes of that heap which the leader counts as free, but cannot allocate.
@@ -38,8 +42,10 @@ impl Case {
             failure: false,
             writer: 1,
             tasks: 1,
-            spare: 0,
-            min_items: 1,
+            spare: false,
+            limit: None,
+            items: None,
+            demotion: false,
             heap: HEAP_LEN,
             margin: 0,
             earlier_heap: None,
@@ -54,7 +60,9 @@ impl Case {
                 Some(("writer", value)) => case.writer = parse(value),
                 Some(("tasks", value)) => case.tasks = parse(value),
                 Some(("spare", value)) => case.spare = parse(value),
-                Some(("min_items", value)) => case.min_items = parse(value),
+                Some(("limit", value)) => case.limit = Some(parse(value)),
+                Some(("items", value)) => case.items = Some(parse(value)),
+                Some(("demotion", value)) => case.demotion = parse(value),
                 Some(("heap", value)) => case.heap = parse(value),
                 Some(("margin", value)) => case.margin = parse(value),
                 Some(("earlier_heap", value)) => case.earlier_heap = Some(parse(value)),

@@ -1,6 +1,6 @@
 //! A leader admits items until its state is full, and then overwrites one item without a pause, which fragments its heap.
 //!
-//! Node 1 leads a ring of three, with the allocator of the boards. A failed allocation ends the run with a panic.
+//! Node 1 of a ring of three has the allocator of the boards, and leads. A failed allocation ends the run with a panic.
 #![no_std]
 #![no_main]
 
@@ -28,7 +28,7 @@ use embassy_sync::pipe::Pipe;
 use embassy_sync::signal::Signal;
 use embassy_time::{Duration, Instant};
 use qemu_small::{
-    Flash, Machine, Program, Wire, add_spare_heap, elsewhere, heap_free, spare_heap_free,
+    Flash, Machine, Program, Wire, elsewhere, heap_free, set_spare_heap, spare_heap_free,
 };
 use raftbare_embedded::Board;
 use raftbare_embedded::service::{Config, Error, Service};
@@ -37,7 +37,7 @@ use semihosting::{println, process};
 use static_cell::ConstStaticCell;
 
 use case::Case;
-use shelf::{Command, Shelf, item};
+use shelf::{Collection, Command, Shelf, item};
 
 /// These fill the log several times.
 const OVERWRITES: usize = 300;
@@ -48,7 +48,8 @@ const RETRY: Duration = Duration::from_millis(300);
 /// The largest heap that a case can have.
 const MAX_HEAP: usize = 64 * 1024;
 
-const LEADER: u8 = 1;
+/// The node with the allocator of the boards.
+const SMALL: u8 = 1;
 
 const LAYOUT: Layout = Layout {
     start: 0,
@@ -64,15 +65,15 @@ static POWER_CUT: Signal<CriticalSectionRawMutex, ()> = Signal::new();
 static FAILURE: Signal<CriticalSectionRawMutex, ()> = Signal::new();
 
 enum Chip {
-    Leader { margin: usize },
-    Follower,
+    Small { margin: usize },
+    Large,
 }
 
 impl Board for Chip {
     fn heap_free(&self) -> usize {
         match self {
-            Self::Leader { margin } => heap_free() + margin,
-            Self::Follower => usize::MAX,
+            Self::Small { margin } => heap_free() + margin,
+            Self::Large => usize::MAX,
         }
     }
 
@@ -81,8 +82,8 @@ impl Board for Chip {
     }
 }
 
-async fn run(service: Rc<Service<Shelf>>, id: u8, chip: Chip) {
-    let election_ms = if id == LEADER { 100 } else { 400 };
+async fn run(service: Rc<Service<Shelf>>, id: u8, leader: u8, chip: Chip) {
+    let election_ms = if id == leader { 100 } else { 400 };
     let config = Config::new(id, id.into()).first_nodes(&[1, 2, 3]);
     let config = config.timing(25, election_ms);
     let [next, last] = [id - 1, (id + 1) % 3].map(|at| &WIRES[usize::from(at)]);
@@ -92,10 +93,10 @@ async fn run(service: Rc<Service<Shelf>>, id: u8, chip: Chip) {
 }
 
 #[embassy_executor::task]
-async fn leader(service: Rc<Service<Shelf>>, case: Case) {
+async fn small_node(service: Rc<Service<Shelf>>, leader: u8, case: Case) {
     let _watcher = case.watcher.then(|| service.watch());
     let margin = case.margin;
-    let node = run(service.clone(), LEADER, Chip::Leader { margin });
+    let node = run(service.clone(), SMALL, leader, Chip::Small { margin });
     let presence = async {
         match case.failure {
             true => {
@@ -113,6 +114,7 @@ async fn leader(service: Rc<Service<Shelf>>, case: Case) {
 struct Cluster<'a> {
     machine: &'a mut Machine,
     case: Case,
+    leader: u8,
     /// Like statics, the services are not on the heap of the chip.
     services: [Rc<Service<Shelf>>; 3],
     /// Takes the part of the memory that is not in this case's heap.
@@ -121,27 +123,46 @@ struct Cluster<'a> {
 
 impl<'a> Cluster<'a> {
     fn boot(machine: &'a mut Machine, case: Case) -> Self {
+        let mut cluster = Self::boot_others(machine, case, SMALL);
+        cluster.boot_small_node();
+        cluster
+    }
+
+    /// Starts nodes 2 and 3.
+    fn boot_others(machine: &'a mut Machine, case: Case, leader: u8) -> Self {
+        set_spare_heap(case.spare);
         let available = case.heap - case.margin;
         let unavailable = black_box(Vec::with_capacity(heap_free() - available));
         let services: [Rc<Service<Shelf>>; 3] = elsewhere(Default::default);
-        let task = leader(services[0].clone(), case).expect("the leader is off");
-        machine.spawner().spawn(task);
-        let follower = |id: u8| run(services[usize::from(id) - 1].clone(), id, Chip::Follower);
+        let node = |id: u8| {
+            run(
+                services[usize::from(id) - 1].clone(),
+                id,
+                leader,
+                Chip::Large,
+            )
+        };
         machine.replace_others(|| {
-            let third = follower(3);
+            let third = node(3);
             let until_failure = async {
                 select(third, FAILURE.wait()).await;
                 pending().await
             };
-            Vec::from([Box::pin(follower(2)) as Program, Box::pin(until_failure)])
+            Vec::from([Box::pin(node(2)) as Program, Box::pin(until_failure)])
         });
-        machine.run(2_000);
         Self {
             machine,
             case,
+            leader,
             services,
             _unavailable: unavailable,
         }
+    }
+
+    fn boot_small_node(&mut self) {
+        let task = small_node(self.services[0].clone(), self.leader, self.case);
+        self.machine.spawner().spawn(task.expect("the node is off"));
+        self.machine.run(2_000);
     }
 
     fn power_off(self) {
@@ -155,10 +176,10 @@ impl<'a> Cluster<'a> {
 
     /// Writes the command that `command` returns. The command is on the heap of the writer.
     fn write(&mut self, command: impl FnOnce() -> Command) -> Result<usize, Error> {
-        assert_eq!(self.services[0].status().leader, Some(LEADER));
         let service = &self.services[usize::from(self.case.writer) - 1];
+        assert_eq!(service.status().leader, Some(self.leader));
         let mut write = pin!(async { service.write(command()).await });
-        if self.case.writer != LEADER {
+        if self.case.writer != SMALL {
             // The first poll allocates the command.
             assert!(elsewhere(|| poll_once(write.as_mut()).is_pending()));
         }
@@ -170,16 +191,17 @@ impl<'a> Cluster<'a> {
         self.write(|| Command::Push(collection, item(0)))
     }
 
-    /// Adds items until the leader refuses one. Returns their number.
+    /// Adds items until the leader refuses one, or the case has enough. Returns their number.
     fn fill(&mut self) -> usize {
         let mut count = 0;
-        loop {
+        while Some(count) != self.case.items {
             match self.push() {
                 Ok(new_count) => count = new_count,
-                Err(Error::StateTooLong) => return count,
+                Err(Error::StateTooLong) if self.case.items.is_none() => break,
                 Err(error) => panic!("after {count} items: {error}"),
             }
         }
+        count
     }
 
     /// Stops node 3. Returns whether the state then no longer lists that node as present.
@@ -201,14 +223,19 @@ impl<'a> Cluster<'a> {
         let mut slowest = Duration::MIN;
         for number in 1..=OVERWRITES {
             let start = Instant::now();
-            let answer = self.write(|| Command::Overwrite(collection, 0, item(number)));
+            // A count grows only once, so each count takes its turn.
+            let index = match collection {
+                Collection::Counts => (number % count) as u8,
+                _ => 0,
+            };
+            let answer = self.write(|| Command::Overwrite(collection, index, item(number)));
             assert_eq!(answer, Ok(count), "overwrite {number}");
             slowest = slowest.max(start.elapsed());
         }
         slowest
     }
 
-    /// Lets several tasks of the leader overwrite all items in turn.
+    /// Lets several tasks of node 1 overwrite all items in turn.
     fn overwrite_concurrently(&mut self, count: usize) {
         let Case {
             collection, tasks, ..
@@ -232,21 +259,31 @@ fn main() -> ! {
         ConstStaticCell::new([MaybeUninit::uninit(); MAX_HEAP]);
     let machine = &mut Machine::start(HEAP.take(), Vec::new);
     let case = Case::from_arguments();
-    if case.spare > 0 {
-        add_spare_heap(case.spare);
-    }
     let heap = case.earlier_heap.unwrap_or(case.heap);
     let mut cluster = Cluster::boot(machine, Case { heap, ..case });
     let count = cluster.fill();
     println!("{case:?}: {count} items");
-    assert!(
-        count >= case.min_items,
-        "the leader has admitted too little"
-    );
+    assert_eq!(count, case.limit.unwrap_or(count), "the limit has moved");
     if case.earlier_heap.is_some() {
         cluster.power_off();
         cluster = Cluster::boot(machine, case);
-        assert_eq!(cluster.push(), Err(Error::StateTooLong));
+        if case.items.is_none() {
+            assert_eq!(cluster.push(), Err(Error::StateTooLong));
+        }
+    }
+    if case.demotion {
+        cluster.power_off();
+        let case = Case {
+            spare: false,
+            writer: 2,
+            ..case
+        };
+        cluster = Cluster::boot_others(machine, case, 2);
+        cluster.machine.run(2_000);
+        // Node 2 compacts its log, so node 1 must receive a snapshot while it holds its own state.
+        cluster.overwrite(count);
+        cluster.boot_small_node();
+        cluster.case.writer = SMALL;
     }
     if case.failure {
         assert!(
@@ -260,7 +297,7 @@ fn main() -> ! {
     let slowest = cluster.overwrite(count);
     // Only a state above the limit may pause the leader.
     assert!(
-        case.earlier_heap.is_some() || slowest < RETRY,
+        case.earlier_heap.is_some() || case.demotion || slowest < RETRY,
         "the leader has dropped a forwarded write"
     );
     assert_eq!(cluster.write(|| Command::Clear), Ok(0));
