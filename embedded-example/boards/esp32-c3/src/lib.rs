@@ -109,7 +109,8 @@ impl Esp {
     }
 
     /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
-    /// `Esp::take_with_heap::<8_000>(esp32_c3::heap!(128 * 1024))`. Give all boards of a cluster the same size.
+    /// `Esp::take_with_heap::<8_000>(esp32_c3::heap!(128 * 1024))`. Give all boards of a cluster the same size: a leader with a larger heap
+    /// admits a state that crashes the others.
     pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
         let mut parts = esp_hal::init(esp_hal::Config::default());
         // SAFETY: a second call has panicked above.

@@ -127,7 +127,8 @@ impl Dk {
     }
 
     /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
-    /// `take_with_heap::<8_000>(nrf52840_dk::heap!(64 * 1024))`. Give all boards of a cluster the same size.
+    /// `take_with_heap::<8_000>(nrf52840_dk::heap!(64 * 1024))`. Give all boards of a cluster the same size: a leader with a larger heap
+    /// admits a state that crashes the others.
     pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
         let panic = board_common::start_with(heap, SCB::sys_reset);
         let mut clocks = embassy_nrf::config::Config::default();

@@ -133,7 +133,8 @@ impl Nucleo {
     }
 
     /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
-    /// `take_with_heap::<8_000>(nucleo_g474re::heap!(64 * 1024))`. Give all boards of a cluster the same size.
+    /// `take_with_heap::<8_000>(nucleo_g474re::heap!(64 * 1024))`. Give all boards of a cluster the same size: a leader with a larger heap
+    /// admits a state that crashes the others.
     pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
         let panic = board_common::start_with(heap, SCB::sys_reset);
         flash::disable_boot0_pin();

@@ -127,7 +127,8 @@ impl Pico {
     }
 
     /// Like [`take_with_watchdog`](Self::take_with_watchdog), with a heap of your size in place of 48 KiB:
-    /// `Pico::take_with_heap::<8_000>(pico::heap!(128 * 1024))`.
+    /// `Pico::take_with_heap::<8_000>(pico::heap!(128 * 1024))`. Give all boards of a cluster the same size: a leader with a larger heap
+    /// admits a state that crashes the others.
     pub async fn take_with_heap<const MS: u32>(heap: Heap) -> (Self, FreePeripherals) {
         let start_reason = match board_common::start_with(heap, reset::reset_chip) {
             "power" if reset::has_hung() => "watchdog",
