@@ -7,7 +7,7 @@ use super::{
     next_steps::NextSteps,
     package::{LIGHTS, MANIFEST, Package, UART},
 };
-use crate::util::process::{program, root, run as run_command};
+use crate::util::process::{cargo, outside_target_dir, program, root, run as run_command};
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use std::{
@@ -17,7 +17,7 @@ use std::{
 };
 
 /// The boards that `lights` runs on, and the example without a board crate.
-const CHOICES: [&str; 8] = [
+pub(crate) const CHOICES: [&str; 8] = [
     "pico",
     "pico-w",
     "pico2",
@@ -43,18 +43,18 @@ pub(super) fn run(options: &Options) -> Result<()> {
     let libraries = Libraries::of(&root())?;
     let mut package = package(example, board)?;
     let name = package_name(&options.directory, example, &package);
-    package.rename_from(example, &name);
+    package.rename(&name);
+    let steps = NextSteps::without_paths(example, &name, board);
+    package.set("README.md", steps.readme());
     create(package, &options.directory, &libraries)?;
     let target_directory = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     let steps = NextSteps {
-        example,
-        name: &name,
-        board,
+        checkout: &root(),
         directory: &absolute(&options.directory),
         target_directory: target_directory.as_ref(),
-        libraries: &libraries,
+        ..steps
     };
-    print!("{steps}");
+    print!("{}\n{steps}", steps.summary(&libraries));
     Ok(())
 }
 
@@ -123,7 +123,40 @@ fn absolute(directory: &Path) -> PathBuf {
     resolved.unwrap_or_else(|_| directory.to_owned())
 }
 
-/// Runs the command for each choice, and links its package without `--release`. The libraries are those of the last commit.
+/// Builds a package with this name, which the command has written for this choice. Returns the path of its ELF file.
+pub(crate) fn build_new(choice: &str, manifest: &Path, name: &str) -> Result<PathBuf> {
+    let (_, board) = example_and_board(choice)?;
+    let (mut cargo, programs) = build::cargo_for("build", board.target)?;
+    run_command(cargo.arg("--manifest-path").arg(manifest))?;
+    Ok(programs.join(name))
+}
+
+/// A library whose test needs the crates that a state machine uses.
+const HOST_TEST: &str = "\
+#![cfg_attr(not(test), no_std)]
+
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+pub struct Lights(bool);
+
+impl raftbare_embedded::StateMachine for Lights {
+    type Command = ();
+    type Answer = ();
+
+    fn apply(&mut self, (): (), _: &raftbare_embedded::Context) {
+        self.0 = !self.0;
+    }
+}
+
+#[test]
+fn a_command_toggles() {
+    let mut lights = Lights::default();
+    raftbare_embedded::StateMachine::apply(&mut lights, (), &Default::default());
+    assert!(lights.0);
+}
+";
+
+/// Runs the command for each choice, links its package without `--release`, and tests a library in it on the host. The
+/// libraries are those of the last commit.
 pub(crate) fn link_in_dev_profile() -> Result<()> {
     let scratch = tempfile::tempdir()?;
     for choice in CHOICES {
@@ -139,6 +172,13 @@ pub(crate) fn link_in_dev_profile() -> Result<()> {
                 .arg("--manifest-path")
                 .arg(directory.join(MANIFEST)),
         )?;
+        fs::write(directory.join("src/lib.rs"), HOST_TEST)?;
+        run_command(
+            cargo()
+                .current_dir(&directory)
+                .args(["test", "--lib", "--target", "host-tuple", "--target-dir"])
+                .arg(outside_target_dir()),
+        )?;
     }
     Ok(())
 }
@@ -146,10 +186,7 @@ pub(crate) fn link_in_dev_profile() -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        firmware::TUTORIAL,
-        util::process::{cargo, run_and_capture},
-    };
+    use crate::{firmware::TUTORIAL, util::process::run_and_capture};
     use serde_json::{Value, json};
 
     fn create_for(choice: &str, directory: &Path, libraries: &Libraries) -> Result<()> {
@@ -224,6 +261,27 @@ mod tests {
         assert_eq!(name("../my door"), "my-door");
         assert_eq!(name("../3 doors"), "lights-3-doors");
         assert_eq!(name("../pico"), "lights-pico");
+    }
+
+    #[test]
+    fn the_command_writes_the_name_and_the_steps_into_the_package() {
+        let scratch = tempfile::tempdir().unwrap();
+        for choice in CHOICES {
+            let name = format!("door-{choice}");
+            let directory = scratch.path().join(&name);
+            let read = |file| fs::read_to_string(directory.join(file)).unwrap();
+            let options = Options {
+                board: choice.into(),
+                directory: directory.clone(),
+            };
+            run(&options).unwrap();
+            assert!(read(MANIFEST).contains(&format!("name = \"{name}\"")));
+            let readme = read("README.md");
+            assert!(readme.contains("cargo xtask firmware erase"), "{readme}");
+            for path in [scratch.path(), &root()] {
+                assert!(!readme.contains(path.to_str().unwrap()), "{readme}");
+            }
+        }
     }
 
     #[test]

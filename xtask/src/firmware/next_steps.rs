@@ -7,7 +7,7 @@ use super::{
     libraries::Libraries,
     package::{UART, script_of},
 };
-use crate::util::process::{quoted, root};
+use crate::util::process::quoted;
 use std::{
     fmt::{self, Display},
     path::{Path, PathBuf},
@@ -16,6 +16,8 @@ use std::{
 /// The `rust-version` of the crate `esp32-c3`.
 const ESP_RUST_VERSION: &str = "1.95";
 
+const UNTESTED: &str = "raftbare's firmware has run only in emulators, never on real boards.";
+
 const PROBE_SETUP: &str = "https://probe.rs/docs/getting-started/probe-setup/";
 
 pub(super) struct NextSteps<'a> {
@@ -23,16 +25,16 @@ pub(super) struct NextSteps<'a> {
     /// The name of the package, and of its program.
     pub(super) name: &'a str,
     pub(super) board: &'a Board,
+    /// The absolute path of raftbare's sources.
+    pub(super) checkout: &'a Path,
     /// The absolute path of the package.
     pub(super) directory: &'a Path,
     /// Where cargo builds the package: `target`, or the user's `CARGO_TARGET_DIR`.
     pub(super) target_directory: &'a Path,
-    pub(super) libraries: &'a Libraries,
 }
 
 impl Display for NextSteps<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(out, "{}", self.summary())?;
         let steps = [
             Some(self.build()),
             self.emulate(),
@@ -48,11 +50,36 @@ impl Display for NextSteps<'_> {
     }
 }
 
-impl NextSteps<'_> {
-    fn summary(&self) -> String {
+impl<'a> NextSteps<'a> {
+    /// The steps for any machine, with placeholders for the directories.
+    pub(super) fn without_paths(example: &'a str, name: &'a str, board: &'a Board) -> Self {
+        Self {
+            example,
+            name,
+            board,
+            checkout: Path::new("CHECKOUT"),
+            directory: Path::new("PACKAGE"),
+            target_directory: Path::new("target"),
+        }
+    }
+
+    pub(super) fn readme(&self) -> String {
+        let (name, board) = (self.name, self.board.name);
+        let (directory, checkout) = (self.directory.display(), self.checkout.display());
+        format!(
+            "# {name}\n\n\
+             An application on raftbare for three boards of the type `{board}`. Its source is `src/main.rs`.\n\
+             {UNTESTED}\n\n\
+             In these steps, replace `{directory}` with the absolute path of this directory, and `{checkout}` with that of your\n\
+             checkout of raftbare. If you set `CARGO_TARGET_DIR`, the program is there, and not in `target`.\n\n\
+             ```text{self}```\n"
+        )
+    }
+
+    pub(super) fn summary(&self, libraries: &Libraries) -> String {
         let (name, board) = (self.name, self.board.name);
         let directory = self.directory.display();
-        let source = match self.libraries {
+        let source = match libraries {
             Libraries::Git { commit, .. } => {
                 format!(
                     "Its libraries come from commit {commit:.8} of this checkout, so later changes to them have no effect."
@@ -65,7 +92,7 @@ impl NextSteps<'_> {
         format!(
             "Created the package `{name}` for {board} in {directory}. Your application is src/main.rs.\n\
              {source} Keep the checkout where it is.\n\
-             The firmware has run only in emulators, never on real boards."
+             {UNTESTED} README.md has these steps too."
         )
     }
 
@@ -92,7 +119,7 @@ impl NextSteps<'_> {
         let script = quoted(self.directory.join(script_of(self.example)));
         Some(vec![
             "Try it on three emulated Picos, which needs Node.js:".into(),
-            change_to(&root()),
+            change_to(self.checkout),
             command(&format!(
                 "cargo xtask firmware emulate {program} --script {script}"
             )),
@@ -102,7 +129,7 @@ impl NextSteps<'_> {
     fn wire(&self) -> Vec<String> {
         let mut lines = vec![
             "Wire three boards in a ring, and give them the node IDs 1, 2 and 3. See \"Wiring\" in".into(),
-            format!("{}.", hardware_guide().display()),
+            format!("{}.", self.hardware_guide().display()),
             "src/main.rs names the pins of the button and the LED. Connect each part from its pin to ground, the LED through".into(),
             "330 ohms, unless the part is on the board.".into(),
         ];
@@ -132,7 +159,7 @@ impl NextSteps<'_> {
             ]);
         }
         lines.extend([
-            change_to(&root()),
+            change_to(self.checkout),
             command(&format!("cargo xtask firmware erase {}", self.board.name)),
         ]);
         if self.board.package == "nucleo-g474re" {
@@ -153,7 +180,7 @@ impl NextSteps<'_> {
             let (board, program) = (self.board.name, quoted(self.program()));
             lines.extend([
                 "Flash each board. Hold BOOTSEL while you plug it in, and copy the .uf2 file from this command to its drive:".into(),
-                change_to(&root()),
+                change_to(self.checkout),
                 command(&format!("cargo xtask firmware convert {board} {program}")),
                 format!("Or flash through a debug probe, which you set up as in {PROBE_SETUP}"),
                 self.install_tool(),
@@ -206,10 +233,11 @@ impl NextSteps<'_> {
         path.extend([self.board.target, "release", self.name]);
         path
     }
-}
 
-fn hardware_guide() -> PathBuf {
-    root().join("docs").join("guides").join("hardware.md")
+    fn hardware_guide(&self) -> PathBuf {
+        let guides = self.checkout.join("docs").join("guides");
+        guides.join("hardware.md")
+    }
 }
 
 fn change_to(directory: &Path) -> String {
@@ -231,12 +259,8 @@ mod tests {
 
     fn steps_for(board: &str) -> String {
         let steps = NextSteps {
-            example: LIGHTS,
-            name: LIGHTS,
-            board: find(board).unwrap(),
             directory: Path::new("my lights"),
-            target_directory: Path::new("target"),
-            libraries: &Libraries::Path(root()),
+            ..NextSteps::without_paths(LIGHTS, LIGHTS, find(board).unwrap())
         };
         steps.to_string()
     }

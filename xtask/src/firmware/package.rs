@@ -32,6 +32,8 @@ const BUILD_FILES: [&str; 5] = [
 
 /// The files of a package, by their paths in it.
 pub(super) struct Package {
+    /// The name of the example from which the files come.
+    example: &'static str,
     files: BTreeMap<String, String>,
 }
 
@@ -79,8 +81,9 @@ impl Package {
         self
     }
 
-    fn example(name: &str, more_files: &[&str]) -> Result<Self> {
+    fn example(name: &'static str, more_files: &[&str]) -> Result<Self> {
         let mut package = Self {
+            example: name,
             files: BTreeMap::new(),
         };
         let directory = example_directory(name);
@@ -98,14 +101,11 @@ impl Package {
         Ok(package)
     }
 
-    /// Renames `lights`, so that its binary does not overwrite another one in a shared target directory.
+    /// Renames the package, so that its binary does not overwrite another one in a shared target directory.
     pub(super) fn rename(&mut self, name: &str) {
-        self.rename_from(LIGHTS, name);
-    }
-
-    pub(super) fn rename_from(&mut self, example: &str, name: &str) {
         let line = |name| format!("name = \"{name}\"");
-        self.edit(MANIFEST, |text| text.replace(&line(example), &line(name)));
+        let example = line(self.example);
+        self.edit(MANIFEST, |text| text.replace(&example, &line(name)));
     }
 
     /// Returns whether the lock file has a package of this name.
