@@ -36,7 +36,7 @@ use std::{
     thread,
 };
 
-const TARGET: &str = "wasm32-unknown-unknown";
+pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
 /// A module of the package.
 struct Module {

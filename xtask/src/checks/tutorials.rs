@@ -4,8 +4,11 @@ mod noise;
 mod script;
 
 use crate::{
-    firmware,
-    setup::javascript::require_node,
+    firmware, npm,
+    setup::{
+        javascript::require_node,
+        std_library::{PICO, prefer_installed},
+    },
     util::{
         console,
         long::LONG,
@@ -32,6 +35,12 @@ const SLOW: [&str; 2] = ["service", "boards"];
 const WITH_NODE: [&str; 2] = ["page", "boards"];
 /// The page whose event loop must hold elections while datagrams keep arriving.
 const RUNTIME: &str = "docs/tutorials/runtime.md";
+/// Runs the reader's `cargo` unchanged. The link lets the tutorial find its firmware in the shared target directory.
+const PLAIN_CARGO: &str = r#"cargo() {
+    if [ "$*" = "build --release" ]; then ln -s "$TUTORIAL_BUILDS" target; fi
+    command cargo "$@"
+}
+"#;
 /// Ends a tutorial that waits for a condition which never holds. It allows for a build from nothing on a slow machine.
 const TIME_LIMIT: Duration = Duration::from_secs(30 * 60);
 
@@ -91,18 +100,24 @@ fn follow(tree: &Path, page: &str, scratch: &Path) -> Result<()> {
     let (home, outputs) = (scratch.join("home"), scratch.join("outputs"));
     fs::create_dir(&home)?;
     fs::create_dir(&outputs)?;
-    let functions = match page {
-        firmware::TUTORIAL => firmware::tutorial_cargo()?,
-        _ => String::new(),
+    let mut bash = program("bash");
+    let functions = if page != firmware::TUTORIAL {
+        prefer_installed(&mut bash, npm::TARGET);
+        String::new()
+    } else if prefer_installed(&mut bash, PICO) {
+        PLAIN_CARGO.to_owned()
+    } else {
+        firmware::tutorial_cargo()?
     };
     fs::write(outputs.join("script"), functions + &script.text)?;
     let _noise = (page == RUNTIME)
         .then(|| Noise::start(&ports))
         .transpose()?;
-    let bash = program("bash")
+    let bash = bash
         .arg(outputs.join("script"))
         .env("TUTORIAL_CHECKOUT", root())
         .env("TUTORIAL_OUTPUTS", &outputs)
+        .env("TUTORIAL_BUILDS", outside_target_dir())
         .env_remove("CARGO_TARGET_DIR")
         .current_dir(&home)
         .spawn();

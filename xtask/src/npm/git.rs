@@ -3,7 +3,8 @@
 //! npm builds the package from nothing in a clone of its own, which takes minutes.
 
 use crate::{
-    npm::{install_packed, pack_all},
+    npm::{TARGET, install_packed, pack_all},
+    setup::std_library::prefer_installed,
     util::process::{npm, program, root, run, run_and_capture},
 };
 use anyhow::{Result, ensure};
@@ -22,7 +23,9 @@ for (const [path, { types }] of Object.entries(exports)) {
 
 pub(crate) fn test() -> Result<()> {
     let from_git = empty_project()?;
-    run(npm()
+    let mut install = npm();
+    prefer_installed(&mut install, TARGET);
+    run(install
         .current_dir(&from_git)
         .env_remove("CARGO_TARGET_DIR")
         // As in a deployment. The build needs its own development dependencies all the same.

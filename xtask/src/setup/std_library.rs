@@ -11,11 +11,12 @@ use anyhow::{Context, Result, bail};
 use std::{
     env,
     path::{Path, PathBuf},
+    process::Command,
     sync::LazyLock,
 };
 
 /// The target that stands for all microcontrollers when tools are looked for.
-pub(super) const PICO: &str = "thumbv6m-none-eabi";
+pub(crate) const PICO: &str = "thumbv6m-none-eabi";
 
 /// The target for which conda-forge's library is installed ready-made. For all others, it is built from its sources.
 pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
@@ -61,6 +62,16 @@ pub(super) fn install(target: &str) -> Result<Source> {
         run(program("rustup").args(["target", "add", target]))?;
     }
     Ok(source)
+}
+
+/// Makes a user's command take the toolchain's library for `target`, as it does for a user. Returns `false` if the toolchain
+/// lacks that library: then the command keeps [`BUILD_STD`], so that it needs no download from rustup.
+pub(crate) fn prefer_installed(command: &mut Command, target: &str) -> bool {
+    let is_installed = rustc::has_target(target);
+    if is_installed {
+        command.env_remove(BUILD_STD);
+    }
+    is_installed
 }
 
 /// Whether this machine can build for microcontrollers, or how it could.
@@ -120,6 +131,16 @@ mod tests {
         let source = |conda| source_of_missing(PICO, conda, true, None);
         assert_eq!(source(Some(sysroot))?, Source::Code { sysroot });
         assert_eq!(source(None)?, Source::Rustup);
+        Ok(())
+    }
+
+    #[test]
+    fn a_users_command_builds_only_a_missing_library() -> Result<()> {
+        let mut command = Command::new("bash");
+        assert!(!prefer_installed(&mut command, "there-is-no-such-target"));
+        assert_eq!(command.get_envs().count(), 0);
+        assert!(prefer_installed(&mut command, &rustc::host()?));
+        assert!(command.get_envs().eq([(BUILD_STD.as_ref(), None)]));
         Ok(())
     }
 
