@@ -1,4 +1,4 @@
-//! Describes the stores of three servers: bootstrapped from a peer list, or marked `diverged`, `copied` or `removed`.
+//! Describes the stores of three servers: bootstrapped from a peer list, or marked `diverged`, `copied`, `removed` or `last-copy`.
 
 use std::path::Path;
 
@@ -147,6 +147,16 @@ pub async fn describe_removed(mut cluster: Cluster) -> Result<String> {
     cluster.start(2).await;
     text += &states("stored", &cluster).await?;
     Ok(text + &after_a_write(&cluster).await?)
+}
+
+/// Restarts node 1, which has stopped with the last copy of some writes, and recovers that node.
+pub async fn describe_last_copy(mut cluster: Cluster) -> Result<String> {
+    let stop = cluster.builder(1).start().await.err();
+    let text = format!("node 1: {:?}\n", stop.context("node 1 starts")?.kind());
+    raftbare_server::recover(1, cluster.path(1), &[2, 3])?;
+    cluster.resume(1).await;
+    cluster[1].write(100.into()).await?;
+    Ok(text + &states("after the recovery and another write", &cluster).await?)
 }
 
 async fn resync_first(cluster: &Cluster) {

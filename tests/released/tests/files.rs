@@ -18,9 +18,9 @@ use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
 use tables::{
-    APPLICATIONS, BOARDS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED, GRANTED, MARKER,
-    MIGRATED, NEW_SERVERS, PEERS, RECORDINGS, REMOVED, REPLACED, SCENARIOS, SEGMENTS, SERVERS,
-    SERVICES, SMALL_STORE, TOKENS, TRANSFER, TYPES, VERSIONED, WITNESS_BOARDS,
+    APPLICATIONS, BOARDS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED, GRANTED,
+    LAST_COPY, MARKER, MIGRATED, NEW_SERVERS, PEERS, RECORDINGS, REMOVED, REPLACED, SCENARIOS,
+    SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER, TYPES, VERSIONED, WITNESS_BOARDS,
 };
 
 /// Held by each test that advances the simulated clock, which all threads share. A poisoned lock excludes others too.
@@ -176,6 +176,11 @@ async fn a_copied_state_still_makes_no_majority() -> anyhow::Result<()> {
 #[tokio::test]
 async fn a_removed_node_stays_out() -> anyhow::Result<()> {
     compare_servers(REMOVED, servers::describe_removed).await
+}
+
+#[tokio::test]
+async fn a_last_copy_stays_stopped_until_it_is_recovered() -> anyhow::Result<()> {
+    compare_servers(LAST_COPY, servers::describe_last_copy).await
 }
 
 #[tokio::test]
@@ -396,7 +401,7 @@ fn every_released_file_is_in_a_table() {
         files.chain(forms(name, &["txt"]))
     });
     let services = SERVICES.iter().chain(DISMISSED).chain(TYPES);
-    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED]);
+    let services = services.chain(&[GRANTED, PEERS, DIVERGED, COPIED, REMOVED, LAST_COPY]);
     let services = services.flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
     let npm = [

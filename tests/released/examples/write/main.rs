@@ -28,11 +28,12 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 17] = [
+const KINDS: [&str; 18] = [
     "applications",
     "boards",
     "degraded",
     "json-api",
+    "last-copy",
     "recordings",
     "replaced",
     "replica",
@@ -85,6 +86,9 @@ fn main() -> Result<()> {
         .build()?;
     if is_wanted("json-api") {
         runtime.block_on(tokens::write(directory))?;
+    }
+    if is_wanted("last-copy") {
+        runtime.block_on(servers::write_last_copy(directory))?;
     }
     if is_wanted("servers") {
         runtime.block_on(servers::write(directory))?;

@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+use raftbare_kit::Link;
 use raftbare_kit::wait::until;
-use raftbare_released::files::pack_directory;
+use raftbare_released::files::{pack_directory, unpack_directory};
 use raftbare_released::servers::{
-    ADDRESSES, Cluster, Command, describe_copied, describe_diverged, describe_peers,
-    describe_removed, named, unpack, with_peers,
+    ADDRESSES, Cluster, Command, describe_copied, describe_diverged, describe_last_copy,
+    describe_peers, describe_removed, named, unpack, with_peers,
 };
 
 pub(crate) async fn write(directory: &Path) -> Result<()> {
@@ -17,6 +18,11 @@ pub(crate) async fn write(directory: &Path) -> Result<()> {
     keep(diverged().await?, &to("diverged"), describe_diverged).await?;
     keep(copied().await?, &to("copied"), describe_copied).await?;
     keep(removed().await?, &to("removed"), describe_removed).await
+}
+
+pub(crate) async fn write_last_copy(directory: &Path) -> Result<()> {
+    let to = directory.join("servers/last-copy");
+    keep(last_copy().await?, &to, describe_last_copy).await
 }
 
 /// Kills the nodes, and saves their stores as fixtures, with a description.
@@ -111,5 +117,45 @@ async fn removed() -> Result<Cluster> {
     cluster[1].remove_node(3).await?;
     cluster.start(3).await;
     cluster[3].stopped().await;
+    Ok(cluster)
+}
+
+/// Node 2 is rolled back while node 3 is down, so that only node 1 has the numbers 1 to 10.
+async fn last_copy() -> Result<Cluster> {
+    let mut cluster = Cluster::new(3).with_proxies();
+    cluster.start_all().await;
+    cluster[2].read(|_| ()).await?;
+    cluster[3].read(|_| ()).await?;
+    cluster.kill(3).await;
+    cluster.kill(2).await;
+    let (store, older) = (cluster.path(2).join("store"), cluster.path("older"));
+    pack_directory(&store, &older)?;
+    cluster.start(2).await;
+    for number in 1..=10 {
+        cluster[1].write(number.into()).await?;
+    }
+    cluster[1].read(|_| ()).await?;
+    cluster.proxy(1).set(Link::Cut);
+    cluster.kill(2).await;
+    fs::remove_dir_all(&store)?;
+    unpack_directory(&older, &store)?;
+    // Each restart raises the term. In the term of node 1, the entries of both sides would count as equal.
+    while cluster
+        .nodes
+        .get(&2)
+        .is_none_or(|node| node.status().term <= cluster[1].status().term + 1)
+    {
+        for id in [2, 3] {
+            if cluster.nodes.contains_key(&id) {
+                cluster.kill(id).await;
+            }
+        }
+        cluster.start(2).await;
+        cluster.start(3).await;
+        cluster[2].write(50.into()).await?;
+    }
+    cluster.proxy(1).set(Link::Open);
+    cluster[1].stopped().await;
+    ensure!(cluster.path(1).join("store/last-copy").exists());
     Ok(cluster)
 }

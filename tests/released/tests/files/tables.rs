@@ -78,6 +78,7 @@ pub(crate) const PEERS: &str = "0.1.5/servers/peers";
 pub(crate) const DIVERGED: &str = "0.1.5/servers/diverged";
 pub(crate) const COPIED: &str = "0.1.5/servers/copied";
 pub(crate) const REMOVED: &str = "0.1.5/servers/removed";
+pub(crate) const LAST_COPY: &str = "0.1.11/servers/last-copy";
 
 /// The data directories of two servers and a witness, which has let server 1 commit alone.
 pub(crate) const GRANTED: &str = "0.1.4/witness/granted";
