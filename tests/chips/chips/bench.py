@@ -82,8 +82,10 @@ class Bench:
         return response
 
     def status(self, board: Board, field: str) -> str:
-        """Returns the word after `field` in the response to `status`."""
-        words = self.require(board, "status").split()
+        """Returns the word after `field` in the response to `status`, or else in the lines before the response."""
+        terminal = self.terminals[board]
+        start = len(terminal.text)
+        words = self.require(board, "status").split() + terminal.text[start:].split()
         assert field in words, " ".join(words)
         return words[words.index(field) + 1]
 

@@ -11,9 +11,9 @@ ADDI_SP, STORE_AT_SP, JUMP_BACK_8, MASK_INTERRUPTS = 0x0001_0113, 0x0001_2023, 0
 SCRATCH = IRAM.stop - 0x100
 
 
-@pytest.fixture
-def bench() -> Bench:
-    bench = Bench(Esp32C3)
+@pytest.fixture(params=["esp32-c3", "lights-esp32-c3"])
+def bench(request: pytest.FixtureRequest) -> Bench:
+    bench = Bench(Esp32C3, program=request.param)
     bench.power_on(*bench.boards)
     bench.require(bench.boards[0], "status")
     return bench
@@ -35,9 +35,9 @@ def recurse(bench: Bench, board: Esp32C3, frame_len: int, *prologue: int) -> Non
 
 
 @pytest.mark.parametrize("frame_len", [16, 2048])
-def test_an_overflow_stops_before_the_statics(bench: Bench, board: Esp32C3, frame_len: int) -> None:
-    # The guard begins above the spare heap.
-    canary, address = b"\xa5" * 4096, board.image.symbols["__stack_chk_guard"] + 4 + 16 * 1024
+def test_an_overflow_stops_before_the_spare_heap(bench: Bench, board: Esp32C3, frame_len: int) -> None:
+    # The canary covers the spare heap, and the lowest part of the guard above it.
+    canary, address = b"\xa5" * (16 + 4) * 1024, board.image.symbols["__stack_chk_guard"] + 4
     board.processor.write(address, canary)
     recurse(bench, board, frame_len)
     assert board.processor.read(address, len(canary)) == canary

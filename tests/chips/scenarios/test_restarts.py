@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from chips import image
 from chips.bench import Bench
 from chips.board import Board
 from chips.cortex_m import CortexM
@@ -11,9 +12,9 @@ from chips.cortex_m import CortexM
 UNMAPPED = 0x3000_0000
 
 
-@pytest.fixture(params=["", "-witness"], ids=["node", "witness"])
+@pytest.fixture(params=["{}", "{}-witness", "lights-{}"], ids=["node", "witness", "lights"])
 def bench(chip: type[Board], request: pytest.FixtureRequest) -> Bench:
-    bench = Bench(chip, request.param)
+    bench = Bench(chip, program=request.param.format(chip.name))
     bench.power_on(*bench.boards)
     assert bench.status(bench.boards[0], "start") == "power"
     return bench
@@ -49,6 +50,9 @@ def test_stack_overflow(bench: Bench) -> None:
     (board,) = bench.boards
     if not isinstance(board.processor, CortexM):
         pytest.skip("only the Cortex-M boards use stack.x")
+    # Only the layout of the Nucleo's board crate has no spare heap above the stack.
+    if board.image is not image.load("nucleo-g474re") and board.image is not image.load("nucleo-g474re-witness"):
+        assert board.image.symbols["_spare_heap_end"] - board.image.symbols["_stack_start"] == 16 * 1024
     board.processor.set_stack_pointer(board.image.symbols["_stack_end"] + 8)
     board.processor.jump(board.image.symbols["main"])
     check_reason(bench, "stack-overflow")
