@@ -68,6 +68,15 @@ class CortexM:
                 None,
             )
 
+    def watch_handlers(self, addresses: range, on_access: Callable[[], None]) -> None:
+        """Calls `on_access` when an interrupt handler executes or reads these addresses."""
+        for kind in (uc.UC_HOOK_BLOCK, uc.UC_HOOK_MEM_READ):
+            self._handler.hook_add(kind, lambda *_: on_access(), None, addresses.start, addresses[-1])
+
+    def program_counter(self) -> int:
+        """Within a register access of the main program, this can lag by a few instructions."""
+        return int(self._thread.reg_read(arm.UC_ARM_REG_PC))
+
     def read_ram(self, address: int, size: int) -> bytes:
         return ctypes.string_at(ctypes.addressof(self._memory) + self._ram.index(address), size)
 

@@ -8,7 +8,7 @@ import pytest
 from chips import image
 from chips.bench import Bench, Terminal
 from chips.board import Board
-from chips.boards.nucleo import BANK_2, Nucleo
+from chips.boards.nucleo import BANK_2, ERASE_TIME, Nucleo
 from chips.processor import SystemReset
 
 PINS = {"esp32-c3": (0, 1), "nrf52840-dk": (25, 42), "nucleo-g474re": (10, 9), "pico2": (14, 15)}
@@ -122,6 +122,23 @@ def test_erases_cause_no_election_and_no_reset(lights: Lights) -> None:
     for terminal in lights.terminals.values():
         unused_stack = int(re.findall(r"stack (\d+)", terminal.text)[-1])
         assert unused_stack > 16_000
+
+
+def test_a_nucleo_runs_a_program_in_the_bank_of_its_store() -> None:
+    lights = Lights(Nucleo, "-padded")
+    symbols = lights.boards[0].image.symbols
+    (election,) = (address for name, address in symbols.items() if name.endswith("4Node14start_election"))
+    assert all(address in BANK_2 for address in (election, symbols["USART1"], symbols["USART3"]))
+    test_the_lights_survive_a_failover_and_a_power_failure(lights)
+    # The next scenario begins with the lights off.
+    lights.wait_until_healthy()
+    lights.require(lights.boards[0], "toggle")
+    overruns_before = sum(board.overruns for board in lights.boards)
+    test_erases_cause_no_election_and_no_reset(lights)
+    for board in lights.boards:
+        assert isinstance(board, Nucleo)
+        assert sum(len(stall) == ERASE_TIME for stall in board.stalls) == board.flash.erases > 0
+    assert sum(board.overruns for board in lights.boards) > overruns_before, "the stalls have cost no bytes"
 
 
 def test_a_nucleo_ignores_ecc_errors_only_in_its_store() -> None:

@@ -9,7 +9,7 @@ use crate::{
     util::process::{program, root, run, target_dir},
 };
 use anyhow::Result;
-use std::{fs, process::Command};
+use std::{fs, path::Path, process::Command};
 
 /// A chip that has a model.
 pub(crate) struct Chip {
@@ -45,6 +45,10 @@ const MODELLED: [&str; 5] = [
     PICO_2.board,
 ];
 
+/// Moves the code to the end of the program's flash, which on a Nucleo shares a bank with the store.
+const PADDING: &str =
+    "_stext = (ORIGIN(STORE) - SIZEOF(.text) - SIZEOF(.rodata) - SIZEOF(.data) - 256) & -256;\n";
+
 /// Checks the formatting, the lints and the types of the models.
 pub(crate) fn lint() -> Result<()> {
     run(python("ruff")?.args(["format", "--check"]))?;
@@ -65,7 +69,15 @@ pub(crate) fn test(chip: &Chip) -> Result<()> {
         .env("RAFTBARE_FIRMWARE", target_dir().join("firmware")))
 }
 
-/// Builds the package that `cargo xtask firmware new` writes. For the Nucleo, also builds it with the board crate's layout.
+/// Runs the tests in a file of `tests/chips`, on the ELF files in a directory.
+pub(crate) fn test_file(file: &str, programs: &Path) -> Result<()> {
+    run(python("pytest")?
+        .args(["--verbose", file])
+        .env("RAFTBARE_FIRMWARE", programs))
+}
+
+/// Builds the package that `cargo xtask firmware new` writes. For the Nucleo, also builds it with the board crate's layout,
+/// and padded.
 fn build_lights(chip: &Chip) -> Result<()> {
     let board = boards::find(chip.board)?;
     let mut variants = vec![("", Package::lights_for(board)?)];
@@ -73,6 +85,9 @@ fn build_lights(chip: &Chip) -> Result<()> {
         let mut package = Package::lights_for(board)?;
         package.copy(&board_directory(board.package), MEMORY_MAP)?;
         variants.push(("-crate-layout", package));
+        let mut package = Package::lights_for(board)?;
+        package.edit(MEMORY_MAP, |map| format!("{map}{PADDING}"));
+        variants.push(("-padded", package));
     }
     for (suffix, package) in variants {
         let name = format!("{LIGHTS}-{}{suffix}", chip.board);

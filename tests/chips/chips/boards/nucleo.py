@@ -1,5 +1,6 @@
 """The Nucleo-G474RE: the registers of the STM32G474 that the firmware uses."""
 
+from bisect import bisect
 from collections import deque
 from random import Random
 
@@ -14,6 +15,7 @@ from ..serial import FRAMING_ERROR, Port
 BANK_1, BANK_2 = range(0x0800_0000, 0x0804_0000), range(0x0804_0000, 0x0808_0000)
 RAM, PERIPHERALS = range(0x2000_0000, 0x2002_0000), range(0x4000_0000, 0x5100_0000)
 FACTORY_OPTIONS, N_SWBOOT0, N_BOOT0 = 0xFFEF_F8AA, 1 << 26, 1 << 27
+WRITE_TIME, ERASE_TIME = 82, 22_000
 
 
 class Nucleo(Board):
@@ -26,9 +28,41 @@ class Nucleo(Board):
         self.option_writes = 0
         self.bus = Bus(0x400)
         self.flash = Flash(BANK_2, 8, 2048, random)
-        self.processor = CortexM(image, BANK_1, RAM, self.bus, random)
+        end = max(BANK_1.stop, *(start + len(data) for start, data in image.segments.items()))
+        self.code = range(BANK_1.start, end + -end % self.flash.sector_len)
+        self.processor = CortexM(image, self.code, RAM, self.bus, random)
         self.processor.map(PERIPHERALS, self.bus.read, self.bus.write)
-        self.processor.map(BANK_2, lambda *it: self.controller.load(*it), lambda *it: self.controller.store(*it))
+        rest = range(self.code.stop, BANK_2.stop)
+        self.processor.map(rest, lambda *it: self.controller.load(*it), lambda *it: self.controller.store(*it))
+        self.stalls: set[range] = set()
+        """The times of the writes and erases during which the processor has waited for bank 2."""
+        self._operations: list[range] = []
+        self._has_used_bank_2 = False
+        if BANK_2.start in self.code:
+            self.processor.watch_handlers(BANK_2, self._on_bank_2)
+
+    def occupy_bank_2(self, duration: int) -> None:
+        """Lets the main program wait for a write or an erase. Any access to the bank stalls until that has ended."""
+        self._operations.append(range(self.now, self.now + duration))
+        if self.processor.program_counter() in BANK_2:
+            self.stalls.add(self._operations[-1])
+        self.now += duration
+
+    def operation_at(self, time: float) -> range | None:
+        index = bisect(self._operations, time, key=lambda it: it.stop)
+        return next((it for it in self._operations[index : index + 1] if it.start <= time), None)
+
+    def interrupt(self, time: float) -> None:
+        """A stalled handler blocks all others, because they have the same priority."""
+        operation = self.operation_at(time)
+        if operation not in self.stalls:
+            self._has_used_bank_2 = False
+            super().interrupt(time)
+            if operation and self._has_used_bank_2:
+                self.stalls.add(operation)
+
+    def _on_bank_2(self) -> None:
+        self._has_used_bank_2 = True
 
     def peripherals(self, reset: Reset) -> dict[int, Peripheral]:
         self.rcc: Rcc = Rcc({Rcc.CFGR: 1, Rcc.CSR: Rcc.IWDGRSTF if reset == "watchdog" else 0})
@@ -127,7 +161,7 @@ class Rcc(Peripheral):
 
 
 class FlashController(Peripheral):
-    """The program runs from the other bank, so interrupts are served during writes and erases."""
+    """Writes and erases occupy only bank 2. The flash cache, which could hide a stall, has no model."""
 
     ACR, KEYR, OPTKEYR, SR, CR, ECCR, OPTR = 0x00, 0x08, 0x0C, 0x10, 0x14, 0x18, 0x20
     PG, BKER, STRT, OPTSTRT, OBL_LAUNCH, OPTLOCK, LOCK = (1 << it for it in (0, 11, 16, 17, 27, 30, 31))
@@ -136,7 +170,14 @@ class FlashController(Peripheral):
     def __init__(self, board: Nucleo) -> None:
         super().__init__({self.ACR: 0x4_0600, self.CR: self.LOCK | self.OPTLOCK, self.OPTR: board.options})
         self._board = board
-        self._low_half = 0
+        self._low_half = self._busy_for = 0
+
+    def read(self, offset: int) -> int:
+        # The time passes here, because the address of the polling loop decides whether the main program stalls.
+        if offset == self.SR and self._busy_for:
+            self._board.occupy_bank_2(self._busy_for)
+            self._busy_for = 0
+        return super().read(offset)
 
     def write(self, offset: int, value: int) -> None:
         registers = self.registers
@@ -157,9 +198,11 @@ class FlashController(Peripheral):
         board = self._board
         self.registers[self.CR] = value & ~(self.STRT | self.OPTSTRT)
         if value & self.STRT:
-            assert value & self.BKER, "the firmware erases itself"
-            board.flash.erase(BANK_2.start + (value >> 3 & 0x7F) * board.flash.sector_len)
-            board.now += 22_000
+            address = BANK_2.start + (value >> 3 & 0x7F) * board.flash.sector_len
+            assert value & self.BKER, "the firmware erases bank 1"
+            assert address not in board.code, "the firmware erases itself"
+            board.flash.erase(address)
+            self._busy_for = ERASE_TIME
         if value & (self.OPTSTRT | self.OPTLOCK) == self.OPTSTRT:
             board.options = self.registers[self.OPTR]
             board.option_writes += 1
@@ -188,7 +231,7 @@ class FlashController(Peripheral):
             self.registers[self.SR] |= self.PROGERR
         else:
             flash.write(address - 4, (value << 32 | self._low_half).to_bytes(8, "little"))
-            self._board.now += 82
+            self._busy_for = WRITE_TIME
 
 
 class Usart(Peripheral):
@@ -202,6 +245,7 @@ class Usart(Peripheral):
         self._board, self._port, self._clock_factor = board, port, clock_factor
         self._fifo: deque[int] = deque()
         self._flags = 0
+        self._last_arrival = 0.0
 
     def read(self, offset: int) -> int:
         if offset == self.ISR:
@@ -224,6 +268,11 @@ class Usart(Peripheral):
         for time, byte in self._port.receive(self._board.now):
             if not self.registers[self.CR1] & self.UE:
                 continue
+            stall = self._board.operation_at(self._last_arrival)
+            if stall and stall in self._board.stalls and stall.stop <= time:
+                # Handlers run after each stall, even if the next one follows at once.
+                self._board.processor.serve_interrupts()
+            self._last_arrival = time
             if len(self._fifo) == self.FIFO_LEN or self._flags & self.ORE:
                 self._flags |= self.ORE
                 self._board.overruns += 1
