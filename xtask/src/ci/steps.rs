@@ -84,6 +84,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("site", "the static site, with its links, anchors and downloads", site::test, &[Cross, Vite, Browser]).long_only(),
     step("board-recipe", "the tutorial for boards of 0.1.10, on the last commit", released::board_recipe, &[History, Cross, Node, Unix]).long_only(),
     step("board-upgrade", "emulated Picos with 0.1.6 are upgraded under writes", released::board_upgrade, &[History, Cross, Node, Unix]).long_only(),
+    step("released-new", "the packages of a released `firmware new` build, and open their stores", released::new_packages, &[History, Cross, Node, Python, Unix]).long_only(),
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node, Unix]).long_only(),
     step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),
     step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[Unix]).long_only(),
