@@ -10,7 +10,7 @@ use crate::util::{
 use anyhow::{Context, Result, ensure};
 use clap::{Args, builder::PossibleValuesParser};
 use std::{
-    io::{self, BufRead, BufReader},
+    io::{self, BufRead, IsTerminal},
     process::{Command, Stdio},
 };
 
@@ -21,7 +21,10 @@ const NEXT: &str = "For a new cluster, erase all boards before you flash any. To
                     `replace NODE` at another board. With the settings firmware, first set a node ID that was never used";
 
 const SLOW_PROBE: &str = "erasing the whole chip through a probe takes many minutes. Without --probe, this command \
-                          writes a .uf2 file, which is quicker";
+                          writes a .uf2 file, which is quicker, but erases only the first 2 MiB of a Pico, or 4 MiB of a Pico 2";
+
+const ONE_BOARD: &str = "the tool's list does not show node IDs. Unless you erase all boards, attach only the right one to \
+                         this computer, and power the others from another supply";
 
 /// This chip leaves the factory locked. Only a full erase unlocks it.
 pub(super) const LOCKED_CHIP: &str = "nRF52840_xxAA";
@@ -76,7 +79,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
         ));
     })?;
     if options.unlock {
-        confirm(standard_input()?)?;
+        confirm(io::stdin().lock())?;
         download.arg("--allow-erase-all");
     }
     run(download.arg(build()?)).inspect_err(|_| {
@@ -84,6 +87,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
             console::note("if probe-rs says that the chip is locked, as a new or erased one is, add --unlock: that erases the chip");
         }
     })?;
+    console::note("if probe-rs asks again, choose the same probe");
     run(&mut probe_rs("reset", chip))
 }
 
@@ -107,7 +111,7 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
     }
     let mut command = installed(erase_command(board)?)?;
     if !options.yes {
-        confirm(standard_input()?)?;
+        confirm(io::stdin().lock())?;
     }
     run(&mut command).context(
         "the board may still have its store: fix what the tool reports above, and try again",
@@ -141,10 +145,14 @@ fn espflash(subcommand: &str) -> Command {
     tool("espflash", &[subcommand])
 }
 
-/// If several boards are attached, the tool asks which one to take.
+/// If several boards are attached, the tool asks which one to take. Only a person may answer: the input of a script can be
+/// anything, such as the list of its loop, and would choose the wrong board.
 fn tool(name: &str, arguments: &[&str]) -> Command {
     let mut command = program(name);
-    command.args(arguments).stdin(Stdio::inherit());
+    command.args(arguments);
+    if io::stdin().is_terminal() {
+        command.stdin(Stdio::inherit());
+    }
     command
 }
 
@@ -159,16 +167,9 @@ fn installed(command: Command) -> Result<Command> {
     Ok(command)
 }
 
-/// On Unix, this does not read ahead, so the rest of a piped input is left for the tool.
-fn standard_input() -> Result<impl BufRead> {
-    let input = io::stdin();
-    #[cfg(unix)]
-    let input = std::fs::File::from(std::os::fd::AsFd::as_fd(&input).try_clone_to_owned()?);
-    Ok(BufReader::with_capacity(1, input))
-}
-
 fn confirm(mut input: impl BufRead) -> Result<()> {
     console::note(WARNING);
+    console::note(ONE_BOARD);
     eprint!("Type `yes` to erase the firmware and the store of the attached board: ");
     let mut answer = String::new();
     input.read_line(&mut answer)?;
@@ -237,22 +238,32 @@ mod tests {
     mod with_several_probes {
         use super::*;
         use clap::FromArgMatches;
-        use std::{env, os::unix::fs::PermissionsExt};
+        use rustix::fs::{Mode, OFlags, open};
+        use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+        use std::{env, fs::File, io::Write, os::unix::fs::PermissionsExt};
 
         const ARGUMENTS: &str = "XTASK_TEST_ERASE";
         const TOOL: &str =
             "#!/bin/sh\necho Selection: >&2\nread -r probe && echo \"erased $probe\" >&2\n";
 
+        /// Returns the keyboard of a new terminal, and the input that a program gets from that terminal.
+        fn terminal() -> Result<(File, File)> {
+            let keyboard = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
+            grantpt(&keyboard)?;
+            unlockpt(&keyboard)?;
+            let flags = OFlags::RDONLY | OFlags::NOCTTY;
+            let input = open(ptsname(&keyboard, [])?, flags, Mode::empty())?;
+            Ok((keyboard.into(), input.into()))
+        }
+
         /// Returns whether the command succeeds, and its standard error.
-        fn erase_with(arguments: &str, input: &str) -> (bool, String) {
+        fn erase_with(arguments: &str, input: impl Into<Stdio>) -> (bool, String) {
             let directory = tempfile::tempdir().unwrap();
-            let answers = directory.path().join("answers");
-            fs::write(&answers, input).unwrap();
             let output = Command::new(env::current_exe().unwrap())
                 .args(["--nocapture", "flash::tests::with_several_probes"])
                 .env(ARGUMENTS, arguments)
                 .env("PATH", directory.path())
-                .stdin(fs::File::open(answers).unwrap())
+                .stdin(input)
                 .output()
                 .unwrap();
             let text = String::from_utf8(output.stderr).unwrap();
@@ -274,7 +285,7 @@ mod tests {
         }
 
         #[test]
-        fn the_tool_asks_after_the_confirmation() -> Result<()> {
+        fn the_tool_asks_a_person_after_the_confirmation() -> Result<()> {
             if let Ok(arguments) = env::var(ARGUMENTS) {
                 return child(&arguments);
             }
@@ -282,16 +293,25 @@ mod tests {
                 ("nucleo-g474re --yes", "2\n", true, "erased 2"),
                 ("esp32-c3 --yes", "2\n", true, "erased 2"),
                 ("nrf52840-dk", "yes\n2\n", true, "erased 2"),
+                ("nrf52840-dk", "yes\n2\n", true, "only the right one"),
                 ("pico --probe", "yes\n2\n", true, "many minutes"),
                 ("nucleo-g474re", "2\n2\n", false, "nothing was erased"),
-                ("nucleo-g474re", "yes\n", false, "what the tool reports"),
             ] {
-                let (has_succeeded, text) = erase_with(arguments, input);
+                let (mut keyboard, typed) = terminal()?;
+                keyboard.write_all(input.as_bytes())?;
+                let (has_succeeded, text) = erase_with(arguments, typed);
                 assert_eq!(has_succeeded, succeeds, "{arguments}: {text}");
                 assert!(text.contains(expected), "{arguments}: {text}");
                 let is_confirmed = arguments.contains("--yes") || input.starts_with("yes");
                 assert_eq!(text.contains("Selection:"), is_confirmed, "{text}");
             }
+            let (list, mut script) = io::pipe()?;
+            script.write_all(b"2\n3\n")?;
+            let (has_succeeded, text) = erase_with("nucleo-g474re --yes", list);
+            assert!(
+                !has_succeeded && text.contains("what the tool reports"),
+                "{text}"
+            );
             Ok(())
         }
     }

@@ -6,8 +6,8 @@
 //! The feature `custom-panic-handler` leaves this handler out. `panic-probe` ends in a `HardFault`, so the board still
 //! resets and recovers, but the reason is `hardfault`, without the line of the panic. End a handler of your own with a
 //! fault too, such as `cortex_m::asm::udf()`: after a plain reset, the board does not know that it has crashed.
-//! Without `--no-catch-hardfault`, as in the runners of the Picos, `probe-rs run` halts at a `HardFault` with the outputs
-//! on, and prints a stack trace.
+//! Without `--no-catch-hardfault`, `probe-rs run` halts at a `HardFault` with the outputs on, and prints a stack trace. The
+//! runners of the Picos lack that flag.
 
 use core::fmt::{self, Display};
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
