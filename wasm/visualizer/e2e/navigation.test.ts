@@ -301,3 +301,38 @@ test.each([
     { hash: link, isPaused: false, drawers: [] },
   ),
 );
+
+test(
+  "Space pauses or resumes after a click or a tap, and presses a button that Tab has reached",
+  needs("native-keys"),
+  () =>
+    withPage(
+      { ...DESKTOP, hasTouch: true },
+      async (page) => {
+        const play = page.locator(".play");
+        for (const use of [
+          () => button(page, "Switch node 2 off").click(),
+          () => button(page, "Switch node 3 off").tap(),
+          () => button(page, "Learn").click(),
+          async () => {
+            await press(page, "?");
+            await button(page, "Close the list of keys").click();
+            await page.locator("dialog").waitFor({ state: "detached" });
+          },
+          () => button(page, "Show node 1").click(),
+          () => button(page, "Crash").click(),
+          () => button(page, "Logs").click(),
+        ]) {
+          await use();
+          const before = await play.innerText();
+          await page.keyboard.press("Space");
+          expect(await play.innerText(), String(use)).not.toBe(before);
+        }
+        expect(await button(page, /^Switch node \d on/).count()).toBe(3);
+        await page.keyboard.press("Tab");
+        await page.keyboard.press("Space");
+        expect(await button(page, "Messages").getAttribute("aria-expanded")).toBe("true");
+      },
+      { drawers: [] },
+    ),
+);

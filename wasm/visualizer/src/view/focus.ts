@@ -7,6 +7,20 @@ interface Focused {
 }
 
 let focused: Focused | undefined;
+let clicked: EventTarget | null = null;
+
+/** Whether this control has the focus because of a click. Its user then expects Space to pause, not to click again. */
+export function isClicked(control: EventTarget | null): boolean {
+  return control === clicked;
+}
+
+function trackClick({ type, target, detail }: UIEvent): void {
+  // The clicked control gets the focus again after a dialog, and after a visit to another window.
+  if (document.querySelector("dialog[open]")) return;
+  if (type === "focusin" && target !== clicked) clicked = null;
+  // A click that a key has caused has the count 0.
+  if (type === "click" && detail > 0) clicked = document.activeElement;
+}
 
 function remember(control: Element): void {
   const parts = [control.parentElement?.closest("section, nav")];
@@ -34,6 +48,7 @@ function restoreFocus(): void {
     part.toggleAttribute("data-no-ring", !hasRing);
     part.addEventListener("blur", () => part.removeAttribute("tabindex"), { once: true });
   }
+  if (control === clicked) clicked = part;
   part.focus({ preventScroll: true });
 }
 
@@ -46,6 +61,7 @@ export function startFocus(): void {
   addEventListener("pointerdown", ({ target }) => {
     if (target instanceof Node && !focused?.control.contains(target)) focused = undefined;
   });
+  for (const type of ["click", "focusin"] as const) addEventListener(type, trackClick, { capture: true });
   new MutationObserver(restoreFocus).observe(document.body, {
     subtree: true,
     childList: true,

@@ -2,6 +2,7 @@ import { signal } from "@preact/signals";
 import { crashOrRestart, fireTimer, propose, proposeToLeader, switchPower, takeSnapshot } from "./user-actions.js";
 import { hasMovedTime } from "./controls.js";
 import { drawers } from "./drawer-state.js";
+import { isClicked } from "./focus.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { back, isExercise, next, toggleLecture } from "./lesson-state.js";
 import { chosenNode, selectedNode, view } from "./store.js";
@@ -84,6 +85,7 @@ function isHandledByTarget(event: KeyboardEvent): boolean {
   if (event.ctrlKey || event.metaKey || event.altKey || areKeysListed.value) return true;
   // A presenter's remote sends these keys, wherever the focus is.
   if (isLecture.value && event.key.startsWith("Page")) return false;
+  if (event.key === " " && isClicked(target) && !target.matches("textarea")) return false;
   if (target.closest("select, textarea") !== null) return true;
   if (target.matches("input") && /^(Arrow|Page)/.test(event.key)) return true;
   if (event.key === "Escape") return document.querySelector(":popover-open") !== null;

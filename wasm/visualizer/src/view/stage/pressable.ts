@@ -1,7 +1,9 @@
+import { isClicked } from "../focus.js";
+
 /** The properties that make a button of a shape. */
 export function pressable(name: string, press: () => void) {
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key !== "Enter" && event.key !== " ") return;
+    if (event.key !== "Enter" && (event.key !== " " || isClicked(event.target))) return;
     event.preventDefault();
     press();
   };
