@@ -341,7 +341,7 @@ test("a role that is not yet proposed outlasts a rewind and a new branch", needs
     await visitor.choose(roleMenu(page, 1), "not a member");
     await visitor.press("Back by an event");
     await hand.press(page.getByRole("button", { name: "Add a node" }));
-    expect(await visitor.text(".message")).toContain("this is branch B");
+    expect(await visitor.text(".message")).toContain("kept as branch A");
     await visitor.choose(roleMenu(page, 6), "voter");
     await visitor.press("Propose the change", /^config 5 \{1,2,3,4,5\}->\{2,3,4,5,6\}$/);
   }),

@@ -185,7 +185,7 @@ test("acting in the past forks, and both branches are kept", () =>
     expect(await shownTime(page)).toBeCloseTo(0.5, 2);
     await selectNode(page, first);
     await page.getByRole("button", { name: "Crash", exact: true }).click();
-    expect(await page.getByRole("status").innerText()).toMatch(/The past is kept as branch A; this is branch B/);
+    expect(await page.getByRole("status").innerText()).toMatch(/Its earlier version is kept as branch A/);
     expect((await rolesByNode(page))[first]).toBe("down");
     const branches = page.getByRole("navigation", { name: "Branches" });
     await branches.getByRole("button", { name: "A", exact: true }).click();

@@ -336,3 +336,24 @@ test(
       { drawers: [] },
     ),
 );
+
+test.each(["#lesson=agreement", "#lesson=agreement&step=5&lecture", "#lesson=figure-8&step=6&lecture"])(
+  "at %s, the headline follows the user's own run, which Space pauses and “Again” leaves",
+  (link) =>
+    withPage(
+      DESKTOP,
+      async (page) => {
+        const headline = page.locator(".headline");
+        const scripted = await headline.innerText();
+        for (const id of [2, 3, 4])
+          if ((await button(page, `Switch node ${id} off`).count()) > 0)
+            await button(page, `Switch node ${id} off`).click();
+        expect(await headline.innerText()).toContain("there is no majority");
+        await page.keyboard.press("Space");
+        expect(await button(page, "Play").count()).toBe(1);
+        await button(page, "Again").click();
+        expect([await headline.innerText(), await hash(page)]).toEqual([scripted, link]);
+      },
+      { hash: link, drawers: [] },
+    ),
+);

@@ -4,6 +4,7 @@ import { drawers, toggleDrawer } from "./drawer-state.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { Caption } from "./lesson-caption.js";
 import * as state from "./lesson-state.js";
+import { Situation } from "./situation.js";
 
 /** The second line: more about the step, or the hint of an exercise on request. */
 function Explanation({ step }: { step: Step }) {
@@ -16,8 +17,8 @@ function Explanation({ step }: { step: Step }) {
       </p>
     );
   }
-  if (caveat !== undefined && state.isUnscripted.value && !state.isExercise.value)
-    return <p class="explanation">{caveat}</p>;
+  if (state.isExperiment.value)
+    return <p class="explanation">{caveat ?? "This is your own run."} “Again” returns to the lesson.</p>;
   if (state.isLost.value) return <p class="explanation">That no longer works from here. Press “Start over”.</p>;
   if (state.isExercise.value && !showsHint) {
     return (
@@ -37,7 +38,8 @@ function Explanation({ step }: { step: Step }) {
 
 function Buttons({ step }: { step: Step }) {
   const isExercise = state.isExercise.value;
-  const hasNothingToReplay = !isExercise && (step.script === undefined || state.stepIndex.value === 0);
+  const isStill = step.script === undefined || state.stepIndex.value === 0;
+  const hasNothingToReplay = isStill && !isExercise && !state.isExperiment.value;
   const following = state.nextLesson();
   const isEnd = isExercise && following === undefined;
   return (
@@ -102,6 +104,8 @@ export function LessonPanel() {
       <div class="narration-text" aria-live="polite">
         {state.isDone.value ? (
           <p class="headline done">✓ Done!</p>
+        ) : state.isExperiment.value ? (
+          <Situation />
         ) : (
           <p class="headline" key={`headline ${step.headline}`}>
             <Caption text={step.headline} name="headline" />

@@ -57,7 +57,10 @@ export const isOwnBranch = computed(() => lesson.value !== undefined && branch.v
  * Whether the shown moment is outside the script. An intervention at the script's end extends its run, without a
  * branch.
  */
-export const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.lines ?? 0) || isOwnBranch.value);
+const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.lines ?? 0) || isOwnBranch.value);
+
+/** Whether the user has left the script in a step, whose texts then no longer describe the stage. */
+export const isExperiment = computed(() => lesson.value !== undefined && !isExercise.value && isUnscripted.value);
 
 /** What a user who experiments within a lesson must know about its run. */
 export const runCaveat = computed(() => caveat(view.value.servers, view.value.moment));

@@ -157,7 +157,7 @@ export function act(what: readonly string[] | ((run: Run) => void)): void {
     return refuse("This run has ended, because a guarantee is violated. Go back in time to continue from there.");
   if (!run.isAtEnd) {
     add(run.fork(), { from: name, time: run.moment.now });
-    message.value = `The past is kept as branch ${name}; this is branch ${branch.value.name}.`;
+    message.value = `You have changed the run. Its earlier version is kept as branch ${name}.`;
   } else {
     message.value = "";
   }
