@@ -357,3 +357,13 @@ test.each(["#lesson=agreement", "#lesson=agreement&step=5&lecture", "#lesson=fig
       { hash: link, drawers: [] },
     ),
 );
+
+test("with reduced motion, the page says that it waits for Play", () =>
+  withPage(
+    REDUCED_MOTION,
+    async (page) => {
+      await button(page, "Crash the leader").click();
+      expect(await page.locator(".explanation").innerText()).toContain("Press Play");
+    },
+    { hash: "", drawers: [] },
+  ));

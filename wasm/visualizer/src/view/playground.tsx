@@ -1,8 +1,9 @@
 import { computed } from "@preact/signals";
 import { flawLabel } from "../engine/flaws.js";
 import { crashLeader, restartAll, send } from "./user-actions.js";
+import { prefersReducedMotion } from "./motion.js";
 import { Situation, suggestion } from "./situation.js";
-import { branch, linkError, servers, view } from "./store.js";
+import { branch, isPlaying, linkError, servers, view } from "./store.js";
 
 const command = computed(() => {
   void view.value; // The run is not a signal, so this subscribes to its changes.
@@ -17,6 +18,9 @@ const subtitle = computed(() => {
     return `This run has a planted bug, “${flawLabel(flaw)}”. “Calm cluster”, under “Break it”, starts without one.`;
   if (broken.length > 0)
     return "Raft's guarantees hold only while all nodes follow its rules and keep what they stored.";
+  // With reduced motion, an action does not resume the page.
+  if (prefersReducedMotion() && !isPlaying.value && suggestion.value === undefined)
+    return "The page is paused. Press Play to see what follows.";
   return "This is Raft: machines keep the same log of commands, so that their value survives crashes.";
 });
 
