@@ -33,6 +33,18 @@ test("the page is one file, within its size limit", ({ skip }) => {
   expect(statSync(requiredEnv("RAFTBARE_PAGE")).size, remedy).toBeLessThan(1_170_000);
 });
 
+test("a page that has not started says what it needs", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      const notice = () => page.evaluate("getComputedStyle(document.getElementById('app'), '::before').content");
+      expect(await notice()).toBe("none");
+      await page.evaluate("document.body.prepend(document.getElementById('app').cloneNode())"); // An empty copy.
+      expect(await notice()).toContain("WebAssembly");
+    },
+    { drawers: [] },
+  ));
+
 test("the suggested buttons lead through a failover, which the value survives", () =>
   withPage(
     DESKTOP,
