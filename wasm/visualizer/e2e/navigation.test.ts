@@ -367,3 +367,17 @@ test("with reduced motion, the page says that it waits for Play", () =>
     },
     { hash: "", drawers: [] },
   ));
+
+test("the first lesson is one Tab from “Learn”, and a second Enter does not open it", needs("native-keys"), () =>
+  withPage(
+    REDUCED_MOTION,
+    async (page) => {
+      await button(page, "Learn").focus();
+      for (const key of ["Enter", "Enter", "Tab"]) await page.keyboard.press(key);
+      expect(await page.locator(".lesson").count()).toBe(0);
+      await page.keyboard.press("Enter");
+      expect(await hash(page)).toBe("#lesson=agreement");
+    },
+    { drawers: [] },
+  ),
+);

@@ -1,10 +1,16 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { LESSONS } from "../lessons/index.js";
 import { finished, lesson, openLesson } from "./lesson-state.js";
 
 /** All lessons, and which of them are done. */
 export function LessonList() {
+  const list = useRef<HTMLElement>(null);
+  // The whole stage lies between "Learn" and this list. On a lesson's button, a second Enter would discard the run.
+  useLayoutEffect(() => {
+    if (document.activeElement?.matches(":focus-visible")) list.current!.focus({ preventScroll: true });
+  }, []);
   return (
-    <nav class="card lessons" aria-label="Lessons">
+    <nav class="card lessons" aria-label="Lessons" tabIndex={-1} ref={list}>
       <h2>
         Learn Raft <small>a few minutes each</small>
       </h2>
