@@ -193,3 +193,35 @@ test("slow watches are evaluated in turns of their own, and none misses the last
   assert.equal(mostInOneTurn, 1);
   await stop(services);
 });
+
+test("a query does not queue behind slow watches", async (t) => {
+  const { services } = await start({ machine: list });
+  await ended(services[0].read());
+  let evaluations = 0;
+  let onEvaluation;
+  const simulatedNow = performance.now;
+  t.mock.method(performance, "now", () => simulatedNow() + 50 * evaluations); // Each query takes 50 ms.
+  const query = () => {
+    evaluations += 1;
+    onEvaluation?.();
+    return "unchanged";
+  };
+  const server = clients(services[0], { query });
+  const watches = Array.from({ length: 30 }, () => watch(t, server));
+  await until(() => watches.flat().length === 30);
+  await ended(wait(100));
+  const before = evaluations;
+  let answeredAfter;
+  onEvaluation = () => {
+    onEvaluation = undefined;
+    const socket = new EventTarget();
+    watch(t, server, undefined, socket);
+    socket.send = () => {
+      answeredAfter ??= evaluations - before;
+    };
+  };
+  await ended(services[0].write("a"));
+  await until(() => answeredAfter !== undefined);
+  assert.ok(answeredAfter < 15, `the query has waited for ${answeredAfter} evaluations`);
+  await stop(services);
+});

@@ -32,6 +32,8 @@ export class RequestHandler<State, Command, Query> {
   /** How much of {@link SLICE_MS} the queries have used. */
   #spentMs = 0;
   #nextSlice: Promise<void> | undefined;
+  /** Each write makes all watches due, and a query must not queue behind them. So the two take turns to begin a slice. */
+  #first: "query" | "watch" = "query";
 
   constructor(service: Service<State, Command>, queryHandler: QueryHandler<State, Query> | undefined) {
     this.#service = service;
@@ -93,7 +95,7 @@ export class RequestHandler<State, Command, Query> {
       return { found };
     };
     if (when === "fresh") await this.#service.read();
-    if (typeof when === "string") return this.#inSlice(isConnected, () => deliver(find()));
+    if (typeof when === "string") return this.#inSlice("query", isConnected, () => deliver(find()));
     // The client's result can be from another node, so a lagging node would go back to an older result.
     if (!(await this.#catchUp())) return { failed: null };
     let mustWait = this.#recent.has(this.#service.state, query, when.changed);
@@ -107,7 +109,7 @@ export class RequestHandler<State, Command, Query> {
         mustWait = false;
         return undefined;
       }
-      return this.#inSlice(isConnected, findChange);
+      return this.#inSlice("watch", isConnected, findChange);
     });
   }
 
@@ -115,13 +117,19 @@ export class RequestHandler<State, Command, Query> {
    * Runs queries, also watched ones, in time slices, so that responses and heartbeats keep flowing during a peak of slow
    * queries. Fast queries share a slice, because a turn of a busy event loop takes far longer than they do.
    */
-  async #inSlice<Result>(isConnected: () => boolean, evaluate: () => Result): Promise<Result | ClientResponse> {
+  async #inSlice<Result>(
+    kind: "query" | "watch",
+    isConnected: () => boolean,
+    evaluate: () => Result,
+  ): Promise<Result | ClientResponse> {
     while (this.#spentMs >= SLICE_MS) {
       this.#nextSlice ??= nextTurn().then(() => {
         this.#nextSlice = undefined;
         this.#spentMs = 0;
+        this.#first = this.#first === "query" ? "watch" : "query";
       });
       await this.#nextSlice;
+      if (kind !== this.#first) await Promise.resolve(); // All waiting calls of the other kind run meanwhile.
     }
     // The client sends its queries again on its next connection, where they would queue behind these.
     if (!isConnected()) return { failed: null };
