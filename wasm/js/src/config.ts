@@ -76,7 +76,7 @@ export class ClusterConfig {
    * {@link RaftNode.proposeConfig}.
    *
    * A node that is added and removed is removed. A non-voter that is added becomes a voter. A removed voter leaves
-   * the cluster.
+   * the cluster. If no voter would remain, the result has the same voters as before.
    *
    * ```ts
    * const position = leader.proposeConfig(leader.config.toJointConsensus([4n], [1n])); // 4 in place of 1

@@ -176,6 +176,9 @@ export class Node {
    * Call this when a snapshot is stored: one of your own, or one from the leader (§7). First store it with its position
    * and configuration. It replaces all log entries up to its position.
    *
+   * Everything up to the position must be committed, so take your own snapshot at an index that you have applied. A
+   * follower cannot check this: it raises its commit index, and can then commit other entries than the leader.
+   *
    * Returns `false`, and changes nothing, if the position is below that of the current snapshot, or it is not in the
    * log and not above the commit index, or the configuration is not the one there; and at a leader, if the position is
    * of its own term and above the commit index.
