@@ -283,6 +283,7 @@ test("in a lecture, Page Down advances even while a menu in a drawer has the foc
 test.each([
   ["#s=AAAA", /^The scenario cannot be played: the link is cut off/],
   ["#lesson=elec", /^There is no lesson “elec”/],
+  ["#cluster=10", /^A cluster has 1 to 9 nodes/],
   [`#text=${"x".repeat(500)}`, /^The scenario cannot be played: line 1: "x+/],
 ])("the error of a damaged link is the headline until the user goes on (%#)", (link, error) =>
   withPage(
@@ -381,3 +382,13 @@ test("the first lesson is one Tab from “Learn”, and a second Enter does not 
     { drawers: [] },
   ),
 );
+
+test("a link still works if an application has escaped its fragment", () =>
+  withPage(
+    REDUCED_MOTION,
+    async (page) => {
+      expect(await page.locator(".narration").innerText()).toContain("3 of 9");
+      expect(await hash(page)).toBe("#lesson=election&step=3");
+    },
+    { hash: `#${encodeURIComponent("lesson=election&step=3")}`, drawers: [] },
+  ));

@@ -108,6 +108,9 @@ export function startSharing(): void {
 /** Shows what the URL's fragment names. Without a fragment, that is the first view. */
 export async function openHash(): Promise<void> {
   acceptHash();
+  // Some applications escape the `=` and `&` of a link.
+  if (/^#[a-z]+%3D/i.test(location.hash))
+    replaceHash(location.hash.slice(1).replace(/%(3D|26|25)/gi, decodeURIComponent));
   // The browser already has a history entry for this URL. The batch keeps `startSharing` from pushing a second entry.
   const isLesson = batch(() => {
     const isOpened = openLessonOf(location.hash);
@@ -117,7 +120,8 @@ export async function openHash(): Promise<void> {
   if (isLesson) return replaceHash(lessonHash()!);
   if (watchAddress()) return;
   if (location.hash === "") return startPlayground();
-  const [, size] = /^#cluster=([1-9])$/.exec(location.hash) ?? [];
+  const [, size] = /^#cluster=(.*)/.exec(location.hash) ?? [];
+  if (size !== undefined && !/^[1-9]$/.test(size)) return refuseLink("A cluster has 1 to 9 nodes, as in #cluster=3.");
   try {
     const text = await fromHash(location.hash);
     if (text !== undefined) startScenario(text);
