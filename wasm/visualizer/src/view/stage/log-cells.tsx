@@ -6,6 +6,8 @@ import { isSimplified } from "../lesson-state.js";
 import { columns, layout, showsProgress } from "./scene.js";
 
 const GAP = 3;
+/** Wide enough for the word. */
+const SNAPSHOT_WIDTH = 104;
 
 /** A command, as large as its cell allows. */
 function Command({ text, width }: { text: string; width: number }) {
@@ -84,15 +86,16 @@ function Entry({ cell, column: { x, width } }: { cell: StageCell; column: Column
   );
 }
 
-/** A snapshot covers the log up to the column of its index. */
+/** A snapshot ends with the column of its index. It is smaller than the entries that it replaces. */
 function Snapshot({ index, column }: { index: number; column: Column }) {
   const { log, cellHeight: height } = layout.value;
-  const width = column.x + column.width - log.x;
+  const end = column.x + column.width;
+  const width = Math.min(end - log.x, SNAPSHOT_WIDTH);
   return (
     <g class="cell snapshot">
       <title>{`a snapshot up to index ${index}`}</title>
-      <rect x={log.x + GAP / 2} y={-height / 2} width={width - GAP} height={height} rx={Math.min(7, width / 5)} />
-      <text x={log.x + width / 2}>{width < 100 ? "S" : "snapshot"}</text>
+      <rect x={end - width + GAP / 2} y={-height / 2} width={width - GAP} height={height} rx={Math.min(7, width / 5)} />
+      <text x={end - width / 2}>{width < SNAPSHOT_WIDTH ? "S" : "snapshot"}</text>
     </g>
   );
 }
