@@ -1,6 +1,7 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { DRAWER_TABS } from "../src/view/drawer-state.js";
+import { passTime, takeOverFrames } from "./hands.js";
 import { layoutProblems } from "./layout-checks.js";
 import {
   PAGE_URL,
@@ -392,3 +393,20 @@ test("a link still works if an application has escaped its fragment", () =>
     },
     { hash: `#${encodeURIComponent("lesson=election&step=3")}`, drawers: [] },
   ));
+
+test.each(["", "&lecture"])("a step that a click on a message has paused can go on to its end (%#)", (lecture) =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await takeOverFrames(page);
+      await press(page, "n");
+      await page.locator(".flight").first().dispatchEvent("click");
+      expect(await button(page, "Play").count()).toBe(1);
+      await button(page, "Play").dispatchEvent("click");
+      await passTime(page, 10_000);
+      expect(await page.locator(".stage .node .cell").count()).toBe(2);
+      expect(await hash(page)).toBe(`#lesson=agreement&step=3${lecture}`);
+    },
+    { hash: `#lesson=agreement&step=2${lecture}`, drawers: [] },
+  ),
+);

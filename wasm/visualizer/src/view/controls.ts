@@ -4,7 +4,7 @@ import { computed, signal } from "@preact/signals";
 import { LESSONS } from "../lessons/index.js";
 import { stepsOf } from "../lessons/lesson.js";
 import { type DrawerName, drawers } from "./drawer-state.js";
-import { isExercise, isOwnBranch, lesson, stepIndex } from "./lesson-state.js";
+import { isExercise, lesson, needsPlayButton, stepIndex } from "./lesson-state.js";
 import { branches, recording } from "./store.js";
 
 /** Whether the user has asked for all controls. */
@@ -29,7 +29,7 @@ export function hasTab(name: DrawerName): boolean {
 /** The first lesson hides the time controls, because its steps stop by themselves. Free play still needs Pause. */
 export const timeControls = computed((): "none" | "play" | "all" => {
   if (showsAll.value || hasMovedTime.value || lesson.value !== LESSONS[0]) return "all";
-  return isExercise.value || isOwnBranch.value ? "play" : "none";
+  return needsPlayButton.value ? "play" : "none";
 });
 
 /** An exercise that begins in the past has a branch of its own, which the user has not made and need not see. */

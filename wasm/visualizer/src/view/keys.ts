@@ -4,7 +4,7 @@ import { hasMovedTime } from "./controls.js";
 import { drawers } from "./drawer-state.js";
 import { isClicked } from "./focus.js";
 import { isLecture, leaveLecture } from "./lecture.js";
-import { back, isExercise, isExperiment, next, toggleLecture } from "./lesson-state.js";
+import { back, isExercise, needsPlayButton, next, toggleLecture } from "./lesson-state.js";
 import { chosenNode, selectedNode, view } from "./store.js";
 import { changeSpeed } from "./speed.js";
 import { step, steps, togglePlay } from "./transport.js";
@@ -75,7 +75,7 @@ const KEYS: Actions = Object.fromEntries(BINDINGS.flatMap(({ actions = {} }) => 
 
 /** In a lecture, the keys work as in a slide show. */
 function lectureKeys(): Actions {
-  const space = isExercise.value || isExperiment.value ? togglePlay : next;
+  const space = needsPlayButton.value ? togglePlay : next;
   return { ...KEYS, " ": space, "Shift+ ": back, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
 }
 

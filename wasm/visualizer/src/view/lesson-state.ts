@@ -51,7 +51,7 @@ let played: PlayedLesson | undefined;
 const NO_COUNTS: readonly Count[] = [];
 
 /** Whether the user has intervened in a lesson, so that the shown run is not the one that the texts describe. */
-export const isOwnBranch = computed(() => lesson.value !== undefined && branch.value.run !== played?.run);
+const isOwnBranch = computed(() => lesson.value !== undefined && branch.value.run !== played?.run);
 
 /**
  * Whether the shown moment is outside the script. An intervention at the script's end extends its run, without a
@@ -61,6 +61,11 @@ const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.li
 
 /** Whether the user has left the script in a step, whose texts then no longer describe the stage. */
 export const isExperiment = computed(() => lesson.value !== undefined && !isExercise.value && isUnscripted.value);
+
+/** Whether the time does not start and stop with the steps. A click on a message pauses a step before its end. */
+export const needsPlayButton = computed(
+  () => isExercise.value || isExperiment.value || (stopAt.value !== undefined && !isPlaying.value),
+);
 
 /** What a user who experiments within a lesson must know about its run. */
 export const runCaveat = computed(() => caveat(view.value.servers, view.value.moment));
