@@ -42,9 +42,14 @@ impl Votes {
         self.voters.insert(voter)
     }
 
+    /// Returns whether the vote of this node is counted.
+    pub(crate) fn contains(&self, voter: NodeId) -> bool {
+        self.voters.contains(&voter)
+    }
+
     /// Returns whether these votes are enough. Only voters of the configuration in force count.
     pub(crate) fn are_majority(&self, config: &ClusterConfig) -> bool {
-        is_majority(config, &|id| self.voters.contains(&id))
+        is_majority(config, &|id| self.contains(id))
     }
 }
 

@@ -1,9 +1,9 @@
-//! Items in addition to the published API: `leader_id`, `match_index`, `since`, and reads with a status.
+//! Items in addition to the published API: `leader_id`, `match_index`, `has_vote_from`, `since`, and reads with a status.
 
 use raftbare::{LogEntries, LogEntry, Node, ReadStatus};
 use raftbare_tests::values::{
     append_call, append_reply, at, candidate, commands, config, drain, entries, follower, id,
-    index, leader, term, vote_call,
+    index, leader, pre_vote, refusal, stable, term, vote, vote_call,
 };
 
 const LOG: &str = "snapshot {1,2,3} log 0/0[term(1) cmd]";
@@ -29,6 +29,25 @@ fn a_leader_names_itself_and_a_candidate_nobody() {
     assert_eq!(leader(1, 2, LOG).leader_id(), Some(id(1)));
     assert_eq!(candidate(1, 2, LOG).leader_id(), None);
     assert_eq!(Node::start(id(1)).leader_id(), None);
+}
+
+#[test]
+fn only_a_candidate_reports_votes_and_only_those_of_its_current_round() {
+    let voters = |node: &Node| Vec::from_iter((1..=6).filter(|&it| node.has_vote_from(id(it))));
+    let log = "snapshot {1,2,3,4,5} log 0/0[term(1)]";
+    let mut node = stable(follower(1, 1, Some(2), log), 8);
+    assert_eq!(voters(&node), [0; 0]);
+    node.handle_election_timeout();
+    node.handle_message(pre_vote(2, 2, 1));
+    assert_eq!(voters(&node), [1, 2]);
+    node.handle_message(pre_vote(3, 2, 1)); // the real election begins
+    assert_eq!(voters(&node), [1]);
+    node.handle_message(refusal(2, 2, 2));
+    node.handle_message(vote(6, 2, 2)); // not a voter
+    node.handle_message(vote(4, 2, 2));
+    assert_eq!(voters(&node), [1, 4]);
+    node.handle_message(vote(5, 2, 2));
+    assert!(node.role().is_leader() && voters(&node).is_empty());
 }
 
 #[test]

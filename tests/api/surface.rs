@@ -111,6 +111,7 @@ fn the_methods_of_the_other_types_have_the_documented_signatures() {
 fn the_additions_have_these_signatures() {
     let _: fn(&Node) -> Option<NodeId> = Node::leader_id;
     let _: fn(&Node, NodeId) -> Option<LogIndex> = Node::match_index;
+    let _: fn(&Node, NodeId) -> bool = Node::has_vote_from;
     let _: fn(&Node) -> LogPosition = Node::log_start;
     let _: fn(&mut Node) -> Option<ReadToken> = Node::read_index;
     let _: fn(&Node, ReadToken) -> ReadStatus = Node::read_status;

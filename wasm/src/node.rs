@@ -227,12 +227,13 @@ impl RawNode {
         })
     }
 
-    /// A leader's knowledge about a node: [`Node::match_index`], [`Node::has_lost_tail`].
+    /// What this node knows about another: [`Node::match_index`], [`Node::has_lost_tail`], [`Node::has_vote_from`].
     pub fn member(&mut self, id: u64) -> *const u8 {
         let id = NodeId::new(id);
         self.result(|node, result| {
             result.optional(node.match_index(id).map(LogIndex::get));
             result.byte(u8::from(node.has_lost_tail(id)));
+            result.byte(u8::from(node.has_vote_from(id)));
         })
     }
 

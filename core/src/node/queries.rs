@@ -51,6 +51,26 @@ impl Node {
         matches!(self.role, RoleState::PreCandidate(..))
     }
 
+    /// Whether this candidate has counted the vote of `id` in its current election (§5.2). Its own vote counts too.
+    ///
+    /// While it [`is_pre_candidate`](Self::is_pre_candidate), these are the pre-votes of the current round. `false` at
+    /// a follower, and at a leader, which does not keep the votes that have elected it.
+    ///
+    /// ```
+    /// # use raftbare::{Node, NodeId};
+    /// let [one, two] = [1, 2].map(NodeId::new);
+    /// let mut node = Node::start(one);
+    /// node.create_cluster(&[one, two]);
+    /// assert!(node.has_vote_from(one) && !node.has_vote_from(two));
+    /// ```
+    #[must_use]
+    pub fn has_vote_from(&self, id: NodeId) -> bool {
+        match &self.role {
+            RoleState::PreCandidate(votes) | RoleState::Candidate(votes) => votes.contains(id),
+            RoleState::Follower | RoleState::Leader(_) => false,
+        }
+    }
+
     /// The optional extensions to the basic algorithm that this node uses.
     ///
     /// ```

@@ -417,12 +417,22 @@ export class Node {
     u64(id, "id");
     const handle = this.#live();
     const wire = handle.at(handle.raw.member(id));
-    return { matchIndex: wire.optional(), hasLostTail: wire.boolean() };
+    return { matchIndex: wire.optional(), hasLostTail: wire.boolean(), hasVoteFrom: wire.boolean() };
   }
 
   /** Whether this candidate is still in the pre-vote phase (thesis §9.6). */
   get isPreCandidate(): boolean {
     return this.#state().isPreCandidate;
+  }
+
+  /**
+   * Whether this candidate has counted the vote of a node in its current election (§5.2). Its own vote counts too.
+   *
+   * While it {@link isPreCandidate}, these are the pre-votes of the current round. `false` at a follower, and at a
+   * leader, which does not keep the votes that have elected it.
+   */
+  hasVoteFrom(id: bigint): boolean {
+    return this.#member(id).hasVoteFrom;
   }
 
   /** The index up to which the log is stored. Never apply entries beyond it, even if they are committed. */

@@ -133,6 +133,7 @@ for (const [name, api] of Object.entries(entries)) {
     assert.equal(nodes.get(2n).hasLostTail(3n), false);
     leader.handleElectionTimeout();
     assert.deepEqual([leader.role, leader.isPreCandidate, leader.currentTerm], ["candidate", true, 2n]);
+    assert.deepEqual([leader.hasVoteFrom(1n), leader.hasVoteFrom(2n)], [true, false]);
   });
 
   test(`${name}: with asynchronous storage a promise waits for the report`, () => {

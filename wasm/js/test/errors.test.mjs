@@ -85,6 +85,7 @@ function* refused(value) {
   yield (node) => node.readStatus(value);
   yield (node) => node.matchIndex(value);
   yield (node) => node.hasLostTail(value);
+  yield (node) => node.hasVoteFrom(value);
   yield (node) => node.transferLeadership(value);
   yield (node) => node.handleLogPersisted(value);
   yield (node) => node.handleLogPersisted({ term: 1n, index: value });

@@ -37,6 +37,7 @@ calls! {
     Node::id(any());
     Node::role(any());
     Node::is_pre_candidate(any());
+    Node::has_vote_from(any(), any());
     Node::current_term(any());
     Node::voted_for(any());
     Node::leader_id(any());

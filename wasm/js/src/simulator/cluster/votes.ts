@@ -2,7 +2,7 @@ import type { Played } from "../played.js";
 import { messageKind } from "./message.js";
 import type { ClusterState } from "./state.js";
 
-/** Counts the votes that have reached each candidate after a line. A node does not tell them, so its messages do. */
+/** Counts the votes that have reached each node after a line. A leader does not keep them, so its messages tell. */
 export function updateVotes({ outline, tallies }: ClusterState, { details, recorded }: Played): void {
   for (const [id, node] of outline) {
     if (node === undefined || node.role === "follower") {
