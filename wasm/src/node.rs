@@ -74,6 +74,12 @@ impl RawNode {
         true
     }
 
+    /// Replaces a new node by a clone of another.
+    #[wasm_bindgen(js_name = copyFrom)]
+    pub fn copy_from(&mut self, other: &Self) {
+        self.node = other.node.clone();
+    }
+
     /// [`Node::create_cluster`] with the voters of the configuration in the buffer. The result is the position.
     #[wasm_bindgen(js_name = createCluster)]
     pub fn create_cluster(&mut self) -> *const u8 {

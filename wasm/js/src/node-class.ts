@@ -507,6 +507,23 @@ export class Node {
     return plain(this.#view()) as NodeJson;
   }
 
+  /**
+   * An independent copy of this node, with its options, pending actions and events: for a rewind in a simulation.
+   * Copy its stored data, its timer and the other nodes at the same moment. Never let both run in one cluster, and never
+   * rewind a node of a real cluster: it could vote twice, or forget entries that it has acknowledged.
+   *
+   * ```ts
+   * const before = node.clone();
+   * node.handleElectionTimeout(); // `before` is unchanged
+   * ```
+   */
+  clone(): this {
+    const { binding, raw } = this.#live();
+    const handle = new NodeHandle(binding, 0n);
+    handle.raw.copyFrom(raw);
+    return new (this.constructor as new (handle: NodeHandle) => this)(handle);
+  }
+
   /** Frees the memory of the node, which can no longer be used. A second call does nothing. */
   free(): void {
     this.#handle?.raw.free();

@@ -152,6 +152,21 @@ for (const [name, api] of Object.entries(entries)) {
     assert.deepEqual([node.durableIndex, node.getCommitStatus(command)], [command.index, "committed"]);
   });
 
+  test(`${name}: a clone is independent, and continues as the original would`, () => {
+    const { leader, run } = cluster(Node);
+    const token = leader.readIndex();
+    const position = leader.proposeCommand();
+    const [copy, pending] = [leader.clone(), [...leader.actions].map(formatAction)];
+    assert.ok(copy instanceof Node);
+    run();
+    assert.equal(leader.getCommitStatus(position), "committed");
+    leader.free();
+    assert.throws(() => leader.clone(), /this node was freed/);
+    assert.deepEqual([copy.id, copy.getCommitStatus(position)], [1n, "in-progress"]);
+    assert.deepEqual(copy.readStatus(token), { type: "pending" });
+    assert.deepEqual(copy.drainActions().map(formatAction), pending);
+  });
+
   test(`${name}: a node is freed once, and says so afterwards`, () => {
     const node = Node.start(1n);
     node.free();
