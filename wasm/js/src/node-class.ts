@@ -53,7 +53,8 @@ export class Node {
    * Creates a new node: a follower in term 0 with an empty log, in no cluster.
    *
    * It joins a cluster when a leader writes to it, or creates one with {@link createCluster}. No action follows. Use
-   * {@link Node.restart} for a node that has run before: it may have voted.
+   * {@link Node.restart} for a node that has run before: it may have voted. If that node has lost its data, add it as
+   * a new node, with a node ID that was never used.
    *
    * ```ts
    * const node = Node.start(1n);
@@ -68,7 +69,8 @@ export class Node {
    * Creates a node from the data that it has stored (figure 2, "persistent state"). It starts as a follower whose
    * commit index is that of its snapshot, and learns later commits from the leader.
    *
-   * Pass the term, the vote and the log exactly as the executed actions have stored them.
+   * Pass the term, the vote and the log exactly as the executed actions have stored them, never an older copy. Leave
+   * out stored entries that do not contain the position of the snapshot: they do not continue it. Neither is checked.
    *
    * ```ts
    * const { currentTerm, votedFor } = decodeHardState(stored.state);
@@ -89,6 +91,9 @@ export class Node {
    * Bootstraps a cluster of these voters. This node becomes a candidate at once, or the leader if it is the only voter.
    * Call this on one node only, and start the others.
    *
+   * Your state must be empty, because a later member can get just the log. To begin with data, restart the voters from
+   * a snapshot of that data.
+   *
    * Returns the position of the configuration's entry, or {@link LogPosition.INVALID} if there are no voters, or this
    * node has log entries, a snapshot or a configuration.
    *
@@ -105,10 +110,11 @@ export class Node {
 
   /**
    * Proposes a change of the configuration (§6). With `newVoters` the cluster enters joint consensus. When that is
-   * committed, the leader automatically proposes the final configuration.
+   * committed, the leader automatically proposes the final configuration. A configuration is in force as soon as it is
+   * in the log. Each new node needs a node ID that was never used in the cluster.
    *
    * Returns the position of its entry, or {@link LogPosition.INVALID} if this node is not the leader, the voters are
-   * not the current ones, a node is both voter and non-voter, or another change is in progress.
+   * not the current ones, a node is both voter and non-voter, or another change or a transfer is in progress.
    *
    * Stop a removed node yourself, once the final configuration is committed. The leader does not tell it, so it can keep
    * starting elections. Stopping it earlier can cost the old voters their majority.
@@ -128,7 +134,7 @@ export class Node {
    * Proposes a command. The node takes no payload: keep it under the position that is returned. Use the whole
    * position as the key, because leaders of different terms can propose at the same index.
    *
-   * Returns {@link LogPosition.INVALID} if this node is not the leader. See {@link leaderId}.
+   * Returns {@link LogPosition.INVALID} if this node is not the leader (see {@link leaderId}), or during a transfer.
    *
    * ```ts
    * const position = node.proposeCommand();
@@ -146,8 +152,11 @@ export class Node {
 
   /**
    * Call this for each message that arrives from another node (§5.1, figure 2). Messages may be late, duplicated
-   * or reordered, or come from a node outside the cluster: invalid ones are dropped. A forged message that is valid can
-   * break the cluster, so authenticate your peers.
+   * or reordered, or come from a node that is no longer or not yet a member: invalid ones are dropped.
+   *
+   * The message must have been sent to this node, by a node of the same cluster. If a vote reaches another candidate, a
+   * term can have two leaders. So put the receiver into each frame, and drop frames for other nodes. A forged message
+   * can break the cluster too, so authenticate your peers.
    *
    * ```ts
    * node.handleMessage(decodeMessage(bytes));
@@ -179,6 +188,10 @@ export class Node {
    * Everything up to the position must be committed, so take your own snapshot at an index that you have applied. A
    * follower cannot check this: it raises its commit index, and can then commit other entries than the leader.
    *
+   * A snapshot can arrive late. Never store it in place of a newer one: the node has acknowledged the entries between
+   * the two. With {@link NodeOptions.asynchronousStorage}, an append that you took before the snapshot may continue the
+   * replaced log: skip that write, but report it.
+   *
    * Returns `false`, and changes nothing, if the position is below that of the current snapshot, or it is not in the
    * log and not above the commit index, or the configuration is not the one there; and at a leader, if the position is
    * of its own term and above the commit index.
@@ -199,6 +212,9 @@ export class Node {
   /**
    * Replaces all options of this node: an option that you omit returns to its default, except for
    * `asynchronousStorage`. Options are not stored: set them after each start and restart. No action follows.
+   *
+   * When you switch `asynchronousStorage` on, still execute the actions that are pending then in order, and store each
+   * before the next.
    *
    * ```ts
    * node.setOptions({ stableLeadership: { silentTimeouts: 8 } });
@@ -228,7 +244,8 @@ export class Node {
 
   /**
    * With {@link NodeOptions.asynchronousStorage}, call this when a term and vote are durably stored. Pass the values
-   * that they had when you took `saveCurrentTerm` or `saveVotedFor`. Stop the node if the write fails.
+   * that they had when you took `saveCurrentTerm` or `saveVotedFor`. Report both values together, in the order in
+   * which you have taken them. Stop the node if the write fails.
    *
    * ```ts
    * const { currentTerm, votedFor } = node;
@@ -265,7 +282,10 @@ export class Node {
     return this.#live().raw.abortTransfer();
   }
 
-  /** The oldest queued event; `undefined` if there are no more, or without {@link NodeOptions.events}. */
+  /**
+   * The oldest queued event; `undefined` if there are no more, or without {@link NodeOptions.events}. Stop the node at
+   * `leaderLacksCommits`, before you drain its actions: its store may have the last copy of committed entries.
+   */
   nextEvent(): NodeEvent | undefined {
     const handle = this.#live();
     return readEvent(handle.at(handle.raw.nextEvent()));
@@ -273,6 +293,7 @@ export class Node {
 
   /**
    * Sends a heartbeat to all followers (§5.2). Returns false, and changes nothing, if this node is not the leader.
+   * A result of `true` does not prove that this node still leads: for a read, use {@link readIndex}.
    *
    * ```ts
    * node.heartbeat();
@@ -296,7 +317,7 @@ export class Node {
   }
 
   /**
-   * The progress of a read.
+   * The progress of a read. When it is `"ready"`, first apply all entries up to its index. `"lost"` is final.
    *
    * ```ts
    * const status = node.readStatus(token);
@@ -403,7 +424,10 @@ export class Node {
     return this.#state().leaderId;
   }
 
-  /** The highest index that this node knows to be committed. Apply all entries up to here, in order. */
+  /**
+   * The highest index that this node knows to be committed. Apply all entries up to here, in order, but none beyond
+   * {@link durableIndex}.
+   */
   get commitIndex(): bigint {
     return this.#live().raw.commitIndex();
   }
@@ -473,7 +497,8 @@ export class Node {
 
   /**
    * The outcome of the entry that was proposed at a position. `"committed"` and `"rejected"` never turn into each other.
-   * Every status becomes `"unknown"` once a snapshot has replaced a later index, and then stays so.
+   * Every status becomes `"unknown"` once a snapshot has replaced a later index, and then stays so. The command may
+   * then have been applied or not, so answer your clients before you take a snapshot.
    *
    * ```ts
    * if (node.getCommitStatus(position) === "committed") answer(client);
@@ -511,6 +536,9 @@ export class Node {
    * An independent copy of this node, with its options, pending actions and events: for a rewind in a simulation.
    * Copy its stored data, its timer and the other nodes at the same moment. Never let both run in one cluster, and never
    * rewind a node of a real cluster: it could vote twice, or forget entries that it has acknowledged.
+   *
+   * The clone has the class of this node. The constructor of a subclass must pass its first argument to `super`. To copy
+   * fields of its own, a subclass overrides this method.
    *
    * ```ts
    * const before = node.clone();

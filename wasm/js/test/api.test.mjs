@@ -167,6 +167,21 @@ for (const [name, api] of Object.entries(entries)) {
     assert.deepEqual(copy.drainActions().map(formatAction), pending);
   });
 
+  test(`${name}: the clone of a subclass has that class`, () => {
+    class Labelled extends Node {
+      label = "new";
+      clone() {
+        return Object.assign(super.clone(), { label: this.label });
+      }
+    }
+    const node = Object.setPrototypeOf(Node.start(1n), Labelled.prototype);
+    node.label = "mine";
+    const copy = node.clone();
+    copy.createCluster([1n]);
+    assert.ok(copy instanceof Labelled);
+    assert.deepEqual([copy.label, copy.role, node.role], ["mine", "leader", "follower"]);
+  });
+
   test(`${name}: a node is freed once, and says so afterwards`, () => {
     const node = Node.start(1n);
     node.free();
