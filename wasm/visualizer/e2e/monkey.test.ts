@@ -96,11 +96,10 @@ async function visit(page: Page, seed: number): Promise<void> {
   }
 }
 
-const STARTS = IS_LONG
-  ? LESSONS.flatMap(({ name }) => [`#lesson=${name}`, `#lesson=${name}&step=4&lecture`])
-  : ["#lesson=agreement", "#lesson=figure-8&step=4&lecture"];
+const STARTS = ["#cluster=5", ...LESSONS.flatMap(({ name }) => [`#lesson=${name}`, `#lesson=${name}&step=4&lecture`])];
+const VISITS = STARTS.map((hash, at) => ({ hash, seed: at + 1 }));
 
-test.for(["#cluster=5", ...STARTS].map((hash, at) => ({ hash, seed: at + 1 })))(
+test.for(VISITS.filter(({ hash }) => IS_LONG || hash === "#lesson=agreement"))(
   "a random visit that begins at $hash",
   needs("native-keys"),
   ({ hash, seed }) =>

@@ -410,3 +410,21 @@ test.each(["", "&lecture"])("a step that a click on a message has paused can go 
     { hash: `#lesson=agreement&step=2${lecture}`, drawers: [] },
   ),
 );
+
+test("in a lecture, the full stop pauses and resumes a step, but does not start the next one", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      const entries = page.locator(".stage .node .cell");
+      await takeOverFrames(page);
+      for (const key of ["n", "."]) await press(page, key);
+      await passTime(page, 10_000);
+      expect([await button(page, "Play").count(), await entries.count()]).toEqual([1, 1]);
+      for (const _ of ["resumes", "does nothing"]) {
+        await press(page, ".");
+        await passTime(page, 10_000);
+        expect([await hash(page), await entries.count()]).toEqual(["#lesson=agreement&step=3&lecture", 2]);
+      }
+    },
+    { hash: "#lesson=agreement&step=2&lecture", drawers: [] },
+  ));

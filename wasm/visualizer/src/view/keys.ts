@@ -5,7 +5,7 @@ import { drawers } from "./drawer-state.js";
 import { isClicked } from "./focus.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { back, isExercise, needsPlayButton, next, toggleLecture } from "./lesson-state.js";
-import { chosenNode, selectedNode, view } from "./store.js";
+import { chosenNode, isPlaying, selectedNode, view } from "./store.js";
 import { changeSpeed } from "./speed.js";
 import { step, steps, togglePlay } from "./transport.js";
 
@@ -35,7 +35,11 @@ function power(): void {
 }
 
 export const BINDINGS: readonly Binding[] = [
-  { label: "Space", text: "play or pause", actions: { " ": revealingTimeControls(togglePlay) } },
+  {
+    label: "Space",
+    text: "play or pause, or press a control that Tab has reached",
+    actions: { " ": revealingTimeControls(togglePlay) },
+  },
   {
     label: "+ -",
     text: "faster, slower",
@@ -65,7 +69,11 @@ export const BINDINGS: readonly Binding[] = [
   { label: "Shift P", text: "propose a command at the leader", actions: { "Shift+P": () => proposeToLeader() } },
   { label: "n, Page Down", text: "next step of a lesson", actions: { n: next, PageDown: next } },
   { label: "b, Page Up", text: "previous step", actions: { b: back, PageUp: back } },
-  { label: "l", text: "start or end a lecture, in which → ← and Space change the step", actions: { l: toggleLecture } },
+  {
+    label: "l",
+    text: "start or end a lecture, in which → ← and Space change the step, and . pauses",
+    actions: { l: toggleLecture },
+  },
   { label: "↑ ↓ Enter", text: "in the diagram: select an event, and go there" },
   { label: "Escape", text: "close the drawers", actions: { Escape: () => (drawers.value = []) } },
   { label: "?", text: "list the keys", actions: { "?": () => (areKeysListed.value = true) } },
@@ -76,7 +84,9 @@ const KEYS: Actions = Object.fromEntries(BINDINGS.flatMap(({ actions = {} }) => 
 /** In a lecture, the keys work as in a slide show. */
 function lectureKeys(): Actions {
   const space = needsPlayButton.value ? togglePlay : next;
-  return { ...KEYS, " ": space, "Shift+ ": back, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
+  // A step that has ended must not play on into the next one.
+  const pause = isPlaying.value || needsPlayButton.value ? { ".": togglePlay } : {};
+  return { ...KEYS, ...pause, " ": space, "Shift+ ": back, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
 }
 
 /** Returns whether the focused element handles the key itself. */
