@@ -75,8 +75,12 @@ fn package_name(directory: &Path, example: &str, package: &Package) -> String {
         return example.to_owned();
     };
     let name = name.to_string_lossy();
-    let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-    let is_taken = RESERVED.split(' ').any(|word| word == name) || package.locks(&name);
+    let name = name.replace(
+        |letter: char| !letter.is_ascii_alphanumeric() && letter != '_',
+        "-",
+    );
+    let is_taken =
+        RESERVED.split(' ').any(|word| word == name) || package.locks(&name.replace('_', "-"));
     match name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !is_taken {
         true => name,
         false => format!("{example}-{name}"),
@@ -259,6 +263,8 @@ mod tests {
         let name = |directory| package_name(Path::new(directory), LIGHTS, &package);
         assert_eq!(name("../lights"), "lights");
         assert_eq!(name("../my door"), "my-door");
+        assert_eq!(name("../my_door"), "my_door");
+        assert_eq!(name("../board_usb"), "lights-board_usb");
         assert_eq!(name("../3 doors"), "lights-3-doors");
         assert_eq!(name("../pico"), "lights-pico");
     }

@@ -71,7 +71,8 @@ impl<'a> NextSteps<'a> {
              An application on raftbare for three boards of the type `{board}`. Its source is `src/main.rs`.\n\
              {UNTESTED}\n\n\
              In these steps, replace `{directory}` with the absolute path of this directory, and `{checkout}` with that of your\n\
-             checkout of raftbare. If you set `CARGO_TARGET_DIR`, the program is there, and not in `target`.\n\n\
+             checkout of raftbare. If you set `CARGO_TARGET_DIR`, the program is there, and not in `target`. Packages that\n\
+             share that directory need different names.\n\n\
              ```text{self}```\n"
         )
     }
