@@ -24,8 +24,10 @@ pub struct Options {
 /// Makes this server the only member of its cluster.
 pub async fn run(options: Options) -> Result<(), Failure> {
     let id = options.id;
-    let (path, ..) = store::layout(&options.dir, id);
-    if !path.is_dir() {
+    let (path, redb, _) = store::layout(&options.dir, id);
+    let has_last_copy = custom::has_last_copy(id, &options.dir);
+    // Opening converts a store of the form redb.
+    if !(path.is_dir() || has_last_copy && redb.exists()) {
         return Err(Failure::usage(format!(
             "there is no store {}: correct --id or --dir. A store of the form redb cannot be recovered",
             path.display()
@@ -36,7 +38,7 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         false => Witnesses::Dismiss(options.witness),
     };
     let store = open_store(id, &options.dir, Form::Log, true)?;
-    let lacks_others = options.others.is_empty() && custom::has_last_copy(id, &options.dir);
+    let lacks_others = options.others.is_empty() && has_last_copy;
     match custom::recover_in(id, &options.dir, store, &options.others, witnesses).await {
         Err(stop) if lacks_others && stop.kind() == StopKind::InvalidSettings => {
             Err(needs_others())

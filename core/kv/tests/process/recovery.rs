@@ -77,6 +77,33 @@ fn only_a_sole_member_with_the_marker_of_a_last_copy_is_recovered_without_others
 }
 
 #[test]
+fn the_old_format_is_recovered_only_with_the_marker_of_a_last_copy() {
+    for flag in ["--keep-old-format", "--store=redb"] {
+        let mut nodes = Nodes::pair([&[flag]; 2]);
+        nodes.run(&["put", "color", "red"]);
+        (1..=2).for_each(|id| nodes[id].kill());
+        assert_ne!(recover_first(&nodes, "2").0, Some(0));
+
+        fs::write(nodes.dir.join("node-1.last-copy"), "").unwrap();
+        let dir = nodes.dir.to_str().unwrap();
+        let output = kv(&["recover", "--id=1", "--others=2", "--dir", dir]);
+        let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
+        assert!(text.contains("nothing checks the other servers"), "{text}");
+        assert!(text.contains("--keep-old-format and --store"), "{text}");
+        nodes.start(1, &[]);
+        assert_eq!(nodes.run(&["get", "color"]), "red");
+    }
+}
+
+#[test]
+fn the_marker_of_a_last_copy_is_no_store() {
+    let nodes = Nodes::stopped(2);
+    fs::write(nodes.dir.join("node-1.last-copy"), "").unwrap();
+    let (_, error) = recover_first(&nodes, "2");
+    assert!(error.contains("there is no store"), "{error}");
+}
+
+#[test]
 fn recover_refuses_while_the_other_server_serves_with_the_witness() {
     let address = ports::address();
     let witness = ["--witness", &format!("4={address}")];

@@ -16,6 +16,7 @@ use raftbare_service::witness::{Frame, Record};
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
+use tracing::warn;
 
 use crate::admin::recover::Recovery;
 use crate::cluster::last_copy;
@@ -116,7 +117,13 @@ pub fn has_last_copy(id: u64, data_dir: &Path) -> bool {
 }
 
 async fn finish_recovery(id: u64, recovery: Recovery, witnesses: Witnesses) -> Result<(), Stop> {
-    if !recovery.has_membership {
+    // A node with the marker cannot start, so it cannot get the new format.
+    if !recovery.has_membership && recovery.last_copy.is_some() {
+        warn!(
+            "the old format has no addresses, so nothing checks the other servers: start this node only if they are stopped, \
+             and none of them was recovered"
+        );
+    } else if !recovery.has_membership {
         let text = format!(
             "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"
         );
