@@ -6,7 +6,7 @@ use std::process::Command;
 use raftbare_kit::wait::{until, until_some};
 use raftbare_kit::{Cluster, Link};
 use raftbare_server::sqlite::Sqlite;
-use raftbare_server::{StateMachine, StopKind};
+use raftbare_server::{StateMachine, StopKind, last_entry};
 
 use crate::{Rows, Sum, eventually, expect, has_passed_in_own_process};
 
@@ -109,6 +109,9 @@ async fn assert_stops<M: Counter>(cluster: &mut Cluster<M>, id: u64) {
     let only_copy = format!("{} may have the only copy", cluster.path(id).display());
     assert!(stop.to_string().contains(&only_copy), "{stop}");
     cluster.kill(id).await;
+    let (term, index) = last_entry(id, cluster.path(id)).unwrap();
+    let end = format!("ends at term {term}, index {index}.");
+    assert!(stop.to_string().contains(&end), "{stop}");
     for _ in 0..2 {
         assert_eq!(cluster.builder(id).start().await.err(), Some(stop.clone()));
     }

@@ -6,8 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
-use raftbare::NodeId;
 use raftbare::replica::{Problem, Replica};
+use raftbare::{Node, NodeId};
 use tracing::warn;
 
 use super::removal::path;
@@ -25,11 +25,11 @@ pub(crate) fn stop_if_contradicted(store: &Path, replica: &Replica<Payload>) -> 
     if !problems.any(|problem| problem == Problem::LeaderLacksCommits) {
         return Ok(());
     }
-    let id = replica.node().id();
-    if let Err(error) = replace(&path(store, id, MARKER), &[]) {
+    let node = replica.node();
+    if let Err(error) = replace(&path(store, node.id(), MARKER), &[]) {
         warn!(%error, "cannot write the marker of the last copy: do not restart this node");
     }
-    Err(reason(store, id))
+    Err(reason(store, node))
 }
 
 /// Returns the file which says that this node has stopped for this reason, if that file exists.
@@ -38,21 +38,24 @@ pub(crate) fn marker(store: &Path, id: NodeId) -> Option<PathBuf> {
 }
 
 /// Refuses the start of a node with the marker, even if it is the only member: a member of its former cluster can still call it.
-pub(crate) fn check(store: &Path, id: NodeId) -> Result<(), Stop> {
-    match marker(store, id) {
-        Some(_) => Err(reason(store, id)),
+pub(crate) fn check(store: &Path, node: &Node) -> Result<(), Stop> {
+    match marker(store, node.id()) {
+        Some(_) => Err(reason(store, node)),
         None => Ok(()),
     }
 }
 
-fn reason(store: &Path, id: NodeId) -> Stop {
+fn reason(store: &Path, node: &Node) -> Stop {
+    let (id, last) = (node.id(), node.log().last_position());
     let text = format!(
         "the leader lacks writes that node {id} has committed, as after the rollback of a disk. {} may have the only copy of \
-         acknowledged writes: copy that directory first. Then choose one side. To keep the writes of this node, stop all \
-         servers and `recover` this node, which gives up the writes that only the leader's side has. To keep the leader's \
-         writes, replace this node, which gives up the writes that only this side has. If no quorum is left for a replacement, \
-         that leader still runs: stop it, and `recover` it",
-        store.parent().unwrap_or(store).display()
+         acknowledged writes: copy that directory first. Its log ends at term {}, index {}. If another node was recovered \
+         after this stop, replace this node. Otherwise you can keep the writes of only one side. To keep this side, stop all \
+         servers and `recover` this node, or the one with the highest term and then index if several have this error. To keep \
+         the leader's side, replace this node, or stop and `recover` the leader if no quorum is left",
+        store.parent().unwrap_or(store).display(),
+        last.term,
+        last.index
     );
     Stop::store(StopKind::LastCopy, text)
 }

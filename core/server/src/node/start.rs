@@ -145,7 +145,7 @@ fn create_node<M: StateMachine + Send>(
         engine.hold_upgrades();
     }
     let node = engine.replica().node();
-    last_copy::check(&store_dir, node.id())?;
+    last_copy::check(&store_dir, node)?;
     // This input precedes all frames and the first turn. `start` succeeds, as for a node that has yet to learn of its removal.
     if let Err(stop) = removal::check(&store_dir, node) {
         let _ = channels.inbox.send(Input::Failed(stop));
