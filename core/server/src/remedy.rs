@@ -210,8 +210,8 @@ impl Action {
                 "stop NODE, move its files `state.sqlite*` aside, and start it again, so that it copies a member's database"
             }
             Self::Resync => {
-                "find the cause, which can also be a faulty binary on the majority. If the majority is right, correct the \
-                 cause, and resynchronize NODE from it"
+                "copy the data directories, and find the cause: the majority can be wrong, after a rolled-back or copied disk or a \
+                 faulty binary. If the majority is right, correct the cause, and resynchronize NODE from it"
             }
             Self::Skip { index } => {
                 &format!("skip command {index}, which drops it even if it was acknowledged")

@@ -292,12 +292,13 @@ table! {
     // The consistency check.
     StatesDiffer = "states_differ" {
         problem(StatesDiffer { .. }) => DOCTOR,
-            "node {node} and this node diverged between log indexes {after} and {at}. `apply` must be deterministic (test it with \
-             `check`, and use no HashMap)";
+            "node {node} and this node diverged between log indexes {after} and {at}. Unless a disk was rolled back or copied, \
+             make `apply` deterministic (test it with `check`, and use no HashMap)";
     }
     Diverged = "diverged" {
         trouble(ConsistencyCheck::DIVERGED) => at_node(Resync),
-            "has diverged from the majority of the servers, so its reads and backups can be wrong";
+            "has diverged from the majority of the servers, so its reads and backups can be wrong. But if a disk was rolled back \
+             or copied, it may have the only copy of acknowledged writes";
     }
     Quarantined = "quarantined" {
         trouble(ConsistencyCheck::QUARANTINED) => at_node(Resync),
