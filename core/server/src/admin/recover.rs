@@ -35,8 +35,9 @@ use crate::{Stop, StopKind};
 ///
 /// This is also how you keep the writes of a node that has stopped with [`StopKind::LastCopy`], even if its log is older.
 ///
-/// The other members can never come back: a former member that reaches the cluster is refused, and stops. For a cluster with
-/// a witness, use [`Builder::recover`](crate::Builder::recover).
+/// The other members can never come back: a former member that reaches the cluster is refused, and stops. Keep them off, because
+/// a member that this node has never known is not refused. For a cluster with a witness, use
+/// [`Builder::recover`](crate::Builder::recover).
 ///
 /// ```no_run
 /// # use raftbare_server::{Context, Service, StateMachine, Stop, recover};
