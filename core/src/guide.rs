@@ -110,7 +110,8 @@ pub mod storage {
     //! them.
     //!
     //! **Never reuse a node ID without its data.** The node has forgotten its votes, and could vote twice in one term. Add it
-    //! as a new node, with a new node ID.
+    //! as a new node, with a new node ID. If other nodes have lost data, this node can have the last copy of committed entries:
+    //! turn on [`events`](crate::NodeOptions::events), and stop at [`LeaderLacksCommits`](crate::Event::LeaderLacksCommits).
 }
 
 pub mod commands {

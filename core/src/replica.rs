@@ -9,7 +9,7 @@
 //! Disks, network and clock are simulated, and the crate `fastrand` draws the timeouts.
 //!
 //! ```
-//! use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Stored};
+//! use raftbare::replica::{Batch, Change, Output, Problem, Replica, ReplicaOptions, Snapshot, Stored};
 //! use raftbare::{LogIndex, NodeId, Role};
 //! use std::collections::BTreeMap;
 //!
@@ -88,6 +88,9 @@
 //!     }
 //!
 //!     fn store_and_execute(&mut self, network: &mut Network) -> Result<()> {
+//!         if self.replica.problems().any(|problem| problem == Problem::LeaderLacksCommits) {
+//!             return Err("this disk may have the last copy of acknowledged writes".into());
+//!         }
 //!         while let Some(batch) = self.replica.next_batch() {
 //!             if let Err(error) = self.disk.save(&batch) {
 //!                 self.replica.storage_failed(batch);
@@ -232,7 +235,7 @@
 //! | run [the timer](crate::guide::timer) | [`handle_timeout`](Replica::handle_timeout), [`failed_elections`](Replica::failed_elections) |
 //! | store, and get the [`Output`]s | [`next_batch`](Replica::next_batch), then [`persisted`](Replica::persisted) or [`storage_failed`](Replica::storage_failed) |
 //! | compact the log | [`wants_snapshot`](Replica::wants_snapshot), [`begin_snapshot`](Replica::begin_snapshot), then [`finish_snapshot`](Replica::finish_snapshot) or [`abandon_snapshot`](Replica::abandon_snapshot) |
-//! | find the leader, and log what is wrong | [`node`](Replica::node), [`problems`](Replica::problems) |
+//! | find the leader, log what is wrong, and stop at [`Problem::LeaderLacksCommits`] | [`node`](Replica::node), [`problems`](Replica::problems) |
 //!
 //! The rest is optional:
 //!
