@@ -80,10 +80,18 @@ use events::Events;
 
 /// A node of a Raft cluster: a state machine without I/O.
 ///
-/// Inputs are the `handle_…`, `propose_…` and similar methods. Each queues [actions](Self::actions_mut) for you to
-/// execute. The [`guide`](crate::guide) explains the safe order.
+/// Each input queues actions for you to execute. The [`guide`](crate::guide) explains the safe order.
 ///
-/// Nodes that compare equal behave identically from there on, because the comparison includes the complete state.
+/// | To | Call |
+/// |---|---|
+/// | start a node | [`start`](Self::start), [`restart`](Self::restart), [`create_cluster`](Self::create_cluster) |
+/// | pass on inputs | [`handle_message`](Self::handle_message), [`handle_election_timeout`](Self::handle_election_timeout), [`handle_snapshot_installed`](Self::handle_snapshot_installed) |
+/// | take the actions | [`actions_mut`](Self::actions_mut) |
+/// | act as the leader | [`propose_command`](Self::propose_command), [`propose_config`](Self::propose_config), [`heartbeat`](Self::heartbeat) |
+/// | see what is committed | [`commit_index`](Self::commit_index), [`get_commit_status`](Self::get_commit_status) |
+/// | store and send | [`current_term`](Self::current_term), [`voted_for`](Self::voted_for), [`log`](Self::log), [`peers`](Self::peers), [`role`](Self::role) |
+///
+/// These methods, with `id`, `config` and `actions`, are the API of `raftbare` 0.2.2. All others are optional.
 ///
 /// ```
 /// use raftbare::{Node, NodeId};
@@ -93,6 +101,8 @@ use events::Events;
 /// while let Some(_action) = node.actions_mut().next() { /* store, send, set the timer */ }
 /// assert!(node.get_commit_status(position).is_committed()); // alone, it is a majority
 /// ```
+///
+/// Nodes that compare equal behave identically from there on, because the comparison includes the complete state.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Node {
     id: NodeId,
