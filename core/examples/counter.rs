@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
-use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Stored};
+use raftbare::replica::{Batch, Change, Output, Problem, Replica, ReplicaOptions, Stored};
 use raftbare::{NodeId, Role};
 use redb::{Database, ReadableTable, TableDefinition};
 
@@ -38,6 +38,13 @@ fn run(id: u64, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
     let mut deadline = Instant::now();
     let mut count = 0;
     while start.elapsed() < Duration::from_secs(3) {
+        // After another node has lost data, the next batch, or a restart, could overwrite the last copy.
+        if let Some(problem) = replica
+            .problems()
+            .find(|&problem| problem == Problem::LeaderLacksCommits)
+        {
+            return Err(problem.to_string().into());
+        }
         while let Some(batch) = replica.next_batch() {
             if let Err(error) = save(&database, &batch) {
                 replica.storage_failed(batch);

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use raftbare::NodeId;
-use raftbare::replica::{Refused, Ticket};
+use raftbare::replica::{Problem, Refused, Ticket};
 
 use super::detector::Detector;
 use super::group::{Frame, Group};
@@ -86,6 +86,13 @@ impl Host {
 
     /// Stores the batches of all groups with one sync, and only then executes their outputs.
     fn flush(&mut self, io: &mut Io<Frame>) -> Result<()> {
+        // After another host has lost data, the next batch, or a restart, could overwrite the last copy.
+        for &id in &self.awake {
+            let is_last_copy = |problem: &Problem| *problem == Problem::LeaderLacksCommits;
+            if let Some(problem) = self.groups[id].replica.problems().find(is_last_copy) {
+                return Err(format!("group {id}: {problem}").into());
+            }
+        }
         loop {
             let awake = self.awake.iter();
             let writes = Vec::from_iter(awake.filter_map(|&id| self.groups[id].next_write()));

@@ -5,7 +5,7 @@ use super::group::Group;
 use crate::simulation::Result;
 use crate::simulation::cluster::{Cluster, Faults, VOTERS};
 use crate::simulation::disk::ignore_power_failure;
-use crate::{is_long, seeds};
+use crate::{assert_keeps_last_copy, is_long, seeds};
 
 /// The size of the largest replica, with its heap.
 fn largest_replica(hosts: Hosts) -> usize {
@@ -16,6 +16,12 @@ fn largest_replica(hosts: Hosts) -> usize {
         .flat_map(|host| host.groups);
     let freed = groups.map(|group| -allocation_counter::measure(|| drop(group)).bytes_current);
     size_of::<Group>() + freed.max().expect("a group") as usize
+}
+
+#[test]
+fn a_host_with_the_last_copy_of_a_group_stops() -> Result<()> {
+    let clusters = [Hosts::start(0, 1)?.cluster, Hosts::start(1, 1)?.cluster];
+    assert_keeps_last_copy(clusters, |host| &mut host.groups[0].replica, b"x")
 }
 
 #[test]

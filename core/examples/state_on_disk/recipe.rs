@@ -110,6 +110,11 @@ impl Server {
     /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::state_index`], or a load
     /// has begun.
     fn execute(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
+        // After another node has lost data, the next batch, or a restart, could overwrite the last copy.
+        let is_last_copy = |problem: &Problem| *problem == Problem::LeaderLacksCommits;
+        if let Some(problem) = self.replica.problems().find(is_last_copy) {
+            return Err(problem.to_string().into());
+        }
         while let Some(batch) = self.replica.next_batch() {
             if let Err(error) = self.log.save(&batch) {
                 self.replica.storage_failed(batch);

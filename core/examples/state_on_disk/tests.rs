@@ -9,10 +9,10 @@ use raftbare::replica::ReplicaOptions;
 use super::demo::{self, NEW_NODE, ROW_BYTES, ROWS, has_joined, leader};
 use super::recipe::Server;
 use super::state::append;
-use crate::seeds;
 use crate::simulation::Result;
 use crate::simulation::cluster::{Cluster, Faults, VOTERS};
 use crate::simulation::disk::{Disk, ignore_power_failure};
+use crate::{assert_keeps_last_copy, seeds};
 
 #[derive(Default)]
 struct Disks {
@@ -39,6 +39,17 @@ fn a_voter_that_has_lost_its_log_does_not_bootstrap_again() -> Result<()> {
     let error = disks.reboot(VOTERS[0]).err().ok_or("it has started")?;
     assert!(error.to_string().contains("the log is missing"));
     Ok(())
+}
+
+#[test]
+fn a_node_with_the_last_copy_stops() -> Result<()> {
+    let start = |seed| Cluster::new(seed, |id| Disks::default().boot(id, 1));
+    let command = append(0, b"x");
+    assert_keeps_last_copy(
+        [start(0)?, start(1)?],
+        |server| &mut server.replica,
+        &command,
+    )
 }
 
 #[test]

@@ -4,6 +4,11 @@
 
 use std::env;
 
+use raftbare::replica::Replica;
+
+use simulation::cluster::{Cluster, VOTERS};
+use simulation::io::Process;
+
 #[path = "../simulation/mod.rs"]
 mod simulation;
 
@@ -41,6 +46,35 @@ mod state_on_disk {
     mod recipe;
     mod state;
     mod tests;
+}
+
+/// Moves node 1 of `own` into `other`, which has other writes in a later term, as after the rollback of two disks. Checks that
+/// the node stops.
+fn assert_keeps_last_copy<P: Process>(
+    [mut own, mut other]: [Cluster<P>; 2],
+    replica: fn(&mut P) -> &mut Replica<Vec<u8>>,
+    command: &[u8],
+) -> simulation::Result<()> {
+    let write = |cluster: &mut Cluster<P>| {
+        for node in cluster.nodes.values_mut() {
+            _ = replica(node).propose(command.to_vec());
+        }
+    };
+    own.run_with(2_000, write)?;
+    let term = replica(own.node(VOTERS[0])).node().current_term();
+    other.crash(VOTERS[0]);
+    other.run_until(|cluster| {
+        let has_later_term = replica(cluster.node(VOTERS[1])).node().current_term() > term;
+        for (from, to) in [(1, 2), (2, 1)].into_iter().filter(|_| !has_later_term) {
+            _ = replica(cluster.node(VOTERS[from])).transfer_leadership(VOTERS[to]);
+        }
+        has_later_term
+    })?;
+    other.run_with(3_000, write)?;
+    other.nodes.insert(VOTERS[0], own.crash(VOTERS[0]));
+    let error = other.run_with(2_000, write).expect_err("node 1 runs on");
+    assert!(error.to_string().contains("the only copy"), "{error}");
+    Ok(())
 }
 
 fn is_long() -> bool {
