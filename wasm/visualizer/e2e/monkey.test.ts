@@ -92,7 +92,7 @@ async function visit(page: Page, seed: number): Promise<void> {
     await page.keyboard.press("Space");
     history.push("Space");
     shown = await look(page);
-    expect(shown.play, `Space ${after}`).not.toBe(play);
+    expect([shown.play, shown.step], `Space ${after}`).not.toEqual([play, step]);
   }
 }
 

@@ -360,15 +360,19 @@ test.each(["#lesson=agreement", "#lesson=agreement&step=5&lecture", "#lesson=fig
     ),
 );
 
-test("with reduced motion, the page says that it waits for Play", () =>
+test.each([
+  ["", "Crash the leader"],
+  ["#lesson=agreement&step=5", "Switch node 1 off"],
+])("with reduced motion, the page says that it waits for Play (%#)", (link, action) =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
-      await button(page, "Crash the leader").click();
+      await button(page, action).click();
       expect(await page.locator(".explanation").innerText()).toContain("Press Play");
     },
-    { hash: "", drawers: [] },
-  ));
+    { hash: link, drawers: [] },
+  ),
+);
 
 test("the first lesson is one Tab from “Learn”, and a second Enter does not open it", needs("native-keys"), () =>
   withPage(
@@ -428,3 +432,24 @@ test("in a lecture, the full stop pauses and resumes a step, but does not start 
     },
     { hash: "#lesson=agreement&step=2&lecture", drawers: [] },
   ));
+
+test("a lesson stops at the end of a step, however its time has started", needs("native-keys"), () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      const expectRestAt = async (step: number) => {
+        await passTime(page, 20_000);
+        expect([await hash(page), await button(page, "Pause").count()]).toEqual([`#lesson=agreement&step=${step}`, 0]);
+      };
+      await button(page, "Next").click();
+      await takeOverFrames(page);
+      await expectRestAt(2);
+      await page.keyboard.press("Space");
+      await expectRestAt(3);
+      await button(page, "Switch node 3 off").dispatchEvent("click");
+      await button(page, "A").dispatchEvent("click");
+      await expectRestAt(3);
+    },
+    { hash: "#lesson=agreement", drawers: [] },
+  ),
+);

@@ -11,9 +11,9 @@ vi.stubGlobal("location", { hash: "" });
 vi.stubGlobal("fetch", () => Promise.reject(new Error("no cluster is running")));
 afterAll(() => vi.unstubAllGlobals());
 
-const { again, leaveLesson, lesson, openLesson, startLessons } = await import("../src/view/lesson-state.js");
+const { again, leaveLesson, lesson, openLesson, startLessons, stepEnd } = await import("../src/view/lesson-state.js");
 const { openHash } = await import("../src/view/sharing.js");
-const { startCluster, branch, branches, stopAt } = await import("../src/view/store.js");
+const { startCluster, branch, branches } = await import("../src/view/store.js");
 
 startCluster(3);
 startLessons();
@@ -44,7 +44,7 @@ describe.each(LESSONS)("a playground without a bug elects a leader after $name",
       openLesson(opened, step);
       again();
       await exit();
-      expect([lesson.value, stopAt.value, branches.value.length], name).toEqual([undefined, undefined, 1]);
+      expect([lesson.value, stepEnd.value, branches.value.length], name).toEqual([undefined, undefined, 1]);
 
       const { run } = branch.value;
       expect([run.isAtEnd, run.moment.flaw, leaders(run).length], name).toEqual([true, undefined, 1]);

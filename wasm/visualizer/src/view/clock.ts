@@ -1,10 +1,11 @@
 import { effect } from "@preact/signals";
 import { HeadlinePace } from "../model/pace.js";
+import { stepEnd } from "./lesson-state.js";
 import { prefersReducedMotion } from "./motion.js";
 import { isPressingMovingTarget } from "./press.js";
 import { shownSituation } from "./situation.js";
 import { fixedSpeed } from "./speed.js";
-import { afterChange, branch, isPlaying, stopAt, timeline, view } from "./store.js";
+import { afterChange, branch, isPlaying, timeline, view } from "./store.js";
 import type { ViewState } from "./view-state.js";
 
 /** The most real time that one frame covers, so that a page that was in the background does not jump. */
@@ -37,24 +38,19 @@ function timeAfter(ms: number): number {
   return pace.advance(ms * 1_000);
 }
 
-function stopPlaying(): void {
-  stopAt.value = undefined;
-  isPlaying.value = false;
-}
-
 /** Lets this real time pass in the run. */
 function advance(ms: number): void {
   const run = timeline.value;
   const target = timeAfter(ms);
   const deadline = performance.now() + (ms > SLOW_MS ? ms / 2 : BUDGET_MS);
   let { now } = run.moment;
-  const end = stopAt.value !== undefined && stopAt.value >= now ? stopAt.value : Infinity;
+  const end = Math.max(stepEnd.value ?? Infinity, now);
   const wanted = Math.min(end, target);
   do {
     now = Math.min(wanted, now + SLICE_US);
     run.runTo(now);
   } while (now < wanted && performance.now() < deadline);
-  if (now >= end) stopPlaying();
+  if (now >= end) isPlaying.value = false;
   afterChange();
   lastShown = view.value;
 }

@@ -84,7 +84,7 @@ const KEYS: Actions = Object.fromEntries(BINDINGS.flatMap(({ actions = {} }) => 
 /** In a lecture, the keys work as in a slide show. */
 function lectureKeys(): Actions {
   const space = needsPlayButton.value ? togglePlay : next;
-  // A step that has ended must not play on into the next one.
+  // After a step, there is nothing to pause or to resume.
   const pause = isPlaying.value || needsPlayButton.value ? { ".": togglePlay } : {};
   return { ...KEYS, ...pause, " ": space, "Shift+ ": back, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
 }

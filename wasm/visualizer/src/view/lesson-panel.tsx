@@ -4,7 +4,9 @@ import { drawers, toggleDrawer } from "./drawer-state.js";
 import { isLecture, leaveLecture } from "./lecture.js";
 import { Caption } from "./lesson-caption.js";
 import * as state from "./lesson-state.js";
+import { prefersReducedMotion } from "./motion.js";
 import { Situation } from "./situation.js";
+import { isPlaying } from "./store.js";
 
 /** The second line: more about the step, or the hint of an exercise on request. */
 function Explanation({ step }: { step: Step }) {
@@ -17,8 +19,14 @@ function Explanation({ step }: { step: Step }) {
       </p>
     );
   }
-  if (state.isExperiment.value)
-    return <p class="explanation">{caveat ?? "This is your own run."} “Again” returns to the lesson.</p>;
+  if (state.isExperiment.value) {
+    const prompt = prefersReducedMotion() && !isPlaying.value ? "Press Play to go on. " : "";
+    return (
+      <p class="explanation">
+        {caveat ?? "This is your own run."} {prompt}“Again” returns to the lesson.
+      </p>
+    );
+  }
   if (state.isLost.value) return <p class="explanation">That no longer works from here. Press “Start over”.</p>;
   if (state.isExercise.value && !showsHint) {
     return (

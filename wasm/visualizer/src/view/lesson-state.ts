@@ -19,7 +19,6 @@ import {
   refuseLink,
   chosenNode,
   showBranch,
-  stopAt,
   view,
   watchRecording,
 } from "./store.js";
@@ -62,9 +61,19 @@ const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.li
 /** Whether the user has left the script in a step, whose texts then no longer describe the stage. */
 export const isExperiment = computed(() => lesson.value !== undefined && !isExercise.value && isUnscripted.value);
 
+/** The time at which the shown step ends, and the clock stops. `undefined` outside of a lesson's script. */
+export const stepEnd = computed(() => {
+  void view.value; // `played` is not a signal, so this subscribes to its changes.
+  const isScripted = recording.value === undefined && !isExercise.value && !isExperiment.value;
+  return isScripted ? played?.marks[stepIndex.value]?.time : undefined;
+});
+
+export const hasStepEnded = computed(() => stepEnd.value !== undefined && view.value.now >= stepEnd.value);
+
 /** Whether the time does not start and stop with the steps. A click on a message pauses a step before its end. */
 export const needsPlayButton = computed(
-  () => isExercise.value || isExperiment.value || (stopAt.value !== undefined && !isPlaying.value),
+  () =>
+    isExercise.value || isExperiment.value || (stepEnd.value !== undefined && !hasStepEnded.value && !isPlaying.value),
 );
 
 /** What a user who experiments within a lesson must know about its run. */
@@ -116,7 +125,6 @@ function closeLesson(): void {
   leaveLecture();
   lesson.value = undefined;
   played = undefined;
-  stopAt.value = undefined;
 }
 
 /** The lesson after the one that is open. */
@@ -179,7 +187,6 @@ function restart(): void {
 function enter(at: number): PlayedLesson {
   if (recording.value !== undefined) watchRecording(undefined);
   isPlaying.value = false;
-  stopAt.value = undefined;
   isDone.value = false;
   message.value = "";
   if (isLecture.value && isExercise.value) drawers.value = [];
@@ -205,7 +212,6 @@ function play(at: number): void {
   const after = marks[at]!;
   if (before === undefined || before.time === after.time || prefersReducedMotion()) return seek(after);
   seek(before);
-  stopAt.value = after.time;
   isPlaying.value = true;
 }
 

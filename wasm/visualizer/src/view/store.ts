@@ -29,8 +29,6 @@ let newestId = 0;
 export const branches = signal<readonly Branch[]>([]);
 export const currentId = signal(0);
 export const isPlaying = signal(false);
-/** The time at which the page stops playing. */
-export const stopAt = signal<number | undefined>(undefined);
 /** The node that was last chosen. Read {@link selectedNode}, which exists at the shown moment. */
 export const chosenNode = signal<number | undefined>(undefined);
 export const selectedFlight = signal<number | undefined>(undefined);

@@ -1,11 +1,10 @@
 import { currentLeader } from "../model/log.js";
 import { isExercise } from "./lesson-state.js";
 import { prefersReducedMotion } from "./motion.js";
-import { act, isPlaying, message, moment, selectedNode, stopAt, view } from "./store.js";
+import { act, isPlaying, message, moment, selectedNode, view } from "./store.js";
 
 /** Lets time pass, so that the result of an action is seen. An exercise needs that result even with reduced motion. */
 function resume(): void {
-  stopAt.value = undefined;
   if (!prefersReducedMotion() || isExercise.value) isPlaying.value = true;
 }
 
