@@ -51,7 +51,8 @@ impl Node {
         matches!(self.role, RoleState::PreCandidate(..))
     }
 
-    /// Whether this candidate has counted the vote of `id` in its current election (§5.2). Its own vote counts too.
+    /// Whether this candidate has counted the vote of `id` in its current election (§5.2). Its own vote counts too,
+    /// with [`asynchronous_storage`](crate::NodeOptions::asynchronous_storage) once that vote is stored.
     ///
     /// While it [`is_pre_candidate`](Self::is_pre_candidate), these are the pre-votes of the current round. `false` at
     /// a follower, and at a leader, which does not keep the votes that have elected it.

@@ -89,7 +89,7 @@ export class Node {
 
   /**
    * Bootstraps a cluster of these voters. This node becomes a candidate at once, or the leader if it is the only voter.
-   * Call this on one node only, and start the others.
+   * Call this on one node only, and start the others. If this node is not among the voters, one of them must call this too.
    *
    * Your state must be empty, because a later member can get just the log. To begin with data, restart the voters from
    * a snapshot of that data.
@@ -194,7 +194,8 @@ export class Node {
    *
    * Returns `false`, and changes nothing, if the position is below that of the current snapshot, or it is not in the
    * log and not above the commit index, or the configuration is not the one there; and at a leader, if the position is
-   * of its own term and above the commit index.
+   * of its own term and above the commit index, or not in the log. Replace your state by the snapshot only after `true`,
+   * and only if the snapshot is ahead of that state.
    *
    * ```ts
    * const at = node.log.getPositionAndConfig(applied)!;
@@ -284,7 +285,8 @@ export class Node {
 
   /**
    * The oldest queued event; `undefined` if there are no more, or without {@link NodeOptions.events}. Stop the node at
-   * `leaderLacksCommits`, before you drain its actions: its store may have the last copy of committed entries.
+   * `leaderLacksCommits`, before you drain its actions: its store may have the last copy of committed entries. Do not
+   * restart it, because the leader would overwrite them.
    */
   nextEvent(): NodeEvent | undefined {
     const handle = this.#live();
@@ -450,7 +452,8 @@ export class Node {
   }
 
   /**
-   * Whether this candidate has counted the vote of a node in its current election (§5.2). Its own vote counts too.
+   * Whether this candidate has counted the vote of a node in its current election (§5.2). Its own vote counts too,
+   * with {@link NodeOptions.asynchronousStorage} once that vote is stored.
    *
    * While it {@link isPreCandidate}, these are the pre-votes of the current round. `false` at a follower, and at a
    * leader, which does not keep the votes that have elected it.
@@ -501,7 +504,7 @@ export class Node {
    * then have been applied or not, so answer your clients before you take a snapshot.
    *
    * ```ts
-   * if (node.getCommitStatus(position) === "committed") answer(client);
+   * if (node.getCommitStatus(position) === "committed" && applied >= position.index) answer(client);
    * ```
    */
   getCommitStatus(position: LogPosition): CommitStatus {
@@ -537,8 +540,10 @@ export class Node {
    * Copy its stored data, its timer and the other nodes at the same moment. Never let both run in one cluster, and never
    * rewind a node of a real cluster: it could vote twice, or forget entries that it has acknowledged.
    *
-   * The clone has the class of this node. The constructor of a subclass must pass its first argument to `super`. To copy
-   * fields of its own, a subclass overrides this method.
+   * After a rewind, use a new `Checker`, because terms and commit indexes go back.
+   *
+   * The clone has the class of this node. `start` and `restart` ignore your subclass, so set it with
+   * `Object.setPrototypeOf`. Its constructor must pass its argument to `super`, and its `clone` must copy its own fields.
    *
    * ```ts
    * const before = node.clone();

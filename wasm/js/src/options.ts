@@ -37,7 +37,11 @@ export interface NodeOptions {
   readonly neverLeads?: boolean | undefined;
   /** Number of heartbeat intervals after which a leader abandons a transfer: 1 to 255, by default 8. */
   readonly transferTimeouts?: number | undefined;
-  /** As leader, this node excludes a follower that has lost acknowledged entries. */
+  /**
+   * As leader, this node excludes a follower that has lost acknowledged entries. Remove that follower: it may return only
+   * under a new node ID. A leader does not detect a loss from before its election. It also sends one more probe, so that
+   * a follower with a shorter log can report `leaderLacksCommits`.
+   */
   readonly refusesLostTail?: boolean | undefined;
   /**
    * The node keeps working while you store data asynchronously. Report each write with {@link
