@@ -4,10 +4,9 @@ use raftbare::replica::ReplicaOptions;
 
 use crate::cluster::Cluster;
 
-#[test]
-fn a_replica_has_stable_leadership_unless_it_is_switched_off() {
-    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &ReplicaOptions::default());
-    // The pre-votes of a node that was isolated do not disrupt the leader.
+/// Returns a cluster in which node 1 led at first, and node 3 has often timed out while it was isolated.
+fn after_flapping(options: &ReplicaOptions) -> Cluster<Vec<u8>> {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, options);
     for _ in 0..20 {
         cluster.isolated.insert(3);
         cluster.replica(3).handle_timeout();
@@ -16,6 +15,24 @@ fn a_replica_has_stable_leadership_unless_it_is_switched_off() {
         cluster.fire_timer(3);
         cluster.fire_timer(1);
     }
+    cluster
+}
+
+#[test]
+fn a_replica_has_stable_leadership_unless_it_is_switched_off() {
+    let mut options = ReplicaOptions::default();
+    options.node.stable_leadership = None;
+    assert!(
+        after_flapping(&options)
+            .replica(1)
+            .node()
+            .current_term()
+            .get()
+            > 1
+    );
+
+    // The pre-votes of a node that was isolated do not disrupt the leader.
+    let mut cluster = after_flapping(&ReplicaOptions::default());
     assert_eq!(cluster.replica(3).node().current_term().get(), 1);
     assert!(cluster.replica(1).node().role().is_leader());
     // An isolated leader steps down. Its read fails, while the outcome of its write stays open.

@@ -73,6 +73,13 @@ fn formatted(id: u64) -> Flash {
 }
 
 #[test]
+fn a_store_gives_back_the_flash_that_it_has_written() {
+    let mut store = Store::new(Flash::erased(LAYOUT.sectors()), LAYOUT);
+    block_on(store.format(NodeId::new(1))).expect("a flash can be formatted");
+    assert_eq!(open(&store.into_flash(), 1), Ok(()));
+}
+
+#[test]
 fn a_store_is_opened_only_by_its_node_and_in_its_layout() {
     assert_eq!(
         open(&Flash::erased(LAYOUT.sectors()), 1),

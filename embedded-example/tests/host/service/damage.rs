@@ -118,10 +118,11 @@ fn a_board_keeps_writing_when_its_ring_reaches_the_damage() {
     }
     for _ in 0..11 {
         let image = cluster.boards.image(1);
-        for (index, bytes) in image.chunks(32).enumerate() {
-            if bytes == [7; 32] {
-                cluster.boards.flip(1, 32 * index);
-            }
+        let chunks = image.chunks(32).enumerate();
+        let sevens = Vec::from_iter(chunks.filter(|(_, bytes)| *bytes == [7; 32]));
+        assert!(!sevens.is_empty(), "there is no snapshot to damage");
+        for (index, _) in sevens {
+            cluster.boards.flip(1, 32 * index);
         }
         cluster.write_sevens();
         cluster.swap(1, Some(image));
