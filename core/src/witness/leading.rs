@@ -1,4 +1,14 @@
 //! [`Witnesses`]: what a leader sends to its witnesses, and when.
+//!
+//! First read [the parent module](super) for positions and grants, and [`row`](super::row) for the calls to one witness. This file
+//! decides whether the leader needs its witnesses at all. It uses four terms:
+//!
+//! - A *mark* is a call of the leader, with an index that was durable then. A server that misses a mark does not keep up.
+//! - The *patience* is the number of heartbeats that a server has to reach a mark.
+//! - The *probe* is an entry whose position the witnesses store although no commit needs that, to test their stores.
+//! - The *limit* is the highest index for which the witnesses may stand in for a server.
+//!
+//! From these follows the [`Need`] that each row then turns into calls.
 
 use alloc::vec::Vec;
 

@@ -227,7 +227,9 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
             |start: &str| console.answer(format_args!("{start} {help}{separator}{HELP}"));
         let answers = async {
             let mut reporter = Reporter::new();
-            // A `format yes` that was typed during `replace` is meant for the spare, but no spare is refused any more.
+            // While `replace` waits for a used spare board, a user can type `format yes` here by mistake, instead of at that
+            // spare. The guard of `format yes` protects this board only while the cluster refuses another board, which
+            // has ended when that line is read. So a `format yes` that was typed ahead never erases.
             let mut is_typed_ahead = false;
             loop {
                 reporter.report_changes(self, &console);
@@ -285,7 +287,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
             console.say_cluster_id(status.members.cluster_id);
         }
         say_members(console, &status, self.version_problem());
-        // A node without a cluster says this in its response.
+        // Without a store, the final `ok` line of `status` already says whom the node waits for.
         if status.light != Light::NoStore {
             say_waiting(console, &status);
         }

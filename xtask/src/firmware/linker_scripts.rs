@@ -43,7 +43,7 @@ const SPREAD: [(&str, &str, &str); 4] = [
     (MAPS[0].0, "_store_after = 1K;", "whole sectors"),
 ];
 
-/// The memory maps in `embedded-example`, and the address at which boards that have run have their store.
+/// The memory maps in `embedded-example`, and the address of their store, which must not move: boards in use have their data there.
 const STORES: [(&str, u32); 6] = [
     ("boards/pico/memory.x", 0x101f_0000),
     ("boards/pico2/memory.x", 0x103f_0000),

@@ -148,9 +148,9 @@ table! {
     }
     LeaderLacksCommits = "leader_lacks_commits" {
         problem(LeaderLacksCommits) => here(Stop),
-            "the leader lacks writes that this node has committed, so this node may have the only copy. It exits, and refuses to \
-             start. Copy its data directory. Then `recover` it, which gives up the writes that only the leader's side has, or \
-             replace it, which gives up its own";
+            "the leader lacks writes that this node has committed, so this node may have the only copy. This node exits by itself, and \
+             refuses to start. Copy its data directory. Then `recover` it, which gives up the writes that only the leader's \
+             side has, or replace it, which gives up its own";
     }
 
     // TLS.

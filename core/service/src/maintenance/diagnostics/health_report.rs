@@ -1,4 +1,8 @@
 //! [`HealthReport`]: the frame in which a server reports its health to the other servers, five times a second.
+//!
+//! postcard has no field names, so a later release can only append to a frame. Two fields came after release 0.1.4:
+//! [`HealthReport::sent_ms`], and [`TermEnd::clock`], which belongs in the middle. So serde skips both fields, `encode` writes
+//! them after the report, and `decode` puts them back, or takes their defaults if the sender is older.
 
 use alloc::vec::Vec;
 
@@ -21,7 +25,7 @@ pub(super) struct HealthReport {
     pub(super) lagging: Vec<u64>,
     /// The sender's history of leader changes. Empty in most reports.
     pub(super) changes: Vec<LeaderChange>,
-    /// The process time of the sender, after the other fields. Release 0.1.4 does not send it, so a pause of its virtual
+    /// The process time of the sender. Release 0.1.4 does not send it, so a pause of its virtual
     /// machine has the cause `unknown`.
     #[serde(skip)]
     pub(super) sent_ms: Option<u64>,
