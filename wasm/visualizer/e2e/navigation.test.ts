@@ -304,39 +304,57 @@ test.each([
   ),
 );
 
-test(
-  "Space pauses or resumes after a click or a tap, and presses a button that Tab has reached",
-  needs("native-keys"),
-  () =>
-    withPage(
-      { ...DESKTOP, hasTouch: true },
-      async (page) => {
-        const play = page.locator(".play");
-        for (const use of [
-          () => button(page, "Switch node 2 off").click(),
-          () => button(page, "Switch node 3 off").tap(),
-          () => button(page, "Learn").click(),
-          async () => {
-            await press(page, "?");
-            await button(page, "Close the list of keys").click();
-            await page.locator("dialog").waitFor({ state: "detached" });
-          },
-          () => button(page, "Show node 1").click(),
-          () => button(page, "Crash").click(),
-          () => button(page, "Logs").click(),
-        ]) {
-          await use();
-          const before = await play.innerText();
-          await page.keyboard.press("Space");
-          expect(await play.innerText(), String(use)).not.toBe(before);
-        }
-        expect(await button(page, /^Switch node \d on/).count()).toBe(3);
-        await page.keyboard.press("Tab");
-        await page.keyboard.press("Space");
-        expect(await button(page, "Messages").getAttribute("aria-expanded")).toBe("true");
-      },
-      { drawers: [] },
-    ),
+async function expectSpaceToTogglePlay(page: Page, use: () => Promise<unknown>): Promise<void> {
+  const play = page.locator(".play");
+  await use();
+  const before = await play.innerText();
+  await page.keyboard.press("Space");
+  expect(await play.innerText(), String(use)).not.toBe(before);
+}
+
+test("Space pauses or resumes after a click, and does not repeat the click", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      for (const use of [
+        () => button(page, "Switch node 2 off").click(),
+        () => button(page, "Learn").click(),
+        async () => {
+          await press(page, "?");
+          await button(page, "Close the list of keys").click();
+          await page.locator("dialog").waitFor({ state: "detached" });
+        },
+        () => button(page, "Show node 1").click(),
+        () => button(page, "Crash").click(),
+      ])
+        await expectSpaceToTogglePlay(page, use);
+      expect(await button(page, /^Switch node \d on/).count()).toBe(2);
+    },
+    { drawers: [] },
+  ));
+
+test("Space pauses or resumes after a tap", needs("touch"), () =>
+  withPage(
+    { ...DESKTOP, hasTouch: true },
+    async (page) => {
+      await expectSpaceToTogglePlay(page, () => button(page, "Switch node 3 off").tap());
+      expect(await button(page, "Switch node 3 on").count()).toBe(1);
+    },
+    { drawers: [] },
+  ),
+);
+
+test("Space presses a button that Tab has reached after a click", needs("native-keys"), () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await expectSpaceToTogglePlay(page, () => button(page, "Logs").click());
+      await page.keyboard.press("Tab");
+      await page.keyboard.press("Space");
+      expect(await button(page, "Messages").getAttribute("aria-expanded")).toBe("true");
+    },
+    { drawers: [] },
+  ),
 );
 
 test.each(["#lesson=agreement", "#lesson=agreement&step=5&lecture", "#lesson=figure-8&step=6&lecture"])(
@@ -433,7 +451,7 @@ test("in a lecture, the full stop pauses and resumes a step, but does not start 
     { hash: "#lesson=agreement&step=2&lecture", drawers: [] },
   ));
 
-test("a lesson stops at the end of a step, however its time has started", needs("native-keys"), () =>
+test("a lesson stops at the end of a step, however its time has started", () =>
   withPage(
     DESKTOP,
     async (page) => {
@@ -451,5 +469,4 @@ test("a lesson stops at the end of a step, however its time has started", needs(
       await expectRestAt(3);
     },
     { hash: "#lesson=agreement", drawers: [] },
-  ),
-);
+  ));
