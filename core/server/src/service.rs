@@ -70,8 +70,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// The command is applied exactly once, even if the leader changes meanwhile. After an error, the command may or may not
     /// have been applied: see [`Error`]. The same holds if you drop the future. Concurrent writes are applied in any order.
     ///
-    /// In synchronous code on a tokio worker, wrap `block_on` in `block_in_place`, or use `spawn_blocking`. Otherwise the call blocks
-    /// the worker that drives its timers, and can hang beyond its timeout.
+    /// In synchronous code on a tokio worker, wrap `block_on` in `block_in_place`, or use `spawn_blocking`. Otherwise the call can
+    /// hang beyond its timeout, because it keeps that worker from running timers and wake-ups.
     #[doc(alias("propose", "client_write"))]
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let bytes = encode_command::<M>(&command)?;

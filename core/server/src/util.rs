@@ -3,6 +3,7 @@
 //! This module imports no other module of the crate.
 
 pub(crate) mod background;
+pub(crate) mod budget;
 pub(crate) mod checksum;
 pub(crate) mod deadline;
 pub(crate) mod free_space;
