@@ -1,5 +1,6 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { LESSONS } from "../lessons/index.js";
+import { isClicked } from "./focus.js";
 import { finished, lesson, openLesson } from "./lesson-state.js";
 
 /** All lessons, and which of them are done. */
@@ -7,7 +8,9 @@ export function LessonList() {
   const list = useRef<HTMLElement>(null);
   // The whole stage lies between "Learn" and this list. On a lesson's button, a second Enter would discard the run.
   useLayoutEffect(() => {
-    if (document.activeElement?.matches(":focus-visible")) list.current!.focus({ preventScroll: true });
+    const opener = document.activeElement;
+    // After a key, a browser can show the focus ring on a clicked button too.
+    if (opener?.matches(":focus-visible") && !isClicked(opener)) list.current!.focus({ preventScroll: true });
   }, []);
   return (
     <nav class="card lessons" aria-label="Lessons" tabIndex={-1} ref={list}>
