@@ -292,8 +292,8 @@ table! {
     // The consistency check.
     StatesDiffer = "states_differ" {
         problem(StatesDiffer { .. }) => DOCTOR,
-            "node {node} and this node diverged between log indexes {after} and {at}. Unless a disk was rolled back or copied, \
-             make `apply` deterministic (test it with `check`, and use no HashMap)";
+            "node {node} and this node diverged between log indexes {after} and {at}. The cause is a rolled-back or copied disk, \
+             or an `apply` that is not deterministic (test it with `check`, and use no HashMap)";
     }
     Diverged = "diverged" {
         trouble(ConsistencyCheck::DIVERGED) => at_node(Resync),

@@ -8,6 +8,7 @@ use super::NodeHandle;
 use crate::Error;
 use crate::inbox::InboxSender;
 use crate::util::background::in_background;
+use crate::util::budget::charge_result;
 use crate::util::queue_limit::{Permit, QueueLimit};
 use crate::util::tasks::{Task, task};
 
@@ -31,6 +32,13 @@ impl NodeHandle {
             submit(&inbox, permit.map_err(|_| Error::Busy)?);
             Ok(started.elapsed())
         });
-        task(in_background(work))
+        task(async {
+            let waited = in_background(work).await;
+            // A submitted call is charged with its answer.
+            if waited.is_err() {
+                charge_result().await;
+            }
+            waited
+        })
     }
 }
