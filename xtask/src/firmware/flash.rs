@@ -79,6 +79,7 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
         ));
     })?;
     if options.unlock {
+        console::note(ONE_BOARD);
         confirm(io::stdin().lock())?;
         download.arg("--allow-erase-all");
     }
@@ -110,6 +111,7 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
         console::note(SLOW_PROBE);
     }
     let mut command = installed(erase_command(board)?)?;
+    console::note(ONE_BOARD);
     if !options.yes {
         confirm(io::stdin().lock())?;
     }
@@ -169,7 +171,6 @@ fn installed(command: Command) -> Result<Command> {
 
 fn confirm(mut input: impl BufRead) -> Result<()> {
     console::note(WARNING);
-    console::note(ONE_BOARD);
     eprint!("Type `yes` to erase the firmware and the store of the attached board: ");
     let mut answer = String::new();
     input.read_line(&mut answer)?;
@@ -293,7 +294,7 @@ mod tests {
                 ("nucleo-g474re --yes", "2\n", true, "erased 2"),
                 ("esp32-c3 --yes", "2\n", true, "erased 2"),
                 ("nrf52840-dk", "yes\n2\n", true, "erased 2"),
-                ("nrf52840-dk", "yes\n2\n", true, "only the right one"),
+                ("nrf52840-dk --yes", "2\n", true, "only the right one"),
                 ("pico --probe", "yes\n2\n", true, "many minutes"),
                 ("nucleo-g474re", "2\n2\n", false, "nothing was erased"),
             ] {
