@@ -397,7 +397,8 @@ test("the first lesson is one Tab from “Learn”, and a second Enter does not 
     REDUCED_MOTION,
     async (page) => {
       await button(page, "Learn").focus();
-      for (const key of ["Enter", "Enter", "Tab"]) await page.keyboard.press(key);
+      // Escape gives the focus back to “Learn”.
+      for (const key of ["Enter", "Escape", "Enter", "Enter", "Tab"]) await page.keyboard.press(key);
       expect(await page.locator(".lesson").count()).toBe(0);
       await page.keyboard.press("Enter");
       expect(await hash(page)).toBe("#lesson=agreement");
@@ -459,8 +460,9 @@ test("a lesson stops at the end of a step, however its time has started", () =>
         await passTime(page, 20_000);
         expect([await hash(page), await button(page, "Pause").count()]).toEqual([`#lesson=agreement&step=${step}`, 0]);
       };
-      await button(page, "Next").click();
       await takeOverFrames(page);
+      await button(page, "Next").focus();
+      await button(page, "Next").dispatchEvent("click", { detail: 1 });
       await expectRestAt(2);
       await page.keyboard.press("Space");
       await expectRestAt(3);
@@ -469,4 +471,15 @@ test("a lesson stops at the end of a step, however its time has started", () =>
       await expectRestAt(3);
     },
     { hash: "#lesson=agreement", drawers: [] },
+  ));
+
+test("with reduced motion, Play after a step still lets the time pass", () =>
+  withPage(
+    REDUCED_MOTION,
+    async (page) => {
+      await takeOverFrames(page);
+      await button(page, "Play").dispatchEvent("click");
+      expect([await hash(page), await button(page, "Pause").count()]).toEqual(["#lesson=election&step=3", 1]);
+    },
+    { hash: "#lesson=election&step=2", drawers: [] },
   ));

@@ -3,6 +3,7 @@ import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
 import {
+  PAGE_URL,
   DESKTOP,
   DEVICES,
   PHONE,
@@ -37,10 +38,14 @@ test("a page that has not started says what it needs", () =>
   withPage(
     DESKTOP,
     async (page) => {
-      const notice = () => page.evaluate("getComputedStyle(document.getElementById('app'), '::before').content");
-      expect(await notice()).toBe("none");
-      await page.evaluate("document.body.prepend(document.getElementById('app').cloneNode())"); // An empty copy.
-      expect(await notice()).toContain("WebAssembly");
+      const notice = (shown: Page) =>
+        shown.evaluate("getComputedStyle(document.getElementById('app'), '::before').content");
+      expect(await notice(page)).toBe("none");
+      // The failed start throws, so it gets a page whose errors are not collected.
+      const locked = await page.context().newPage();
+      await locked.addInitScript("delete globalThis.WebAssembly");
+      await locked.goto(PAGE_URL);
+      expect(await notice(locked)).toContain("WebAssembly");
     },
     { drawers: [] },
   ));

@@ -10,7 +10,12 @@ export function LessonList() {
   useLayoutEffect(() => {
     const opener = document.activeElement;
     // After a key, a browser can show the focus ring on a clicked button too.
-    if (opener?.matches(":focus-visible") && !isClicked(opener)) list.current!.focus({ preventScroll: true });
+    if (!(opener instanceof HTMLElement && opener.matches(":focus-visible")) || isClicked(opener)) return undefined;
+    const nav = list.current!;
+    nav.focus({ preventScroll: true });
+    return () => {
+      if (document.activeElement === nav) opener.focus();
+    };
   }, []);
   return (
     <nav class="card lessons" aria-label="Lessons" tabIndex={-1} ref={list}>

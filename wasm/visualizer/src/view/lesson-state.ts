@@ -204,13 +204,18 @@ function show(at: number): void {
   seek(marks[at]!);
 }
 
-/** Plays a step from its start. With reduced motion, jumps to its end. */
-function play(at: number): void {
+/** Like {@link next} in the script, for a user who has asked to see the time pass, even with reduced motion. */
+export function playNextStep(): void {
+  batch(() => play(stepIndex.value + 1, false));
+}
+
+/** Plays a step from its start, or jumps to its end. */
+function play(at: number, jumps = prefersReducedMotion()): void {
   const { marks } = enter(at);
   if (isExercise.value) return beginExercise(marks);
   const before = marks[at - 1];
   const after = marks[at]!;
-  if (before === undefined || before.time === after.time || prefersReducedMotion()) return seek(after);
+  if (before === undefined || before.time === after.time || jumps) return seek(after);
   seek(before);
   isPlaying.value = true;
 }

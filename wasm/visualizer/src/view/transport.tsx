@@ -3,7 +3,7 @@ import { backAction, backEvent, stepAction, stepEvent } from "../engine/steps.js
 import { seconds } from "../model/words.js";
 import type { Timeline } from "../engine/timeline.js";
 import { isInLesson } from "./controls.js";
-import { hasStepEnded, isExercise, next } from "./lesson-state.js";
+import { hasStepEnded, isExercise, playNextStep } from "./lesson-state.js";
 import { isFollowing } from "./live.js";
 import { Menu } from "./menu.js";
 import { SPEEDS, chooseSpeed, selectedSpeed } from "./speed.js";
@@ -20,7 +20,7 @@ export const steps = { backEvent, backAction, stepAction, stepEvent };
 
 /** After a step of a lesson, what follows is the next step. */
 export function togglePlay(): void {
-  if (hasStepEnded.value) next();
+  if (hasStepEnded.value) playNextStep();
   else isPlaying.value = !isPlaying.value;
 }
 
