@@ -359,7 +359,7 @@ test("the chosen point of a crash outlasts its drawer, and the actions before it
   }),
 );
 
-test("Space resumes a page that the list of messages has paused", () =>
+test("Space resumes a page that the list of messages has paused", needs("native-keys"), () =>
   withVisitor(keyboard, async (visitor, page) => {
     await visitor.begin("Messages");
     await awaitHeartbeats(visitor);
@@ -367,7 +367,8 @@ test("Space resumes a page that the list of messages has paused", () =>
     expect(await visitor.text(".play")).toContain("Play");
     await page.keyboard.press("Space");
     expect(await visitor.text(".play")).toContain("Pause");
-  }));
+  }),
+);
 
 test("a right click on the time slider does not pause", needs("devtools"), () =>
   withVisitor(mouse, async (visitor, page) => {

@@ -248,7 +248,7 @@ impl<'a> Cluster<'a> {
                 assert_eq!(service.write(command).await, Ok(count));
             }
         };
-        let tasks = join_array([0, 1, 2, 3, 4, 5, 6, 7].map(|first| task(first)));
+        let tasks = join_array([0, 1, 2, 3, 4, 5, 6, 7].map(&task));
         self.machine.wait(pin!(tasks));
     }
 }
