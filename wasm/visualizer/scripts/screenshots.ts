@@ -47,6 +47,8 @@ async function afterCrash(page: Page): Promise<void> {
   const time = page.getByRole("slider", { name: "Time", exact: true });
   const sent = Number(await time.inputValue());
   await stepUntil(page, async () => (await page.locator(".headline").innerText()).includes("gets its answer"));
+  // Otherwise the page would ask to press Play, in place of its usual second line.
+  await page.emulateMedia({ reducedMotion: "no-preference" });
   await time.fill(String(sent + 14_000));
   await page.locator(".headline").click();
 }
