@@ -231,7 +231,7 @@ async fn recover(args: RecoverArgs) -> Result<(), Failure> {
     recovery::run(options).await?;
     print_line(format_args!(
         "node {id} is the only member. If the other servers are stopped, and none was recovered, start it without \
-         --witness, --keep-old-format and --store redb. Then add nodes with node IDs that were never used"
+         --witness. Then add nodes with node IDs that were never used"
     ))
 }
 

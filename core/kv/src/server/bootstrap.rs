@@ -145,7 +145,7 @@ async fn describe_member<M: StateMachine + Send>(
             _ => return Err(format!("node {id} does not answer")),
         },
     };
-    match info.keeps_old_format && !node.has_roster() {
+    match info.keeps_old_format && has_old_format(node).await {
         true => Err(format!(
             "node {id} runs with --keep-old-format or --store redb"
         )),
@@ -156,6 +156,12 @@ async fn describe_member<M: StateMachine + Send>(
             standing: MemberState::Member,
         }),
     }
+}
+
+/// `recover` ends the old format without a registration: its entries only remove the other members.
+async fn has_old_format<M: StateMachine + Send>(node: &Access<M>) -> bool {
+    let is_inherited = node.visit(|it| it.engine.replicated().is_inherited());
+    is_inherited.await != Some(false) && !node.has_roster()
 }
 
 fn has_same_leader<M: StateMachine + Send>(node: &Access<M>, other: &Status) -> bool {

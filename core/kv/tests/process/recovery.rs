@@ -89,9 +89,13 @@ fn the_old_format_is_recovered_only_with_the_marker_of_a_last_copy() {
         let output = kv(&["recover", "--id=1", "--others=2", "--dir", dir]);
         let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
         assert!(text.contains("nothing checks the other servers"), "{text}");
-        assert!(text.contains("--keep-old-format and --store"), "{text}");
-        nodes.start(1, &[]);
-        assert_eq!(nodes.run(&["get", "color"]), "red");
+        // A service unit keeps its flags.
+        for flags in [&[flag][..], &[]] {
+            nodes.start(1, flags);
+            assert_eq!(nodes.run(&["get", "color"]), "red");
+            nodes.run(&["put", "size", "small"]);
+            nodes[1].kill();
+        }
     }
 }
 
