@@ -14,6 +14,7 @@ const DEFERRED_YIELDS: u32 = 32;
 /// Wait for that result with [`unconstrained`](tokio::task::unconstrained). Without a budget, tokio defers the wake-up until the
 /// runtime has checked its timers and sockets. `join_all` and `FuturesUnordered` do not notice that, and so poll all their calls
 /// again for each 128 results, which is quadratic. A result that has yielded often wakes itself instead, which ends their poll.
+/// Other tasks then still get their turns, but tokio checks timers and sockets only at its `event_interval`.
 pub(crate) async fn charge_result() {
     let mut charge = pin!(consume_budget());
     let mut yields = 0;
