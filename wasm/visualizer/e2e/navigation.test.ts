@@ -392,15 +392,15 @@ test.each([
   ),
 );
 
-test("the first lesson is one Tab from “Learn”, and a second Enter does not open it", needs("native-keys"), () =>
+test("the first lesson is one Tab from “Learn”, and a second Enter closes the list", needs("native-keys"), () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
       await button(page, "Learn").focus();
-      // Escape gives the focus back to “Learn”.
-      for (const key of ["Enter", "Escape", "Enter", "Enter", "Tab"]) await page.keyboard.press(key);
-      expect(await page.locator(".lesson").count()).toBe(0);
-      await page.keyboard.press("Enter");
+      // Both ways to close the list give the focus back to “Learn”.
+      for (const key of ["Enter", "Escape", "Enter", "Enter"]) await page.keyboard.press(key);
+      expect(await page.locator(".lesson, .lessons").count()).toBe(0);
+      for (const key of ["Enter", "Tab", "Enter"]) await page.keyboard.press(key);
       expect(await hash(page)).toBe("#lesson=agreement");
     },
     { drawers: [] },
@@ -473,13 +473,60 @@ test("a lesson stops at the end of a step, however its time has started", () =>
     { hash: "#lesson=agreement", drawers: [] },
   ));
 
-test("with reduced motion, Play after a step still lets the time pass", () =>
+test("with reduced motion, Space after a step still lets the time pass", () =>
   withPage(
     REDUCED_MOTION,
     async (page) => {
       await takeOverFrames(page);
-      await button(page, "Play").dispatchEvent("click");
+      await page.keyboard.press("Space");
       expect([await hash(page), await button(page, "Pause").count()]).toEqual(["#lesson=election&step=3", 1]);
     },
     { hash: "#lesson=election&step=2", drawers: [] },
   ));
+
+test("the button Play plays several steps, until the user chooses a step", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      const shownStep = async () => Number.parseInt(await page.locator(".lesson .count").innerText(), 10);
+      await takeOverFrames(page);
+      await button(page, "Play").dispatchEvent("click");
+      await passTime(page, 20_000);
+      const reached = await shownStep();
+      expect(reached).toBeGreaterThan(4);
+      for (const key of "bbbn") await press(page, key);
+      await passTime(page, 20_000);
+      expect(await shownStep()).toBe(reached - 2);
+    },
+    { hash: "#lesson=election", drawers: [] },
+  ));
+
+test("a pause does not move the stage of a lecture", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      const stageBox = () => page.locator(".stage-panel").boundingBox();
+      await takeOverFrames(page);
+      await press(page, "n");
+      const before = await stageBox();
+      await press(page, ".");
+      expect([await button(page, "Play").count(), await stageBox()]).toEqual([1, before]);
+    },
+    { hash: "#lesson=election&step=5&lecture", drawers: [], keepsViewport: true },
+  ));
+
+test.each([
+  ["The code", ".drawers pre"],
+  ["Learn", ".lessons h2"],
+])("after a click into the text of “%s”, Space does not leave the step", (opener, text) =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await button(page, opener).click();
+      await page.locator(text).click();
+      await page.keyboard.press("Space");
+      expect(await hash(page)).toBe("#lesson=agreement&step=2");
+    },
+    { hash: "#lesson=agreement&step=2", drawers: [] },
+  ),
+);

@@ -5,7 +5,7 @@ import { Header } from "./header.js";
 import { KeysDialog } from "./keys-dialog.js";
 import { isLecture } from "./lecture.js";
 import { LessonPanel } from "./lesson-panel.js";
-import { lesson, needsPlayButton } from "./lesson-state.js";
+import { isExercise, lesson } from "./lesson-state.js";
 import { Majorities } from "./majorities.js";
 import { Playground } from "./playground.js";
 import { RecordingBar } from "./recording-bar.js";
@@ -30,7 +30,7 @@ function Message() {
 
 /** The page is as large as the window. Only drawers scroll. */
 export function App() {
-  const time = isLecture.value && !needsPlayButton.value ? "none" : timeControls.value;
+  const time = isLecture.value && !isExercise.value ? "none" : timeControls.value;
   return (
     <div class={isLecture.value ? "page lecture" : "page"}>
       <Header />

@@ -95,7 +95,8 @@ function isHandledByTarget(event: KeyboardEvent): boolean {
   if (event.ctrlKey || event.metaKey || event.altKey || areKeysListed.value) return true;
   // A presenter's remote sends these keys, wherever the focus is.
   if (isLecture.value && event.key.startsWith("Page")) return false;
-  if (event.key === " " && isClicked(target) && !target.matches("textarea")) return false;
+  // After a click into a text, Space types or scrolls.
+  if (event.key === " " && isClicked(target) && !target.matches("textarea, pre, .lessons")) return false;
   if (target.closest("select, textarea") !== null) return true;
   if (target.matches("input") && /^(Arrow|Page)/.test(event.key)) return true;
   if (event.key === "Escape") return document.querySelector(":popover-open") !== null;

@@ -1,7 +1,15 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { LESSONS } from "../lessons/index.js";
+import { closeDrawer } from "./drawer-state.js";
 import { isClicked } from "./focus.js";
 import { finished, lesson, openLesson } from "./lesson-state.js";
+
+/** The list has taken the focus from "Learn", so it also takes the second Enter. */
+function closeOnEnter(event: KeyboardEvent): void {
+  if (event.key !== "Enter" || event.target !== event.currentTarget) return;
+  event.preventDefault();
+  closeDrawer("Lessons");
+}
 
 /** All lessons, and which of them are done. */
 export function LessonList() {
@@ -12,13 +20,13 @@ export function LessonList() {
     // After a key, a browser can show the focus ring on a clicked button too.
     if (!(opener instanceof HTMLElement && opener.matches(":focus-visible")) || isClicked(opener)) return undefined;
     const nav = list.current!;
-    nav.focus({ preventScroll: true });
+    nav.focus();
     return () => {
       if (document.activeElement === nav) opener.focus();
     };
   }, []);
   return (
-    <nav class="card lessons" aria-label="Lessons" tabIndex={-1} ref={list}>
+    <nav class="card lessons" aria-label="Lessons" tabIndex={-1} ref={list} onKeyDown={closeOnEnter}>
       <h2>
         Learn Raft <small>a few minutes each</small>
       </h2>

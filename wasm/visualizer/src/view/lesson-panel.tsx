@@ -7,6 +7,7 @@ import * as state from "./lesson-state.js";
 import { prefersReducedMotion } from "./motion.js";
 import { Situation } from "./situation.js";
 import { isPlaying } from "./store.js";
+import { Play } from "./transport.js";
 
 /** The second line: more about the step, or the hint of an exercise on request. */
 function Explanation({ step }: { step: Step }) {
@@ -52,6 +53,7 @@ function Buttons({ step }: { step: Step }) {
   const isEnd = isExercise && following === undefined;
   return (
     <div class={state.stepIndex.value === 0 ? "row first" : "row"}>
+      {isLecture.value && !isExercise && <Play />}
       <button type="button" onClick={state.back} disabled={state.stepIndex.value === 0} title="b">
         Back
       </button>

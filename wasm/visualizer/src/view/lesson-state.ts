@@ -61,11 +61,15 @@ const isUnscripted = computed(() => view.value.lines > (played?.marks.at(-1)?.li
 /** Whether the user has left the script in a step, whose texts then no longer describe the stage. */
 export const isExperiment = computed(() => lesson.value !== undefined && !isExercise.value && isUnscripted.value);
 
+/** Whether the user has pressed the button Play after a step. Except in a lecture, the later steps then play as one. */
+export const playsAllSteps = signal(false);
+
 /** The time at which the shown step ends, and the clock stops. `undefined` outside of a lesson's script. */
 export const stepEnd = computed(() => {
   void view.value; // `played` is not a signal, so this subscribes to its changes.
   const isScripted = recording.value === undefined && !isExercise.value && !isExperiment.value;
-  return isScripted ? played?.marks[stepIndex.value]?.time : undefined;
+  const at = playsAllSteps.value && !isLecture.value ? -1 : stepIndex.value;
+  return isScripted ? played?.marks.at(at)?.time : undefined;
 });
 
 export const hasStepEnded = computed(() => stepEnd.value !== undefined && view.value.now >= stepEnd.value);
@@ -187,6 +191,7 @@ function restart(): void {
 function enter(at: number): PlayedLesson {
   if (recording.value !== undefined) watchRecording(undefined);
   isPlaying.value = false;
+  playsAllSteps.value = false;
   isDone.value = false;
   message.value = "";
   if (isLecture.value && isExercise.value) drawers.value = [];

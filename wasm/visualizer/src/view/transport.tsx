@@ -3,7 +3,7 @@ import { backAction, backEvent, stepAction, stepEvent } from "../engine/steps.js
 import { seconds } from "../model/words.js";
 import type { Timeline } from "../engine/timeline.js";
 import { isInLesson } from "./controls.js";
-import { hasStepEnded, isExercise, playNextStep } from "./lesson-state.js";
+import { hasStepEnded, isExercise, playNextStep, playsAllSteps } from "./lesson-state.js";
 import { isFollowing } from "./live.js";
 import { Menu } from "./menu.js";
 import { SPEEDS, chooseSpeed, selectedSpeed } from "./speed.js";
@@ -36,14 +36,19 @@ function Icon({ path }: { path: string }) {
   );
 }
 
-function Play() {
+function pressPlay(): void {
+  if (hasStepEnded.value) playsAllSteps.value = true;
+  togglePlay();
+}
+
+export function Play() {
   // In the steps of a lesson, "Next" is the main button.
   const isMain = !isInLesson.value || isExercise.value;
   return (
     <button
       type="button"
       class={isMain ? "play main" : "play"}
-      onClick={togglePlay}
+      onClick={pressPlay}
       disabled={isRunOver.value}
       title="Space"
     >
