@@ -32,8 +32,8 @@ pub trait Board {
 
     /// Number of free bytes in a spare heap, which the allocator uses for what does not fit into the heap.
     ///
-    /// It absorbs fragmentation and the peaks of concurrent calls. A service admits no state that needs it permanently, so
-    /// the boards of a cluster can have spare heaps of different sizes, or none.
+    /// It absorbs fragmentation and the peaks of concurrent calls. A service admits no state that needs it permanently, so a
+    /// board without one can follow. As the leader of a full state, that board can restart, so give all boards the same.
     fn spare_heap_free(&self) -> usize {
         0
     }
