@@ -501,6 +501,16 @@ test("the button Play plays several steps, until the user chooses a step", () =>
     { hash: "#lesson=election", drawers: [] },
   ));
 
+test("after the last step, one click on Play begins the exercise", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await button(page, "Play").click();
+      expect(await hash(page)).toBe("#lesson=election&step=9");
+    },
+    { hash: "#lesson=election&step=8", drawers: [] },
+  ));
+
 test("a pause does not move the stage of a lecture", () =>
   withPage(
     DESKTOP,

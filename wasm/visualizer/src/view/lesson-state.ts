@@ -68,8 +68,9 @@ export const playsAllSteps = signal(false);
 export const stepEnd = computed(() => {
   void view.value; // `played` is not a signal, so this subscribes to its changes.
   const isScripted = recording.value === undefined && !isExercise.value && !isExperiment.value;
-  const at = playsAllSteps.value && !isLecture.value ? -1 : stepIndex.value;
-  return isScripted ? played?.marks.at(at)?.time : undefined;
+  const lastStep = (lesson.value?.steps.length ?? 0) - 1;
+  const at = playsAllSteps.value && !isLecture.value ? lastStep : stepIndex.value;
+  return isScripted ? played?.marks[at]?.time : undefined;
 });
 
 export const hasStepEnded = computed(() => stepEnd.value !== undefined && view.value.now >= stepEnd.value);
