@@ -47,10 +47,11 @@ pub(crate) struct Options {
 const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
 
 /// The browser tests of what the page shows, which are slow. Only a change of the visualizer is likely to break them.
-const VIEW_TESTS: [&str; 5] = [
+const VIEW_TESTS: [&str; 6] = [
     "e2e/layout.test.ts",
     "e2e/lessons.test.ts",
     "e2e/navigation.test.ts",
+    "e2e/playback.test.ts",
     "e2e/space-time.test.ts",
     "e2e/translation.test.ts",
 ];
