@@ -11,7 +11,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `docs/contributing.md` says how to add one.
-pub(super) const RELEASES: [Release; 12] = [
+pub(super) const RELEASES: [Release; 13] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -59,6 +59,10 @@ pub(super) const RELEASES: [Release; 12] = [
     Release {
         version: "0.1.11",
         commit: "27d11c303dd9460ac988405ed1fd0f9d53fec7b8",
+    },
+    Release {
+        version: "0.1.12",
+        commit: "906272e9c6a62a7dd7c1709d53023ff90d2a0204",
     },
 ];
 
