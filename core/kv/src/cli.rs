@@ -193,13 +193,12 @@ async fn run_server(args: ServeArgs) -> Result<(), Failure> {
             .witness
             .map(|(id, place)| (id, lists::with_brackets(place))),
         snapshot_after: args.snapshot_after,
-        form: args.store,
         syncs: !args.no_sync,
         records: args.record,
         shows: args.show,
         stops_with_stdin: args.stop_with_stdin,
     };
-    server::serve_with(options, args.listen.as_deref(), args.keep_old_format).await
+    server::serve_at(options, args.listen.as_deref()).await
 }
 
 async fn run_witness(args: WitnessArgs) -> Result<(), Failure> {

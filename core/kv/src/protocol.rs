@@ -148,7 +148,7 @@ pub(crate) struct NodeIdentity {
     pub(crate) incarnation: u64,
     /// The cluster ID. `None` until the cluster has the format of version 0.1.4.
     pub(crate) cluster_id: Option<u64>,
-    /// Whether the cluster must stay readable for versions up to 0.1.3.
+    /// Always `false`. Release 0.1.12 decodes this field, and more follows it in the frame.
     pub(crate) keeps_old_format: bool,
 }
 

@@ -17,7 +17,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare::LogIndex;
 use raftbare::replica::Stored;
 use raftbare_server::custom::Custom;
 use raftbare_server::internal::accept::raise_file_limit;
@@ -33,7 +32,7 @@ use crate::server::frontend::{Frontend, Handshake};
 use crate::util::failure::Failure;
 use crate::util::signals::StopSignals;
 use crate::v1::Machine;
-use crate::v1::store::{self, Form};
+use crate::v1::store;
 use crate::{folder, v1};
 
 /// A client tries another node after this time, so a request need not wait longer.
@@ -56,8 +55,6 @@ pub struct Options {
     pub witness: Option<(u64, String)>,
     /// The maximum number of commands between two snapshots. The size of the log can make a snapshot due earlier.
     pub snapshot_after: u64,
-    /// The storage format. An existing store is converted to it.
-    pub form: Form,
     /// Whether to fsync. Only benchmarks turn this off.
     pub syncs: bool,
     /// Whether to write a recording of the node's steps to the data directory.
@@ -75,15 +72,6 @@ pub async fn serve(options: Options) -> Result<(), Failure> {
 
 /// As [`serve`], but `listen` overrides the listen address that follows from `peers`.
 pub async fn serve_at(options: Options, listen: Option<&str>) -> Result<(), Failure> {
-    serve_with(options, listen, false).await
-}
-
-/// As [`serve_at`]. With `keeps_old_format`, the cluster stays readable for versions up to 0.1.3.
-pub async fn serve_with(
-    options: Options,
-    listen: Option<&str>,
-    keeps_old_format: bool,
-) -> Result<(), Failure> {
     let id = options.id;
     let Some(address) = options.peers.get(&id) else {
         let message = format!("--peers has no address for node {id}: add `{id}=HOST:PORT`");
@@ -98,23 +86,17 @@ pub async fn serve_with(
             format!("--create-cluster names node {voter}, but --peers has no address for it");
         return Err(Failure::usage(message));
     }
-    check_witness(&options, keeps_old_format)?;
+    check_witness(&options)?;
     raise_file_limit();
     let listeners = listen::listen(address, listen).await?;
-    let store = open_store(id, &options.dir, options.form, options.syncs)?;
+    let store = open_store(id, &options.dir, options.syncs)?;
     let mut signals = StopSignals::of_node()?;
     for address in listeners.iter().flat_map(TcpListener::local_addr) {
         info!(id, %address, "listens");
     }
     let (stop, stop_requested) = oneshot::channel();
     let run = async {
-        let service = start(
-            &options,
-            store,
-            listeners,
-            keeps_old_format || options.form == Form::Redb,
-        )
-        .await?;
+        let service = start(&options, store, listeners).await?;
         tokio::select! {
             stop = service.stopped() => return Err(stop.into()),
             _ = stop_requested => service.shutdown().await?,
@@ -134,7 +116,7 @@ pub async fn serve_with(
     }
 }
 
-fn check_witness(options: &Options, keeps_old_format: bool) -> Result<(), Failure> {
+fn check_witness(options: &Options) -> Result<(), Failure> {
     let Some((id, _)) = &options.witness else {
         return Ok(());
     };
@@ -142,11 +124,6 @@ fn check_witness(options: &Options, keeps_old_format: bool) -> Result<(), Failur
         return Err(Failure::usage(format!(
             "witness {id} has the node ID of a server: give it its own ID, and leave it out of --create-cluster"
         )));
-    }
-    if keeps_old_format || options.form == Form::Redb {
-        return Err(Failure::usage(
-            "a witness needs the format of version 0.1.4: remove --keep-old-format and --store redb, or --witness",
-        ));
     }
     Ok(())
 }
@@ -157,7 +134,6 @@ async fn start(
     options: &Options,
     store: OpenedStore,
     listeners: Vec<TcpListener>,
-    keeps_old_format: bool,
 ) -> Result<Service<Machine>, Failure> {
     let id = options.id;
     let handshake = Arc::new(Handshake {
@@ -183,11 +159,6 @@ async fn start(
         builder = builder.first_nodes([(id, "")]);
     }
     let (service, node) = custom.start(builder).await?;
-    if keeps_old_format && node.has_roster() {
-        warn!(
-            "this cluster has the format of version 0.1.4 already: earlier versions cannot read it"
-        );
-    }
     let (shared, voters) = (handshake.clone(), options.found.clone());
     node.visit(move |mut it| {
         shared
@@ -195,12 +166,7 @@ async fn start(
             .bootstrap(&mut it, &voters, is_single_voter);
     })
     .await;
-    let frontend = Arc::new(Frontend::new(
-        node,
-        handshake,
-        keeps_old_format,
-        options.witness.clone(),
-    ));
+    let frontend = Arc::new(Frontend::new(node, handshake, options.witness.clone()));
     for listener in listeners {
         let shared = frontend.clone();
         let accepted = frontend.node.accept(listener, move |incoming, hello| {
@@ -223,12 +189,7 @@ async fn start(
 }
 
 /// Opens the store of node `id`, and creates it and the data directory if they are missing.
-pub(crate) fn open_store(
-    id: u64,
-    dir: &Path,
-    form: Form,
-    syncs: bool,
-) -> Result<OpenedStore, Failure> {
+pub(crate) fn open_store(id: u64, dir: &Path, syncs: bool) -> Result<OpenedStore, Failure> {
     let (log, path, Owner { id, .. }) = store::layout(dir, id);
     let restored = fs::read_to_string(dir.join("store/service"));
     if restored.is_ok_and(|it| it == Machine::SERVICE_NAME) && !log.exists() && !path.exists() {
@@ -252,11 +213,7 @@ pub(crate) fn open_store(
         let dir = dir.display();
         warn!(%dir, "the store is in memory (tmpfs): a restart of the machine empties it");
     }
-    let (store, mut loaded) =
-        store::open(&path, id, form, syncs).map_err(|error| failed(&error))?;
-    // Version 0.1.0 also stored the applied state. The snapshot and the log reproduce it.
-    loaded.stored.applied = LogIndex::ZERO;
-    Ok((store, loaded.stored))
+    store::open(&path, id, syncs).map_err(|error| failed(&error))
 }
 
 fn recorder(options: &Options) -> Result<Option<Recorder>, Failure> {

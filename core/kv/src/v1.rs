@@ -1,16 +1,13 @@
-//! Compatibility with versions up to 0.1.3, which were not built on [`raftbare_server::Service`].
+//! Reads the old format: the log entries, snapshots and redb files that releases up to 0.1.12 have written.
 //!
-//! A cluster keeps their log format until all its members run a later version. The leader then registers the members, and
-//! from that entry on, the log and the snapshots have the format of any other service.
+//! Nothing here proposes an entry, and no stored entry is rewritten. A leader ends the old format by registering itself.
 //!
 //! May import `handlers`, `protocol`, `pairs` and `util`.
 
 mod machine;
 mod nodes;
-mod requests;
 pub mod state;
 pub mod store;
 
 pub use machine::Machine;
-pub(crate) use nodes::{learn_addresses, serve_node};
-pub(crate) use requests::handle;
+pub(crate) use nodes::learn_addresses;

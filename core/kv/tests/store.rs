@@ -6,32 +6,31 @@ use std::path::{Path, PathBuf};
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, Snapshot};
 use raftbare_kv::state::{Command, Write, encode};
-use raftbare_kv::store::{self, Form, StoreError};
+use raftbare_kv::store::{self, StoreError};
 use raftbare_server::internal::checksum::checksum;
 use raftbare_sim::random::Random;
 
 const ID: NodeId = NodeId::new(1);
 const PAGE: usize = 4_096;
-const FORMS: [Form; 2] = [Form::Log, Form::Redb];
 
 /// Returns the content of a store as text.
-fn read(path: &Path, form: Form) -> Result<String, StoreError> {
-    let (store, loaded) = store::open(path, ID, form, false)?;
-    let snapshot = loaded.stored.snapshot.as_ref();
+fn read(path: &Path) -> Result<String, StoreError> {
+    let (store, stored) = store::open(path, ID, false)?;
+    let snapshot = stored.snapshot.as_ref();
     let len = usize::try_from(snapshot.map_or(0, Snapshot::len)).unwrap();
     let bytes = store.snapshot()?.read(0, len)?;
     // A node checks this when it reads the snapshot.
     match checksum(&bytes) == snapshot.map_or(0, Snapshot::checksum) {
-        true => Ok(format!("{:?}", loaded.stored)),
+        true => Ok(format!("{:?}", stored)),
         false => Err(StoreError::damaged("the checksum of the snapshot")),
     }
 }
 
 /// Makes a store with a log and a snapshot, and closes it in good order. Returns its content, and what it was before each of the
 /// last batches.
-fn make_store(path: &Path, form: Form) -> (String, Vec<String>) {
-    let (mut store, loaded) = store::open(path, ID, form, false).unwrap();
-    let replica = Replica::restart(ID, ReplicaOptions::default(), loaded.stored);
+fn make_store(path: &Path) -> (String, Vec<String>) {
+    let (mut store, stored) = store::open(path, ID, false).unwrap();
+    let replica = Replica::restart(ID, ReplicaOptions::default(), stored);
     let mut replica = replica.unwrap();
     replica.create_cluster(&[ID]);
     let mut before = Vec::new();
@@ -58,8 +57,8 @@ fn make_store(path: &Path, form: Form) -> (String, Vec<String>) {
             if !batch.is_empty() {
                 if number >= 450 {
                     drop(store);
-                    before.push(read(path, form).unwrap());
-                    store = store::open(path, ID, form, false).unwrap().0;
+                    before.push(read(path).unwrap());
+                    store = store::open(path, ID, false).unwrap().0;
                 }
                 store.save(&batch).unwrap();
             }
@@ -67,7 +66,7 @@ fn make_store(path: &Path, form: Form) -> (String, Vec<String>) {
         }
     }
     drop(store);
-    (read(path, form).unwrap(), before)
+    (read(path).unwrap(), before)
 }
 
 /// Returns the files in a directory and in those below it.
@@ -84,10 +83,10 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 /// Damages stores that were closed in good order in many ways, one at a time. None may change anything unnoticed.
 ///
 /// A log has an exception: damage to the page where its last record begins can look like a write that a crash has cut short.
-fn expect_noticed(form: Form, damage: impl Fn(&mut [u8], &mut Random)) {
+fn expect_noticed(damage: impl Fn(&mut [u8], &mut Random)) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node-1.redb");
-    let (content, before) = make_store(&path, form);
+    let (content, before) = make_store(&path);
     let files = files(dir.path());
     let bytes: Vec<_> = files.iter().map(|it| fs::read(it).unwrap()).collect();
     let mut used = Vec::new();
@@ -104,9 +103,9 @@ fn expect_noticed(form: Form, damage: impl Fn(&mut [u8], &mut Random)) {
         let end = damaged.len().min(page + PAGE);
         damage(&mut damaged[page..end], &mut random);
         fs::write(&files[file], damaged).unwrap();
-        let place = format!("{form:?}, {}, {page}", files[file].display());
-        match read(&path, form) {
-            Ok(found) if form == Form::Log && before.contains(&found) => cut += 1,
+        let place = format!("{}, {page}", files[file].display());
+        match read(&path) {
+            Ok(found) if before.contains(&found) => cut += 1,
             // The page was a free one.
             Ok(found) => assert!(found == content, "{place}: another content"),
             Err(error) => {
@@ -119,72 +118,30 @@ fn expect_noticed(form: Form, damage: impl Fn(&mut [u8], &mut Random)) {
             fs::write(file, bytes).unwrap();
         }
     }
-    assert!(noticed > 50, "{form:?}: {noticed}");
+    assert!(noticed > 50, "{noticed}");
     assert!(cut < 30, "{cut}");
 }
 
 #[test]
 fn a_flipped_bit_is_noticed() {
-    for form in FORMS {
-        expect_noticed(form, |page, random| {
-            page[random.below(page.len() as u64) as usize] ^= 1 << random.below(8);
-        });
-    }
+    expect_noticed(|page, random| {
+        page[random.below(page.len() as u64) as usize] ^= 1 << random.below(8);
+    });
 }
 
 #[test]
 fn a_page_of_zeros_is_noticed() {
-    for form in FORMS {
-        expect_noticed(form, |page, _| page.fill(0));
-    }
-}
-
-/// Both ways, with everything that is in the store.
-#[test]
-fn a_store_is_converted() {
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("node-1.redb");
-    let (content, _) = make_store(&path, Form::Redb);
-    for form in [Form::Log, Form::Redb, Form::Log, Form::Log, Form::Redb] {
-        assert_eq!(read(&path, form).unwrap(), content, "{form:?}");
-    }
-}
-
-/// A crash can come between any two steps of a conversion: it leaves what the next step would replace.
-#[test]
-fn a_conversion_that_was_cut_short_begins_again() {
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("node-1.redb");
-    let (content, _) = make_store(&path, Form::Redb);
-    let redb = fs::read(&path).unwrap();
-    read(&path, Form::Log).unwrap();
-    // The log is there, but did not take the place of the file yet.
-    fs::write(&path, &redb).unwrap();
-    for form in [Form::Log, Form::Redb] {
-        assert_eq!(read(&path, form).unwrap(), content, "{form:?}");
-    }
-    // The file has taken the place of the log, which is still there.
-    read(&path, Form::Log).unwrap();
-    fs::write(&path, &redb).unwrap();
-    assert_eq!(read(&path, Form::Redb).unwrap(), content);
-    // A new log, without the file that says so.
-    read(&path, Form::Log).unwrap();
-    fs::remove_file(&path).unwrap();
-    for form in [Form::Log, Form::Redb] {
-        assert_eq!(read(&path, form).unwrap(), content, "{form:?}");
-    }
+    expect_noticed(|page, _| page.fill(0));
 }
 
 #[test]
 fn a_missing_log_is_not_taken_for_a_new_store() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node-1.redb");
-    make_store(&path, Form::Log);
+    make_store(&path);
     fs::remove_dir_all(path.with_extension("store")).unwrap();
-    for form in FORMS {
-        let error = read(&path, form).unwrap_err().to_string();
-        assert!(error.contains("is the volume mounted?"), "{error}");
-    }
+    let error = read(&path).unwrap_err().to_string();
+    assert!(error.contains("is the volume mounted?"), "{error}");
 }
 
 #[test]
@@ -192,7 +149,7 @@ fn an_empty_file_is_not_a_new_store() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node-1.redb");
     fs::write(&path, "").unwrap();
-    let error = read(&path, Form::Log).unwrap_err().to_string();
+    let error = read(&path).unwrap_err().to_string();
     assert!(error.contains("the file is empty"), "{error}");
 }
 
@@ -208,7 +165,7 @@ fn a_store_out_of_reach_is_not_replaced() {
         ("node-1.redb", "cannot open it: "),
     ] {
         std::os::unix::fs::symlink(target, &path).unwrap();
-        let error = read(&path, Form::Log).unwrap_err().to_string();
+        let error = read(&path).unwrap_err().to_string();
         assert!(error.contains(reason), "{error}");
         assert_eq!(fs::read_link(&path).unwrap(), Path::new(target));
         fs::remove_file(&path).unwrap();
@@ -219,15 +176,9 @@ fn a_store_out_of_reach_is_not_replaced() {
 fn a_store_is_locked_with_and_without_syncs() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node-1.redb");
-    let forms = [
-        (Form::Redb, true),
-        (Form::Redb, false),
-        (Form::Log, true),
-        (Form::Log, false),
-    ];
-    for (form, syncs) in forms {
-        let _open = store::open(&path, ID, form, syncs).unwrap();
-        let error = read(&path, form).unwrap_err().to_string();
+    for syncs in [true, false] {
+        let _open = store::open(&path, ID, syncs).unwrap();
+        let error = read(&path).unwrap_err().to_string();
         assert_eq!(error, "another process has it open: stop that one first");
     }
 }

@@ -11,7 +11,7 @@ use raftbare::NodeId;
 use raftbare_kit::process::{Signal, signal};
 use raftbare_kit::{Process, ports, wait};
 use raftbare_kv::client::has_new_format;
-use raftbare_kv::store::{self, Form};
+use raftbare_kv::store;
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
@@ -104,7 +104,7 @@ fn a_second_signal_ends_a_cluster_and_its_nodes() {
     // The store is free only when its process is gone.
     let path = dir.path().join("node-1.redb");
     wait::blocking("the store is free", || {
-        store::open(&path, NodeId::new(1), Form::Log, true).ok()
+        store::open(&path, NodeId::new(1), true).ok()
     });
 }
 

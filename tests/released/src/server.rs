@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 use raftbare::NodeId;
 use raftbare::replica::{Batch, Replica, ReplicaOptions, Snapshot};
 use raftbare_kv::state::{Command, Outcome, State, Write, encode};
-use raftbare_kv::store::{self, Form};
+use raftbare_kv::store;
 use raftbare_kv::v1::Machine;
 use raftbare_server::internal::disk::Payload;
 use raftbare_server::internal::store::Store;
@@ -43,10 +43,9 @@ impl Service<Payload> for Server {
 
 /// Describes the state of the service after replaying the whole store in this file. A state in the old format is
 /// converted, as the leader would convert it.
-#[expect(deprecated, reason = "the names of 0.1.4 must keep working")]
 pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
-    let (store, loaded) = store::open(path, NodeId::new(id), Form::Log, false)?;
-    let replica = Replica::restart(NodeId::new(id), ReplicaOptions::default(), loaded.stored)?;
+    let (store, stored) = store::open(path, NodeId::new(id), false)?;
+    let replica = Replica::restart(NodeId::new(id), ReplicaOptions::default(), stored)?;
     let len = replica.snapshot().map_or(0, Snapshot::len).try_into()?;
     let (snapshot, mut state) = (
         store.snapshot()?.read(0, len)?,
@@ -66,15 +65,15 @@ pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     if state.is_inherited() {
         state.apply(
             u64::MAX,
-            &engine::entry_of(Member {
+            &engine::member_entry(Member {
                 id,
                 address: String::new(),
                 store: 1,
-                standing: engine::Standing::Member,
+                standing: engine::MemberState::Member,
             })?,
         )?;
     }
-    text += &format!("roster {}\n", serde_json::to_string(state.roster())?);
+    text += &format!("roster {}\n", serde_json::to_string(state.membership())?);
     for (key, value) in &state.machine().as_ref().0 {
         text += &format!("  pairs \"{key}\": \"{}\"\n", text::bytes(value.as_bytes()));
     }
@@ -82,30 +81,27 @@ pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
 }
 
 /// Describes a store written by 0.1.3 or earlier, then the progress of its node and a client. Modifies the file.
-pub fn describe(path: &Path, id: u64, form: Form) -> Result<String> {
+pub fn describe(path: &Path, id: u64) -> Result<String> {
     let (id, options) = (NodeId::new(id), ReplicaOptions::default());
-    let (store, loaded) = store::open(path, id, form, false)?;
+    let (store, stored) = store::open(path, id, false)?;
     let server = Server {
         store,
-        state: loaded.state,
+        state: State::default(),
         outcome: None,
     };
-    let mut cluster = Cluster::restart(id, &options, &loaded.stored, server)?;
+    let mut cluster = Cluster::restart(id, &options, &stored, server)?;
     let snapshot = cluster.replica().snapshot();
     let len = snapshot.map_or(0, Snapshot::len).try_into()?;
     let snapshot = cluster.service.store.snapshot()?.read(0, len)?;
     let mut text = text::replica(cluster.replica(), &snapshot);
-    let state = &cluster.service.state;
-    text += &format!("state at {}\n{}", state.applied(), rows(state)?);
-
     cluster.elect()?;
     text += "state when all of the log is applied\n";
     text += &rows(&cluster.service.state)?;
     text += &serve_a_client(&mut cluster)?;
 
     drop(cluster);
-    let (_, loaded) = store::open(path, id, form, false)?;
-    let replica = Replica::restart(id, options, loaded.stored)?;
+    let (_, stored) = store::open(path, id, false)?;
+    let replica = Replica::restart(id, options, stored)?;
     Ok(text + &text::last_commands(&replica, 2))
 }
 

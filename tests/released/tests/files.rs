@@ -8,7 +8,6 @@ use std::sync::Mutex;
 
 use anyhow::Context as _;
 use raftbare_kit::ports::port;
-use raftbare_kv::store::Form;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
 use raftbare_released::{
     applications, boards, degraded, marker, replaced, server, servers, service, small_store,
@@ -40,15 +39,15 @@ fn compare(name: &str, found: &str) {
 #[test]
 fn released_server_stores_open_and_remain_usable() {
     for &(name, id) in SERVERS {
-        // Opens the store in its original format, and converted to the other format.
-        for form in [Form::Redb, Form::Log] {
-            let copies = tempfile::tempdir().expect("a directory");
-            let copy = copies.path().join("node.redb");
-            unpack_store(&directory().join(name), &copy).expect("it is there");
-            let found = server::describe(&copy, id, form);
-            let found = found.unwrap_or_else(|error| panic!("{name}, {form:?}: {error:#}"));
-            compare(&format!("{name}.txt"), &found);
-        }
+        let copies = tempfile::tempdir().expect("a directory");
+        let copy = copies.path().join("node.redb");
+        unpack_store(&directory().join(name), &copy).expect("it is there");
+        let found = server::describe(&copy, id).unwrap_or_else(|error| panic!("{name}: {error:#}"));
+        // Release 0.1.0 also stored the applied state, which no later server has used.
+        let text = read(&directory().join(format!("{name}.txt"))).expect("it is there");
+        let (head, rest) = text.split_once("state at ").expect("a stored state");
+        let tail = &rest[rest.find("state when all").expect("a final state")..];
+        assert_eq!(found, format!("{head}{tail}"), "{name}");
     }
 }
 

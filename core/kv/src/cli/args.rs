@@ -12,7 +12,6 @@ use tracing::level_filters::LevelFilter;
 use super::lists::{self, List, Peer};
 use crate::client::Client;
 use crate::util::failure::Failure;
-use crate::v1::store::Form;
 
 const EXIT_CODES: &str = "Exit codes: 0 success, 1 the command failed, 2 wrong usage, \
                           3 the store cannot be used";
@@ -193,12 +192,6 @@ pub(crate) struct ServeArgs {
     /// commands, depending on the size of the state, and a higher value does not postpone that
     #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
     pub(super) snapshot_after: u64,
-    /// The storage format. An existing store is converted
-    #[arg(long, default_value = "log")]
-    pub(super) store: Form,
-    /// Keep the cluster readable for versions up to 0.1.3, so that you can roll back after all nodes are upgraded
-    #[arg(long)]
-    pub(super) keep_old_format: bool,
     /// Do not fsync (benchmarks only): a power failure can lose all data
     #[arg(long)]
     pub(super) no_sync: bool,

@@ -76,7 +76,19 @@ impl Candidate {
         let is_listed = membership
             .get(id)
             .is_some_and(|it| it.store == info.store_id);
-        match is_listed || self.status.last == 0 || info.cluster_id == membership.cluster() {
+        // A member that was down when the old format ended has no entry, and no cluster ID.
+        let is_unregistered = inside
+            .engine
+            .replica()
+            .node()
+            .config()
+            .contains(NodeId::new(id))
+            && (membership.get(id), info.cluster_id) == (None, None);
+        match is_listed
+            || is_unregistered
+            || self.status.last == 0
+            || info.cluster_id == membership.cluster()
+        {
             true => Ok(info.store_id),
             false if is_ready_leader(inside) => Err(self.of_another_cluster()),
             false => Err(not_ready()),

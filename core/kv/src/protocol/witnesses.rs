@@ -8,9 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::util::failure::explain;
 
-pub(crate) const NEEDS_NEW_FORMAT: &str = "a witness needs the format of version 0.1.4: start all servers with that version or \
-                                           a later one, and without --keep-old-format and --store redb";
-
 /// The witnesses of a cluster, as one server sees them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Witnesses {
@@ -49,11 +46,7 @@ pub enum State {
 
 impl Witnesses {
     /// Builds a server's report. `configured` is the value of its `--witness` flag.
-    pub(crate) fn of(
-        status: &Status,
-        configured: Option<&(u64, String)>,
-        has_new_format: bool,
-    ) -> Self {
+    pub(crate) fn of(status: &Status, configured: Option<&(u64, String)>) -> Self {
         let members = status.members.iter().filter(|it| it.is_witness);
         let mut all: Vec<_> = members.map(|it| Witness::of(it, status)).collect();
         if let Some((id, place)) = configured
@@ -75,16 +68,13 @@ impl Witnesses {
                     | Problem::WitnessWaits { .. }
             ) || all.iter().any(|it| makes_unusable(*problem, it.id))
         };
-        let mut problems: Vec<_> = status
+        let problems: Vec<_> = status
             .problems
             .iter()
             .copied()
             .filter(concerns)
             .map(explain)
             .collect();
-        if configured.is_some() && !has_new_format {
-            problems.push(NEEDS_NEW_FORMAT.into());
-        }
         Self { all, problems }
     }
 }

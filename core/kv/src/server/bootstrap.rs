@@ -10,7 +10,7 @@ use raftbare_server::StateMachine;
 use raftbare_server::custom::{Access, Inside};
 use raftbare_service::engine::{Member, MemberState};
 use tokio::time::sleep;
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::client::inspect;
 use crate::handlers::leader::is_ready_leader;
@@ -77,35 +77,18 @@ impl InitialVoters {
 
 /// Registers members in the replicated membership while this node is the leader. Returns once all are registered.
 ///
-/// The first registration ends the format of versions up to 0.1.3, so it waits until all members run a later version.
+/// The first registration ends the old format. It waits for no other member, because no write is served before it.
 pub(crate) async fn register_members<M: StateMachine + Send>(
     node: &Access<M>,
     (own_id, own): (u64, NodeIdentity),
 ) {
-    let (mut logged, mut failed_rounds) = (String::new(), 0);
-    while let Some(Some(ids)) = node.visit(|it| unregistered(&it)).await {
-        let mut members = Vec::new();
-        for &id in &ids {
-            match describe_member(node, id, (id == own_id).then_some(own)).await {
-                Ok(member) => members.push(member),
-                Err(_) if node.has_roster() => {}
-                Err(reason) => {
-                    // The initial nodes usually start a few seconds apart, so do not warn at once.
-                    failed_rounds += 1;
-                    if failed_rounds > 25 && reason != logged {
-                        warn!(
-                            "the cluster keeps the format of version 0.1.3, and cannot recognise a wrong store or add a witness: {reason}"
-                        );
-                        logged = reason;
-                    }
-                    members.clear();
-                    break;
-                }
+    while let Some(Some(mut ids)) = node.visit(|it| unregistered(&it)).await {
+        ids.sort_by_key(|id| *id != own_id);
+        for id in ids {
+            let own = (id == own_id).then_some(own);
+            if let Some(member) = describe_member(node, id, own).await {
+                node.visit(move |mut it| register(&mut it, member)).await;
             }
-        }
-        if !members.is_empty() {
-            node.visit(move |mut it| register(&mut it, &ids, members))
-                .await;
         }
         sleep(Duration::from_millis(200)).await;
     }
@@ -129,39 +112,26 @@ fn unregistered<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
     }
 }
 
-/// Builds the membership entry of node `id`, or says why it cannot be registered yet. `own` is set if `id` is this node.
+/// Builds the membership entry of node `id`, if that node follows this leader. `own` is set if `id` is this node.
 async fn describe_member<M: StateMachine + Send>(
     node: &Access<M>,
     id: u64,
     own: Option<NodeIdentity>,
-) -> Result<Member, String> {
+) -> Option<Member> {
     let address = node.address(id).unwrap_or_default();
     let info = match own {
         Some(own) => own,
         None => match inspect(&address).await {
-            Ok((status, info)) if status.id == id && has_same_leader(node, &status) => {
-                info.ok_or(format!("node {id} runs an old version"))?
-            }
-            _ => return Err(format!("node {id} does not answer")),
+            Ok((status, info)) if status.id == id && has_same_leader(node, &status) => info?,
+            _ => return None,
         },
     };
-    match info.keeps_old_format && has_old_format(node).await {
-        true => Err(format!(
-            "node {id} runs with --keep-old-format or --store redb"
-        )),
-        false => Ok(Member {
-            id,
-            address,
-            store: info.store_id,
-            standing: MemberState::Member,
-        }),
-    }
-}
-
-/// `recover` ends the old format without a registration: its entries only remove the other members.
-async fn has_old_format<M: StateMachine + Send>(node: &Access<M>) -> bool {
-    let is_inherited = node.visit(|it| it.engine.replicated().is_inherited());
-    is_inherited.await != Some(false) && !node.has_roster()
+    Some(Member {
+        id,
+        address,
+        store: info.store_id,
+        standing: MemberState::Member,
+    })
 }
 
 fn has_same_leader<M: StateMachine + Send>(node: &Access<M>, other: &Status) -> bool {
@@ -169,16 +139,9 @@ fn has_same_leader<M: StateMachine + Send>(node: &Access<M>, other: &Status) -> 
     (other.term, other.leader) == (own.term, own.leader)
 }
 
-fn register<M: StateMachine>(
-    inside: &mut Inside<'_, M>,
-    expected_ids: &[u64],
-    members: Vec<Member>,
-) {
-    // A node with an old version may have been added in the meantime.
-    if unregistered(inside).as_deref() == Some(expected_ids) {
-        info!(members = ?expected_ids, "registering the members' store IDs");
-        for member in members {
-            inside.engine.propose_member(member, inside.now_ms);
-        }
+fn register<M: StateMachine>(inside: &mut Inside<'_, M>, member: Member) {
+    if unregistered(inside).is_some_and(|it| it.contains(&member.id)) {
+        info!(id = member.id, "registering the members' store IDs");
+        inside.engine.propose_member(member, inside.now_ms);
     }
 }

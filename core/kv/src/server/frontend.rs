@@ -9,15 +9,15 @@ use raftbare_server::custom::{Access, Dialect, Incoming};
 use raftbare_server::{Problem, Role};
 use tokio::time::timeout;
 
-use crate::handlers::leader::not_leader;
+use crate::handlers;
+use crate::handlers::leader::{not_leader, not_ready};
 use crate::protocol::findings::Findings;
 use crate::protocol::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
-use crate::protocol::witnesses::{NEEDS_NEW_FORMAT, Witnesses};
+use crate::protocol::witnesses::Witnesses;
 use crate::protocol::{Answer, Hello, NodeIdentity, Request, Welcome, encode};
 use crate::server::bootstrap::InitialVoters;
 use crate::util::failure;
 use crate::v1::Machine;
-use crate::{handlers, v1};
 
 /// A client connection that is idle for this time is closed. The client reconnects when it needs to.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -42,8 +42,11 @@ impl Dialect for Handshake {
         ))
     }
 
-    fn check(&self, response: &[u8]) -> Result<(), String> {
+    fn refusal(&self, response: &[u8]) -> String {
+        let old = "it runs a release before 0.1.4: stop it, and upgrade it";
         transport::check_welcome(response)
+            .err()
+            .unwrap_or(old.into())
     }
 
     fn explain(&self, problem: Problem) -> String {
@@ -68,7 +71,6 @@ impl Frontend {
     pub(crate) fn new(
         node: Access<Machine>,
         handshake: Arc<Handshake>,
-        keeps_old_format: bool,
         witness: Option<(u64, String)>,
     ) -> Self {
         let (store_id, incarnation) = node.identities();
@@ -76,7 +78,7 @@ impl Frontend {
             store_id,
             incarnation,
             cluster_id: None,
-            keeps_old_format,
+            keeps_old_format: false,
         };
         Self {
             node,
@@ -109,16 +111,17 @@ impl Frontend {
                 false => self.serve_client(incoming).await,
             };
         };
-        let decoded = postcard::take_from_bytes::<HandshakePrefix>(&hello).ok();
-        let initial_voters = decoded.as_ref().and_then(|(it, _)| it.2.as_deref());
-        if let Some((_, hello)) = &decoded {
-            self.node.learn_address(hello);
-        }
-        match (self.admit_peer(from, to, initial_voters), decoded) {
-            (Ok(()), Some((_, hello))) => Box::pin(self.node.serve(incoming, hello)).await,
-            (Ok(()), None) => v1::serve_node(&self.node, incoming, from).await,
-            (Err(reason), decoded) => {
-                self.node.observe(decoded.map_or(&[], |it| it.1));
+        let Ok(((_, _, voters), hello)) = postcard::take_from_bytes::<HandshakePrefix>(&hello)
+        else {
+            let reason =
+                format!("node {from} runs a release before 0.1.4: stop it, and upgrade it");
+            return refuse(&self.node, incoming, reason).await;
+        };
+        self.node.learn_address(hello);
+        match self.admit_peer(from, to, voters.as_deref()) {
+            Ok(()) => Box::pin(self.node.serve(incoming, hello)).await,
+            Err(reason) => {
+                self.node.observe(hello);
                 refuse(&self.node, incoming, reason).await
             }
         }
@@ -145,14 +148,9 @@ impl Frontend {
 
     /// Serves a joining witness. Its membership entry would end the old format, so it must wait for the new format.
     async fn serve_witness(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
-        if !self.has_new_format().await {
-            if !self.node.has_roster() {
-                self.node.log_refusal(&incoming, NEEDS_NEW_FORMAT);
-            }
-            // The witness's first handshake is harmless, and the response tells it that the cluster is not ready.
-            if Access::<Machine>::is_joining(hello) {
-                return Ok(());
-            }
+        // The witness retries when the connection closes.
+        if Access::<Machine>::is_joining(hello) && !self.has_new_format().await {
+            return Ok(());
         }
         Box::pin(self.node.serve(incoming, hello)).await
     }
@@ -180,9 +178,7 @@ impl Frontend {
                     ..self.info
                 };
                 let status = self.node.status().borrow().clone();
-                // A node that has just started has no cluster ID yet, whatever the format.
-                let has_old_format = status.leader.is_some() && !self.node.has_roster();
-                let witnesses = Witnesses::of(&status, self.witness.as_ref(), !has_old_format);
+                let witnesses = Witnesses::of(&status, self.witness.as_ref());
                 let findings = Findings::of(&status, witnesses);
                 let frame = (response, info, findings, status.fault_tolerance);
                 write_value(&mut stream, &frame).await?;
@@ -204,7 +200,7 @@ impl Frontend {
         }
         match is_status || self.has_new_format().await {
             true => handlers::handle(&self.node, request).await,
-            false => Box::pin(v1::handle(&self.node, request)).await,
+            false => not_ready(),
         }
     }
 

@@ -6,7 +6,7 @@ use raftbare_server::StopKind;
 use raftbare_server::custom::{self, Witnesses};
 
 use crate::server::open_store;
-use crate::store::{self, Form};
+use crate::store;
 use crate::util::failure::Failure;
 
 #[derive(Debug, Clone)]
@@ -26,10 +26,9 @@ pub async fn run(options: Options) -> Result<(), Failure> {
     let id = options.id;
     let (path, redb, _) = store::layout(&options.dir, id);
     let has_last_copy = custom::has_last_copy(id, &options.dir);
-    // Opening converts a store of the form redb.
-    if !(path.is_dir() || has_last_copy && redb.exists()) {
+    if !(path.is_dir() || redb.exists()) {
         return Err(Failure::usage(format!(
-            "there is no store {}: correct --id or --dir. A store of the form redb cannot be recovered",
+            "there is no store {}: correct --id or --dir",
             path.display()
         )));
     }
@@ -37,7 +36,7 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         true => Witnesses::Lost,
         false => Witnesses::Dismiss(options.witness),
     };
-    let store = open_store(id, &options.dir, Form::Log, true)?;
+    let store = open_store(id, &options.dir, true)?;
     let lacks_others = options.others.is_empty() && has_last_copy;
     match custom::recover_in(id, &options.dir, store, &options.others, witnesses).await {
         Err(stop) if lacks_others && stop.kind() == StopKind::InvalidSettings => {

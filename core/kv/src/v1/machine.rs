@@ -44,6 +44,8 @@ impl Machine {
     fn hand_over(&mut self) -> Vec<LastWrite> {
         let old = std::mem::take(&mut self.old);
         self.pairs = old.pairs;
+        // A member that is down has no other address until it is registered.
+        self.old.addresses = old.addresses;
         let sessions = old.sessions.into_iter().map(|(session, last)| LastWrite {
             session,
             number: seq_in_log(last.number),

@@ -54,7 +54,7 @@ pub struct State {
     applied: u64,
     pub(super) pairs: Pairs,
     pub(super) sessions: BTreeMap<u64, Session>,
-    addresses: BTreeMap<u64, String>,
+    pub(super) addresses: BTreeMap<u64, String>,
     #[serde(skip)]
     keeps_many_sessions: bool,
 }
@@ -86,36 +86,6 @@ impl ReplicatedState for State {
 }
 
 impl State {
-    /// Returns an empty state for the rows that version 0.1.0 has stored at this index.
-    pub(crate) fn at(applied: u64) -> Self {
-        Self {
-            applied,
-            ..Self::default()
-        }
-    }
-
-    /// Adds a row that version 0.1.0 has stored. The first byte of its key is its kind.
-    pub(crate) fn load_row(&mut self, key: &[u8], row: &[u8]) -> Result<(), String> {
-        let (&kind, key) = key.split_first().ok_or("a row without a key")?;
-        let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|it| it.to_string());
-        let number = |bytes: &[u8]| Some(u64::from_be_bytes(bytes.try_into().ok()?));
-        match kind {
-            b'p' => drop(self.pairs.0.insert(text(key)?, text(row)?)),
-            b's' => {
-                let session = postcard::from_bytes(row).map_err(|it| it.to_string())?;
-                let id = number(key).ok_or("a session row has an invalid ID")?;
-                self.sessions.insert(id, session);
-            }
-            b'a' => {
-                let address = postcard::from_bytes(row).map_err(|it| it.to_string())?;
-                let id = number(key).ok_or("an address row has an invalid node ID")?;
-                self.addresses.insert(id, address);
-            }
-            other => return Err(format!("a row of the unknown kind {other}")),
-        }
-        Ok(())
-    }
-
     /// Applies the command at this index of the log.
     pub fn apply_command(&mut self, index: u64, command: Command) -> Outcome {
         self.applied = index;
@@ -176,22 +146,9 @@ impl State {
         self.sessions.insert(id, session);
     }
 
-    /// Returns the outcome of a write that has been applied, or `None` if its session does not exist.
-    pub(super) fn outcome_of(&self, session: u64, number: u64) -> Option<Outcome> {
-        let last = self.sessions.get(&session)?;
-        Some(match last.number == number {
-            true => last.outcome.clone(),
-            false => Outcome::Overtaken,
-        })
-    }
-
     /// Returns the index of the last command.
     pub fn applied(&self) -> u64 {
         self.applied
-    }
-
-    pub fn keeps_many_sessions(&self) -> bool {
-        self.keeps_many_sessions
     }
 
     pub fn get(&self, key: &str) -> Option<&String> {

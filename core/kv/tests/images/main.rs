@@ -19,13 +19,12 @@ use std::time::Instant;
 use disk::{Content, Disk, Event};
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions};
-use raftbare_kv::store::Form;
 use windows::{Window, windows};
 use work::{Promise, Recording, open};
 
 /// Opens an image as a restart does, and compares.
 fn check(image: Content, promised: Option<usize>, work: &Recording) -> Result<(), String> {
-    let (store, stored) = match open(&image.into(), work.form, work.id) {
+    let (store, stored) = match open(&image.into(), work.id) {
         Ok(opened) => opened,
         Err(error) if promised.is_none() => {
             // The store was not there yet: nothing is lost with it.
@@ -98,21 +97,15 @@ fn expect_no_loss(what: &str, work: &Recording, images: usize) {
 
 #[test]
 fn no_crash_image_of_a_log_loses_what_was_acknowledged() {
-    expect_no_loss("a log, alone", &work::alone(Form::Log, 400), 50_000);
-    expect_no_loss("a log, following", &work::following(Form::Log, 600), 50_000);
-}
-
-#[test]
-fn no_crash_image_of_a_redb_file_loses_what_was_acknowledged() {
-    expect_no_loss("redb, alone", &work::alone(Form::Redb, 100), 5_000);
-    expect_no_loss("redb, following", &work::following(Form::Redb, 150), 5_000);
+    expect_no_loss("a log, alone", &work::alone(400), 50_000);
+    expect_no_loss("a log, following", &work::following(600), 50_000);
 }
 
 /// An fsync of the log can wait for a whole fsync of the snapshot.
 #[test]
 fn a_large_snapshot_is_synced_in_steps() {
     let disk = Disk::default();
-    let (mut store, _) = open(&disk, Form::Log, NodeId::new(1)).unwrap();
+    let (mut store, _) = open(&disk, NodeId::new(1)).unwrap();
     let mut file = store.create_own_snapshot().unwrap().unwrap();
     disk.take_events();
     for _ in 0..9 {
@@ -127,20 +120,18 @@ fn a_large_snapshot_is_synced_in_steps() {
 /// The test of the test: a store that promises before it syncs is caught.
 #[test]
 fn an_acknowledgement_before_the_sync_is_detected() {
-    for form in [Form::Log, Form::Redb] {
-        let mut work = work::alone(form, 40);
-        let events = &mut work.events;
-        // Each sync after the first contents comes too late.
-        for at in 1..events.len() {
-            if matches!(events[at], Event::Acknowledged(content) if content > 1) {
-                let before = &events[..at];
-                let sync = before.iter().rposition(|it| matches!(it, Event::Sync(_)));
-                let promise = events.remove(at);
-                events.insert(sync.unwrap(), promise);
-            }
+    let mut work = work::alone(40);
+    let events = &mut work.events;
+    // Each sync after the first contents comes too late.
+    for at in 1..events.len() {
+        if matches!(events[at], Event::Acknowledged(content) if content > 1) {
+            let before = &events[..at];
+            let sync = before.iter().rposition(|it| matches!(it, Event::Sync(_)));
+            let promise = events.remove(at);
+            events.insert(sync.unwrap(), promise);
         }
-        let (_, wrong) = check_all(&work, 10_000);
-        println!("{form:?}: {} images tell of it", wrong.len());
-        assert!(!wrong.is_empty());
     }
+    let (_, wrong) = check_all(&work, 10_000);
+    println!("{} images tell of it", wrong.len());
+    assert!(!wrong.is_empty());
 }

@@ -1,7 +1,5 @@
 //! A process ends at an fsync, the next one reads the page cache and acknowledges its content, and then the power fails.
 
-use raftbare_kv::store::Form;
-
 use crate::disk::{Content, Disk, Event};
 use crate::work::{self, Promise, Recording, open};
 
@@ -36,10 +34,10 @@ impl Machine {
     /// Opens the store, and returns whether a power failure leaves the content that was read.
     fn keeps_what_it_reads(mut self, work: &Recording) -> bool {
         let cache = Disk::from(self.cache.clone());
-        let (store, stored) = open(&cache, work.form, work.id).unwrap();
+        let (store, stored) = open(&cache, work.id).unwrap();
         let read = Promise::of(&*store, &stored).unwrap();
         cache.take_events().iter().for_each(|it| self.apply(it));
-        let (store, stored) = open(&self.disk.into(), work.form, work.id).unwrap();
+        let (store, stored) = open(&self.disk.into(), work.id).unwrap();
         read == Promise::of(&*store, &stored).unwrap()
     }
 }
@@ -52,11 +50,7 @@ fn expect_no_loss(work: &Recording, end: impl Fn(&mut Machine)) {
         if has_store && matches!(event, Event::Sync(_) | Event::SyncDirectory) {
             let mut ended = machine.clone();
             end(&mut ended);
-            assert!(
-                ended.keeps_what_it_reads(work),
-                "{:?}, event {at}",
-                work.form
-            );
+            assert!(ended.keeps_what_it_reads(work), "event {at}");
         }
         machine.apply(event);
     }
@@ -64,15 +58,14 @@ fn expect_no_loss(work: &Recording, end: impl Fn(&mut Machine)) {
 
 #[test]
 fn a_kill_before_an_fsync_loses_nothing_that_the_next_start_reads() {
-    expect_no_loss(&work::alone(Form::Log, 300), |_| ());
-    expect_no_loss(&work::following(Form::Log, 150), |_| ());
-    expect_no_loss(&work::alone(Form::Redb, 40), |_| ());
+    expect_no_loss(&work::alone(300), |_| ());
+    expect_no_loss(&work::following(150), |_| ());
 }
 
 #[test]
 fn a_failed_fsync_loses_nothing_that_the_next_start_reads() {
     // The system marks the pages as clean, and keeps them in its cache.
     let fail = |machine: &mut Machine| machine.dirty.retain(Event::is_of_directory);
-    expect_no_loss(&work::alone(Form::Log, 300), fail);
-    expect_no_loss(&work::following(Form::Log, 150), fail);
+    expect_no_loss(&work::alone(300), fail);
+    expect_no_loss(&work::following(150), fail);
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use raftbare::NodeId;
 use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Stored};
 use raftbare_kv::state::{Command, State, Write, encode};
-use raftbare_kv::store::{Form, StoreError, Tables};
+use raftbare_kv::store::StoreError;
 use raftbare_server::internal::disk::Payload;
-use raftbare_server::internal::store::{Folder as _, LogStore, Owner, Sizes, Store};
+use raftbare_server::internal::store::{LogStore, Owner, Sizes, Store};
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_sim::random::Random;
 
@@ -33,14 +33,8 @@ impl Promise {
 /// Opens the store on this disk, or makes one.
 pub(crate) fn open(
     disk: &Disk,
-    form: Form,
     id: NodeId,
 ) -> Result<(Box<dyn Store>, Stored<Payload>), StoreError> {
-    if form == Form::Redb {
-        let (tables, loaded) = Tables::open_on(disk.file("store"), id)?;
-        disk.sync()?;
-        return Ok((Box::new(tables), loaded.stored));
-    }
     let owner = Owner { id, format: 0 };
     let sizes = Sizes {
         segment: 32 << 10,
@@ -58,16 +52,15 @@ pub(crate) fn open(
 /// The work of one store.
 pub(crate) struct Recording {
     pub(crate) id: NodeId,
-    pub(crate) form: Form,
     pub(crate) events: Vec<Event>,
     /// The contents that were acknowledged, one after the other.
     pub(crate) contents: Vec<Promise>,
 }
 
 /// A node alone, with commands of all kinds, snapshots and restarts.
-pub(crate) fn alone(form: Form, rounds: u64) -> Recording {
+pub(crate) fn alone(rounds: u64) -> Recording {
     let mut random = Random::new(1);
-    let mut node = Worker::bootstrapped(form);
+    let mut node = Worker::bootstrapped();
     for round in 0..rounds {
         if round % 100 == 99 {
             node = node.restart();
@@ -80,10 +73,10 @@ pub(crate) fn alone(form: Form, rounds: u64) -> Recording {
 }
 
 /// A node that gets everything from a leader: entries; and, as it is cut off again and again, snapshots in chunks.
-pub(crate) fn following(form: Form, rounds: u64) -> Recording {
+pub(crate) fn following(rounds: u64) -> Recording {
     let mut random = Random::new(2);
-    let mut leader = Worker::bootstrapped(form);
-    let mut node = Worker::open(NodeId::new(2), form, Past::default());
+    let mut leader = Worker::bootstrapped();
+    let mut node = Worker::open(NodeId::new(2), Past::default());
     let mut members = leader.replica.node().config().clone();
     members.non_voters.insert(node.id);
     leader.replica.propose_config(members).expect("it leads");
@@ -124,7 +117,6 @@ struct Past {
 /// A replica with a store whose disk keeps a journal.
 struct Worker {
     id: NodeId,
-    form: Form,
     past: Past,
     store: Box<dyn Store>,
     state: State,
@@ -132,25 +124,24 @@ struct Worker {
 }
 
 impl Worker {
-    fn bootstrapped(form: Form) -> Self {
+    fn bootstrapped() -> Self {
         let id = NodeId::new(1);
-        let mut node = Self::open(id, form, Past::default());
+        let mut node = Self::open(id, Past::default());
         node.replica.create_cluster(&[id]);
         let open = encode(&Command::Open);
         node.replica.propose(open.into()).expect("it leads");
         node
     }
 
-    fn open(id: NodeId, form: Form, past: Past) -> Self {
+    fn open(id: NodeId, past: Past) -> Self {
         let mut options = ReplicaOptions::default();
         options.snapshot_after = 40;
         options.chunk_bytes = 2_048;
         options.keep_bytes = 0; // so that snapshots are sent
-        let (store, stored) = open(&past.disk, form, id).expect("the store opens");
+        let (store, stored) = open(&past.disk, id).expect("the store opens");
         let replica = Replica::restart(id, options, stored);
         let mut node = Self {
             id,
-            form,
             past,
             store,
             state: State::default(),
@@ -162,7 +153,7 @@ impl Worker {
 
     fn restart(self) -> Self {
         drop(self.store);
-        Self::open(self.id, self.form, self.past)
+        Self::open(self.id, self.past)
     }
 
     /// Promises the present content of the store.
@@ -257,7 +248,6 @@ impl Worker {
         let events = self.past.disk.take_events();
         Recording {
             id: self.id,
-            form: self.form,
             events,
             contents: self.past.contents,
         }

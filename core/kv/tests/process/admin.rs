@@ -29,8 +29,7 @@ fn a_backup_becomes_a_new_cluster() {
 
     // A redb file would replace the restored store at the next start.
     nodes.replace_dir();
-    nodes.start(1, &["--store", "redb"]);
-    nodes.stop(1);
+    std::fs::write(nodes.dir.join("node-1.redb"), "redb").unwrap();
     expect(&nodes, &restore, 3, "a store already");
 
     // The generic tool restores into a store that this server does not use.

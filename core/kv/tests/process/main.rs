@@ -31,7 +31,7 @@ use std::process::{Command, Output, Stdio};
 
 use raftbare::NodeId;
 use raftbare_kit::ports;
-use raftbare_kv::store::{self, Form};
+use raftbare_kv::store;
 
 const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 
@@ -94,7 +94,7 @@ fn a_file_that_is_not_a_store_is_named_and_left_alone() {
 fn a_damaged_store_is_named_and_not_used() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
-    drop(store::open(&file, NodeId::new(1), Form::Log, true).unwrap());
+    drop(store::open(&file, NodeId::new(1), true).unwrap());
     std::fs::write(file.with_extension("store").join("log-1"), "no log").unwrap();
     let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
@@ -173,7 +173,7 @@ fn an_unreachable_cluster_is_reported() {
 fn the_store_of_another_node_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
-    drop(store::open(&file, NodeId::new(2), Form::Log, true).unwrap());
+    drop(store::open(&file, NodeId::new(2), true).unwrap());
     let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     assert!(
@@ -186,7 +186,7 @@ fn the_store_of_another_node_is_refused() {
 fn a_store_is_opened_by_one_process_only() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
-    let _open = store::open(&file, NodeId::new(1), Form::Log, true).unwrap();
+    let _open = store::open(&file, NodeId::new(1), true).unwrap();
     let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     assert!(error.contains("another process has it open"), "{error}");

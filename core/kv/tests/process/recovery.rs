@@ -77,29 +77,6 @@ fn only_a_sole_member_with_the_marker_of_a_last_copy_is_recovered_without_others
 }
 
 #[test]
-fn the_old_format_is_recovered_only_with_the_marker_of_a_last_copy() {
-    for flag in ["--keep-old-format", "--store=redb"] {
-        let mut nodes = Nodes::pair([&[flag]; 2]);
-        nodes.run(&["put", "color", "red"]);
-        (1..=2).for_each(|id| nodes[id].kill());
-        assert_ne!(recover_first(&nodes, "2").0, Some(0));
-
-        fs::write(nodes.dir.join("node-1.last-copy"), "").unwrap();
-        let dir = nodes.dir.to_str().unwrap();
-        let output = kv(&["recover", "--id=1", "--others=2", "--dir", dir]);
-        let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
-        assert!(text.contains("nothing checks the other servers"), "{text}");
-        // A service unit keeps its flags.
-        for flags in [&[flag][..], &[]] {
-            nodes.start(1, flags);
-            assert_eq!(nodes.run(&["get", "color"]), "red");
-            nodes.run(&["put", "size", "small"]);
-            nodes[1].kill();
-        }
-    }
-}
-
-#[test]
 fn the_marker_of_a_last_copy_is_no_store() {
     let nodes = Nodes::stopped(2);
     fs::write(nodes.dir.join("node-1.last-copy"), "").unwrap();

@@ -63,15 +63,6 @@ fn a_snapshot_is_written_once() {
 }
 
 #[test]
-fn a_store_without_snapshot_files_gets_a_copy() {
-    let mut nodes = filled(&["--store=redb"]);
-    cause_snapshot(&mut nodes);
-    nodes.stop(1);
-    nodes.start(1, &["--store=redb"]);
-    expect_values(&nodes);
-}
-
-#[test]
 fn a_disk_that_fills_up_during_a_snapshot_keeps_the_log_and_no_partial_file() {
     fail_snapshot("/dev/full", "the disk is full");
 }

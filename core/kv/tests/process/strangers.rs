@@ -58,7 +58,7 @@ fn a_node_of_another_cluster_is_not_added_and_both_keep_their_writes() {
 #[test]
 fn status_tells_clusters_apart_that_have_no_identity() {
     let mut nodes = Nodes::stopped(3);
-    nodes.start(1, &["--create-cluster", "1", "--keep-old-format"]);
+    nodes.start(1, &["--create-cluster", "1"]);
     nodes.start(2, &["--create-cluster", "2,3"]);
     nodes.until(&["status"], "different clusters, of the nodes [1] and [2]");
 }
@@ -132,16 +132,6 @@ fn a_copied_store_and_a_wrong_node_id_are_refused_and_a_moved_node_is_found() {
     let moved = start_second(&mut second, &first, &[]);
     first.run(&["add-node", &moved]);
     second.run(&["transfer", "2"]);
-}
-
-#[test]
-fn a_member_keeps_its_identity_when_its_store_is_converted() {
-    let (_first, mut second, _) = two();
-    for form in ["redb", "log"] {
-        second.stop(2);
-        second.start(2, &["--store", form]);
-        second.run(&["put", "form", form]);
-    }
 }
 
 #[test]

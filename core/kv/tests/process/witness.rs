@@ -132,19 +132,6 @@ fn recover_gives_up_the_writes_of_a_lost_server() {
     nodes.until(&["add-node", &third], "node 3 is a voter");
 }
 
-#[test]
-fn a_witness_waits_for_the_new_format() {
-    let address = ports::address();
-    let witness = ["--witness", &format!("4={address}")];
-    let mut nodes = Nodes::pair([&witness, &["--keep-old-format"]]);
-    nodes.start_witness(4, &address, &[]);
-    nodes.run(&["put", "color", "red"]);
-    nodes.until(&["status"], "a witness needs the format of version 0.1.4");
-    nodes.stop(2);
-    nodes.start(2, &witness);
-    nodes.until(&["status"], "voters [1, 2, 4]");
-}
-
 /// Released clients read the answer in this way, and turn to the next node after any error.
 #[tokio::test]
 async fn a_witness_refuses_clients() {
@@ -186,14 +173,6 @@ fn wrong_options_for_a_witness_are_named_before_a_store_is_made() {
         (
             "--witness 3=./line --create-cluster 1,3",
             "leave it out of --create-cluster",
-        ),
-        (
-            "--witness 3=./line --keep-old-format",
-            "needs the format of version 0.1.4",
-        ),
-        (
-            "--witness 3=./line --store redb",
-            "needs the format of version 0.1.4",
         ),
     ] {
         let arguments: Vec<_> = serve.into_iter().chain(arguments.split(' ')).collect();

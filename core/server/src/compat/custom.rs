@@ -23,7 +23,7 @@ use crate::cluster::last_copy;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::inbox::{self, Call};
 use crate::net::accept::{ConnectionPermit, accept};
-use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode};
+use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode};
 use crate::net::stream::Stream;
 use crate::node::launch::launch;
 use crate::rpc::connection::Connections;
@@ -125,7 +125,8 @@ async fn finish_recovery(id: u64, recovery: Recovery, witnesses: Witnesses) -> R
         );
     } else if !recovery.has_membership {
         let text = format!(
-            "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"
+            "the store of node {id} has no addresses, so nothing can check the other servers. Make sure that they stay \
+             off, create the empty file `node-{id}.last-copy` in the data directory, and repeat this"
         );
         return Err(Stop::usage(text).with_kind(StopKind::WrongData));
     }
@@ -283,13 +284,6 @@ impl<M: StateMachine + Send> Access<M> {
         }
     }
 
-    /// Forwards frames from a peer that predates the handshake, until its node ID is in the membership.
-    pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
-        self.connections
-            .forward_frames(incoming.stream, PeerInfo::legacy(from))
-            .await
-    }
-
     /// Logs that a connection was refused, subject to a rate limit.
     pub fn log_refusal(&self, incoming: &Incoming, reason: &str) {
         self.connections.refusals.log(incoming.from, &reason);
@@ -314,12 +308,6 @@ impl<M: StateMachine + Send> Access<M> {
             self.connections.identity.info().store,
             self.connections.identity.details().incarnation,
         )
-    }
-
-    /// Returns whether the log contains a membership entry, even if that entry is not known to be committed.
-    #[must_use]
-    pub fn has_roster(&self) -> bool {
-        !self.connections.identity.member_addresses().is_empty()
     }
 
     /// Returns whether the membership lists node `id` as a witness.

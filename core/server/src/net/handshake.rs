@@ -41,7 +41,7 @@ pub(crate) struct PeerInfo {
 }
 
 impl PeerInfo {
-    /// Returns a placeholder for a peer whose version predates the handshake.
+    /// Returns the identity of a node of which only the ID is known.
     pub(crate) fn legacy(id: u64) -> Self {
         Self {
             id,

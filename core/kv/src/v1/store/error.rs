@@ -42,12 +42,6 @@ impl From<store::StoreError> for StoreError {
     }
 }
 
-impl From<StoreError> for store::StoreError {
-    fn from(error: StoreError) -> Self {
-        error.0
-    }
-}
-
 impl From<io::Error> for StoreError {
     fn from(error: io::Error) -> Self {
         Self(error.into())
@@ -58,13 +52,7 @@ impl From<redb::Error> for StoreError {
     fn from(error: redb::Error) -> Self {
         Self(match error {
             redb::Error::DatabaseAlreadyOpen => store::StoreError::in_use(),
-            redb::Error::Io(error) => match store::StoreError::from(error) {
-                // This error may come from an fsync. Unlike the log, redb does not rewrite its last pages when it is opened.
-                full if full.cause() == Cause::Full => {
-                    store::StoreError::other(format!("{full}: free some space"))
-                }
-                error => error,
-            },
+            redb::Error::Io(error) => error.into(),
             // No version writes a file that causes these errors, so the file is damaged.
             error @ (redb::Error::Corrupted(_)
             | redb::Error::UpgradeRequired(_)
@@ -86,7 +74,7 @@ macro_rules! from_redb {
     };
 }
 
-from_redb!(CommitError DatabaseError SetDurabilityError StorageError TableError TransactionError);
+from_redb!(DatabaseError StorageError TableError TransactionError);
 
 impl From<StoreError> for Failure {
     fn from(error: StoreError) -> Self {

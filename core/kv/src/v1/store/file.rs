@@ -1,12 +1,8 @@
-//! Opens and creates the file `node-ID.redb`, and provides a redb backend without fsync.
+//! Opens and creates the file `node-ID.redb`.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::ops::Bound;
 use std::path::Path;
-
-use redb::backends::FileBackend;
-use redb::{BackendError, StorageBackend};
 
 use super::StoreError;
 use crate::folder;
@@ -49,64 +45,4 @@ pub(super) fn create(
     fs::rename(&new, path)?;
     let dir = path.parent().unwrap_or(Path::new(""));
     Ok(folder::sync(dir)?)
-}
-
-/// A backend that skips fsync, for benchmarks. A power failure can lose all data.
-#[derive(Debug)]
-pub(super) struct Unsynced(pub(super) FileBackend);
-
-impl StorageBackend for Unsynced {
-    fn len(&self) -> io::Result<u64> {
-        self.0.len()
-    }
-
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.0.read(offset, out)
-    }
-
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.0.set_len(len)
-    }
-
-    fn sync_data(&self) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.0.write(offset, data)
-    }
-
-    fn close(&self) -> io::Result<()> {
-        self.0.close()
-    }
-
-    // Without these, redb would open the file unlocked.
-
-    fn try_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<bool, BackendError> {
-        self.0.try_lock_range(start, end)
-    }
-
-    fn try_lock_shared_range(
-        &self,
-        start: Bound<u64>,
-        end: Bound<u64>,
-    ) -> Result<bool, BackendError> {
-        self.0.try_lock_shared_range(start, end)
-    }
-
-    fn lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<(), BackendError> {
-        self.0.lock_range(start, end)
-    }
-
-    fn lock_shared_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<(), BackendError> {
-        self.0.lock_shared_range(start, end)
-    }
-
-    fn unlock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<(), BackendError> {
-        self.0.unlock_range(start, end)
-    }
-
-    fn query_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<bool, BackendError> {
-        self.0.query_lock_range(start, end)
-    }
 }

@@ -21,8 +21,8 @@ pub trait Dialect: fmt::Debug + Send + Sync {
     /// Returns the bytes to send before the handshake to node `to`.
     fn prefix(&self, to: u64) -> Vec<u8>;
 
-    /// Validates a response in the older format, which has no peer information.
-    fn check(&self, response: &[u8]) -> Result<(), String>;
+    /// Returns the reason in a response that has the application's own format.
+    fn refusal(&self, response: &[u8]) -> String;
 
     /// Describes a problem, with the remedy that this application offers.
     fn explain(&self, problem: Problem) -> String;
@@ -236,10 +236,7 @@ impl Identity {
             (Ok((Err(Refusal::IdUsed(_)), details)), _) if self.is_listed() => {
                 Ok((Err(Refusal::OtherCluster(to)), details))
             }
-            (Err(error), Some(dialect)) => match dialect.check(response) {
-                Ok(()) => Ok((Ok(PeerInfo::legacy(to)), None)),
-                Err(reason) => Err(io::Error::new(error.kind(), reason)),
-            },
+            (Err(error), Some(it)) => Err(io::Error::new(error.kind(), it.refusal(response))),
             (welcome, _) => welcome,
         }
     }
