@@ -33,10 +33,6 @@ pub use options::{Guard, Options};
 pub use shutdown::GracefulShutdown;
 pub use stop::Stop;
 
-#[expect(deprecated, reason = "released names")]
-#[doc(hidden)]
-pub use crate::compat::Leaving;
-
 use apply::Applier;
 pub(crate) use apply::command_at;
 pub(crate) use snapshots::Schedule;

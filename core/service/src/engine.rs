@@ -137,13 +137,6 @@ pub use reports::Checksum;
 pub use requests::ClientWrite;
 pub use rollback::RollbackWindow;
 
-#[expect(deprecated, reason = "released names")]
-#[doc(hidden)]
-pub use crate::compat::{
-    About, Comparing, Explaining, Healing, Judge, LedgerRows, Roster, Standing, Tidying, Trial,
-    Veto, entry_of, roster_in_log,
-};
-
 use error::Response;
 use finalization::{Gate, Upgrade};
 use leader::LeaderState;

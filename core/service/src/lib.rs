@@ -50,7 +50,6 @@ extern crate alloc;
 pub mod bootstrap;
 mod check;
 mod codec;
-mod compat;
 #[doc(hidden)]
 pub mod control_plane;
 #[cfg(feature = "defmt")]

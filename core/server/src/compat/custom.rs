@@ -99,17 +99,6 @@ pub async fn recover_in(
     finish_recovery(id, recovery, witnesses).await
 }
 
-/// Like [`recover_in`], but keeps the marker of a last copy.
-#[deprecated(note = "use `recover_in`")]
-pub async fn recover(
-    id: u64,
-    store: (Box<dyn Store>, Stored<Payload>),
-    others: &[u64],
-    witnesses: Witnesses,
-) -> Result<(), Stop> {
-    finish_recovery(id, Recovery::of(id, store, others)?, witnesses).await
-}
-
 /// Returns whether node `id` has stopped with [`StopKind::LastCopy`], and was not recovered since.
 #[must_use]
 pub fn has_last_copy(id: u64, data_dir: &Path) -> bool {

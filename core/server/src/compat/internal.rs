@@ -52,31 +52,7 @@ pub mod log {
 }
 
 pub mod record {
-    use raftbare::{Node, NodeId};
-
     pub use crate::telemetry::recorder::{EventKind as Did, Recorder, line_about};
-
-    impl Recorder {
-        #[deprecated = "renamed to `record`"]
-        pub fn note(&mut self, node: &Node, did: Did, text: Option<&str>) {
-            self.record(node, did, text);
-        }
-
-        #[deprecated = "renamed to `record_receive`"]
-        pub fn note_receive(&mut self, node: &Node, envelope: &[u8]) {
-            self.record_receive(node, envelope);
-        }
-
-        #[deprecated = "renamed to `record_send`"]
-        pub fn note_send(&mut self, to: NodeId, envelope: &[u8]) {
-            self.record_send(to, envelope);
-        }
-
-        #[deprecated = "renamed to `record_durable`"]
-        pub fn note_disk(&mut self, node: &Node) {
-            self.record_durable(node);
-        }
-    }
 }
 
 pub mod signals {
