@@ -158,14 +158,6 @@ impl Response {
         head.pop();
         postcard::to_extend(&len, head).ok()
     }
-
-    /// Maps the response to a variant that clients before version 0.1.4 can decode.
-    pub(crate) fn for_old_client(self) -> Self {
-        match self {
-            Self::UnknownSession | Self::Excluded(_) | Self::Applied(_) => Self::Failed,
-            reply => reply,
-        }
-    }
 }
 
 /// Returns whether the reason of a [`Response::Invalid`] is the result of a log entry, and so holds for all attempts of a write.

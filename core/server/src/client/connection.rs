@@ -1,6 +1,5 @@
 //! [`Connection`]: a client's connection to one node.
 
-use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
@@ -11,7 +10,7 @@ use tokio::task::unconstrained;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::net::frames::{buffered, read_frame, write_value};
-use crate::net::handshake::{Details, Hello, Refusal, decode, dial};
+use crate::net::handshake::{Details, Hello, Refusal, TOO_OLD, decode, dial};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
@@ -39,8 +38,6 @@ impl Responder {
 pub(super) struct Connection {
     stream: BufReader<Stream>,
     pub(super) node: Responder,
-    /// Whether the node is from before version 0.1.4.
-    is_legacy: bool,
 }
 
 impl Connection {
@@ -60,15 +57,11 @@ impl Connection {
             Refusal::Full(_) => io::Error::other(refusal.to_string()),
             _ => io::Error::new(io::ErrorKind::InvalidData, refusal.to_string()),
         })?;
-        // An older node sends no incarnation, so each connection counts as a new incarnation.
-        let incarnation = details
-            .as_ref()
-            .map_or_else(|| RandomState::new().hash_one(()), |it| it.incarnation);
-        let version = details.as_ref().and_then(|it| it.version);
-        let is_legacy = details.is_none();
+        let details = details.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, TOO_OLD))?;
+        let (incarnation, version) = (details.incarnation, details.version);
         let members = Members {
             cluster: peer.cluster,
-            nodes: details.unwrap_or_default().nodes,
+            nodes: details.nodes,
         };
         Ok((
             Self {
@@ -77,7 +70,6 @@ impl Connection {
                     incarnation,
                     version,
                 },
-                is_legacy,
             },
             members,
         ))
@@ -105,10 +97,6 @@ impl Connection {
     ) -> io::Result<(Response, Option<Members>)> {
         let len = match request {
             Request::Write { command, .. } => u32::try_from(command.len()).unwrap_or(u32::MAX),
-            Request::Query { .. } if self.is_legacy => {
-                let text = "the node answers no queries: upgrade all nodes, with `.queries()` in their builders";
-                return Err(io::Error::new(io::ErrorKind::Unsupported, text));
-            }
             _ => 0,
         };
         let first = idle_timeout.saturating_add(TIMEOUT_PER_BYTE * len);

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica};
-use raftbare_service::control_plane::ControlPlane;
 use raftbare_service::engine::{self, Membership};
 use raftbare_service::witness::Record;
 
@@ -32,7 +31,8 @@ impl Peer {
 
     /// Opens a link. The error has the reason for this node to stop, if the refusal is final.
     pub fn connect(&self, to: &Self) -> Result<(), Option<Stop>> {
-        let response = encode(&to.0.check(&self.0.info()).map(|()| to.0.info()));
+        let welcome = to.0.check(&self.0.info()).map(|()| to.0.info());
+        let response = encode(&(welcome, to.0.details()));
         let (welcome, _) = self.0.read_welcome(to.0.id(), &response).or(Err(None))?;
         let peer = welcome.map_err(|refusal| refusal.is_final().then(|| refusal.to_stop()))?;
         self.0.check(&peer).or(Err(None))
@@ -80,14 +80,6 @@ impl Peer {
         }
         problems
     }
-}
-
-/// Returns the problem of a node that prevents an automatic skip.
-#[must_use]
-#[deprecated = "`ControlPlane::problems` includes this problem"]
-pub fn skip_blocked(node: NodeId) -> Problem {
-    let trouble = ControlPlane::SKIP_BLOCKED;
-    Problem::Troubled { node, trouble }
 }
 
 /// Returns the reason with which a server stops after its engine. A simulated store fails only when it is full.

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -87,21 +87,16 @@ pub(crate) struct Details {
     /// advertises no address sends its own entry.
     pub(crate) nodes: BTreeMap<u64, String>,
     /// Only sent by and to nodes with a peer list. Since version 0.1.5.
-    #[serde(deserialize_with = "trailing")]
     pub(crate) survey: Option<Survey>,
     /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients. If both ends send
     /// it, the node sends keepalives during a long poll. Without those, a watch needs up to 22 s to leave a partitioned
     /// node. Since version 0.1.5.
-    #[serde(deserialize_with = "trailing")]
     pub(crate) version: Option<u32>,
 }
 
-/// Decodes a trailing field that the sender may have left out.
-fn trailing<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    deserializer: D,
-) -> Result<Option<T>, D::Error> {
-    Ok(Option::deserialize(deserializer).unwrap_or(None))
-}
+/// The reason to refuse a handshake whose [`Details`] are missing or short.
+pub(crate) const TOO_OLD: &str =
+    "the other end runs a release before 0.1.5: stop it, and upgrade it";
 
 /// A new connection, with the handshake response of the other end.
 pub(crate) type Dialed = (Stream, Welcome, Option<Details>);

@@ -26,7 +26,7 @@ use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::Survey;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{
-    Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, read_hello,
+    Details, Hello, PeerInfo, Refusal, TOO_OLD, Welcome, decode, encode, read_hello,
 };
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
@@ -158,6 +158,10 @@ impl Connections {
         (hello, details): (Hello, Option<Details>),
         from: IpAddr,
     ) -> io::Result<()> {
+        if details.is_none() {
+            self.refusals.log(from, &TOO_OLD);
+            return Ok(());
+        }
         self.report_claim(&hello, details.as_ref());
         // Peers need no connection permit, so clients cannot lock them out.
         let permit = match hello {
@@ -168,7 +172,7 @@ impl Connections {
             Hello::Client if permit.is_none() => Err(Refusal::Full(self.identity.id())),
             _ => self.welcome(&hello, details.as_ref()),
         };
-        let (mut own, is_old) = (self.identity.details(), details.is_none());
+        let mut own = self.identity.details();
         if welcome.is_ok() {
             own.nodes = self.members().nodes;
         }
@@ -192,8 +196,8 @@ impl Connections {
         write_value(&mut stream, &(&welcome, own), MAX_HANDSHAKE).await?;
         match (welcome, hello) {
             (Ok(_), Hello::Node { peer, .. }) => self.forward_frames(stream, peer).await,
-            (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old, listed).await,
-            (Ok(_), Hello::Client) => self.serve_requests(stream, is_old, has_keepalives).await,
+            (Ok(_), Hello::Join(peer)) => self.add(stream, peer, listed).await,
+            (Ok(_), Hello::Client) => self.serve_requests(stream, has_keepalives).await,
             (Ok(_), Hello::Admin(member)) => {
                 if let Some(ServeAdmin(serve)) = self.admin.get() {
                     serve(Box::new(stream), member).await;
@@ -330,11 +334,10 @@ impl Connections {
         unless_closed(stream, response).await
     }
 
-    /// Serves the requests of a client, one at a time. `is_old` marks a client from before 0.1.4.
+    /// Serves the requests of a client, one at a time.
     async fn serve_requests(
         &self,
         mut stream: BufReader<Stream>,
-        is_old: bool,
         has_keepalives: bool,
     ) -> io::Result<()> {
         let (mut sent, max) = (None, self.max_frame);
@@ -356,14 +359,8 @@ impl Connections {
                 // A write goes on without its client.
                 _ => self.handle_request(request, Format::Postcard).await,
             };
-            let response = if is_old {
-                response.for_old_client()
-            } else {
-                response
-            };
             let version = self.identity.version();
-            let members =
-                (!is_old && sent.replace(version) != Some(version)).then(|| self.members());
+            let members = (sent.replace(version) != Some(version)).then(|| self.members());
             match (response.head_if_long(), members) {
                 (None, None) => write_value(&mut stream, &response, max).await?,
                 (None, Some(members)) => {

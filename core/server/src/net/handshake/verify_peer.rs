@@ -12,7 +12,7 @@ use std::{fmt, io};
 use raftbare::replica::Problem;
 use raftbare_service::engine::{MemberState, Membership};
 
-use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode, encode};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, TOO_OLD, Welcome, decode, encode};
 use crate::net::links::Handshaker;
 use crate::util::lock::lock;
 
@@ -236,6 +236,7 @@ impl Identity {
             (Ok((Err(Refusal::IdUsed(_)), details)), _) if self.is_listed() => {
                 Ok((Err(Refusal::OtherCluster(to)), details))
             }
+            (Ok((Ok(_), None)), _) => Err(io::Error::new(io::ErrorKind::InvalidData, TOO_OLD)),
             (Err(error), Some(it)) => Err(io::Error::new(error.kind(), it.refusal(response))),
             (welcome, _) => welcome,
         }

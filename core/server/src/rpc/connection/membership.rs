@@ -5,7 +5,7 @@ use std::pin::pin;
 
 use raftbare::NodeId;
 use raftbare_service::engine::{Change, Error, Member};
-use tokio::io::{AsyncReadExt as _, BufReader};
+use tokio::io::BufReader;
 use tracing::info;
 
 use super::Connections;
@@ -25,16 +25,9 @@ impl Connections {
         &self,
         mut stream: BufReader<Stream>,
         peer: PeerInfo,
-        is_old: bool,
         listed: Option<Vec<String>>,
     ) -> io::Result<()> {
-        let gone = async {
-            match is_old {
-                true => stream.read_u8().await.map(drop),
-                false => until_gone(&mut stream).await,
-            }
-        };
-        match self.admit(peer, is_old, listed, gone).await {
+        match self.admit(peer, listed, until_gone(&mut stream)).await {
             Some(result) => write_value(&mut stream, &result, MAX_HANDSHAKE).await,
             None => Ok(()),
         }
@@ -44,7 +37,6 @@ impl Connections {
     async fn admit(
         &self,
         peer: PeerInfo,
-        is_old: bool,
         listed: Option<Vec<String>>,
         gone: impl Future,
     ) -> Option<JoinResult> {
@@ -63,7 +55,7 @@ impl Connections {
             id, address, store, ..
         } = peer;
         info!(id, address, "a node wants to join");
-        if let Some(reason) = self.conflict_with_witness(id, &address, is_old).await {
+        if let Some(reason) = self.conflict_with_witness(id, &address).await {
             return Some(Err(reason));
         }
         // Withdraw the request if the joining node disappears, because its next incarnation can have another address.
@@ -90,13 +82,8 @@ impl Connections {
     }
 
     /// Returns the reason to refuse a join, if any: versions before 0.1.4 cannot be in a cluster with a witness.
-    async fn conflict_with_witness(&self, id: u64, address: &str, is_old: bool) -> Option<String> {
+    async fn conflict_with_witness(&self, id: u64, address: &str) -> Option<String> {
         let members = self.status.borrow().members.clone();
-        if is_old && members.iter().any(|it| it.is_witness) {
-            return Some(
-                "the cluster has a witness: upgrade this binary to raftbare 0.1.4 or newer".into(),
-            );
-        }
         if !address.starts_with(Member::WITNESS) || members.iter().any(|it| it.id == id) {
             return None;
         }
