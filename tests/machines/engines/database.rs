@@ -1,4 +1,4 @@
-//! The upgrade of a database, its commits, and the calendar time. A node without step hashes behaves as version 0.1.4.
+//! The upgrade of a database, its commits, and the calendar time.
 
 use std::cell::Cell;
 use std::ops::RangeInclusive;
@@ -108,17 +108,6 @@ fn write(cluster: &mut Cluster, id: u64) {
     cluster
         .call(id, |it, now_ms| it.write(vec![0], now_ms))
         .unwrap();
-}
-
-#[test]
-fn the_upgrade_and_the_dates_wait_for_the_last_server() {
-    let mut cluster = start(&[1, 2]);
-    write(&mut cluster, 1);
-    assert_eq!(run(&mut cluster), [None; 3]);
-    cluster.engine(3).set_step_hashes(vec![[0; 4]]);
-    run(&mut cluster);
-    write(&mut cluster, 3);
-    assert_eq!(run(&mut cluster)[3..], [Some(20); 2]);
 }
 
 #[test]

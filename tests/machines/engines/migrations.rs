@@ -1,4 +1,4 @@
-//! Versions that a runtime with a database finalizes. A node without step hashes behaves as version 0.1.4.
+//! Versions that a runtime with a database finalizes.
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
@@ -21,25 +21,6 @@ fn at_version_one() -> Fleet {
 }
 
 #[test]
-fn a_leader_without_hashes_finalizes_nothing_for_members_that_have_them() {
-    let mut fleet = at_version_one();
-    fleet.deploy(1, version(2));
-    fleet.deploy(2, version(2));
-    start(&mut fleet, 3, b"ab");
-    fleet.pass(3_000);
-    for id in 2..=3 {
-        let replica = fleet.engine(id).replica_mut();
-        let _ = replica.transfer_leadership(NodeId::new(1));
-    }
-    fleet.pass(3_000);
-    assert!(fleet.engine(1).replica().node().role().is_leader());
-    assert_eq!(fleet.write(3, 1, 1), Ok(1));
-    let node = NodeId::new(1);
-    let compared = fleet.engine(3).compare_steps();
-    assert_eq!(compared, (1, Some(Mismatch::NoHashes { node })));
-}
-
-#[test]
 fn hashes_count_only_for_the_process_that_sent_them() {
     let mut fleet = at_version_one();
     (1..=3).for_each(|id| start(&mut fleet, id, b"abc"));
@@ -52,11 +33,6 @@ fn hashes_count_only_for_the_process_that_sent_them() {
     fleet.pass(2_000);
     let differs = Mismatch::Differs { node, step: 3 };
     assert_eq!(fleet.engine(1).compare_steps(), (2, Some(differs)));
-
-    fleet.deploy(3, version(3));
-    fleet.pass(2_000);
-    let compared = fleet.engine(1).compare_steps();
-    assert_eq!(compared, (1, Some(Mismatch::NoHashes { node })));
 
     fleet.crash(3);
     fleet.pass(3_000);
@@ -100,6 +76,7 @@ fn no_command_comes_between_the_check_of_a_drained_leader_and_its_version() {
 #[test]
 fn a_node_that_cannot_ask_its_leader_does_not_report_a_lack_of_donors() {
     let mut fleet = at_version_one();
+    (1..=2).for_each(|id| start(&mut fleet, id, b"a"));
     start(&mut fleet, 3, b"ab");
     fleet.pass(3_000);
     let applied = fleet.engine(3).applied();

@@ -449,10 +449,6 @@ table! {
             "has a different text for a step of SCHEMA than this node, so no further version is finalized. The log of this \
              node names the step";
     }
-    StepsNotCompared = "steps_not_compared" {
-        define(NO_HASHES) => here(CorrectAllBinaries),
-            "cannot compare the steps of SCHEMA, so the new version is not finalized until it runs raftbare 0.1.5 or newer";
-    }
 
     // Only the doctor finds these, by comparing what the nodes say.
     TwoLeaders = "two_leaders" {

@@ -88,8 +88,6 @@ pub enum Obstacle {
     Silent(NodeId),
     /// The member's binary is older than this version, which another member runs.
     NotUpgraded(NodeId, u32),
-    /// The member runs release 0.1.4, which lacks the new format of the database.
-    OldRelease(NodeId),
     /// Apply is halted on the member, or would be without the state of a donor.
     Halted(NodeId),
     /// The runtime's checks have rejected a migration step.
@@ -106,10 +104,6 @@ impl fmt::Display for Obstacle {
             Self::NotUpgraded(node, version) => write!(
                 f,
                 "node {node} runs an older binary: install version {version} there"
-            ),
-            Self::OldRelease(node) => write!(
-                f,
-                "node {node} runs raftbare 0.1.4: install the new binary there"
             ),
             Self::Halted(node) => write!(
                 f,
@@ -153,8 +147,6 @@ struct Candidate {
     term: Term,
     /// The highest version that all members run.
     version: u32,
-    /// Whether the database needs the new format, and all members support that format.
-    is_new_format: bool,
 }
 
 /// The log index that all members must apply with their new binaries. The leader drops the barrier when the candidate changes
@@ -293,7 +285,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns whether this binary has a version or a database format that is not known to be finalized.
     pub(super) fn is_upgrade_pending(&self) -> bool {
-        self.own_version() > self.finalized_version() || self.needs_new_format()
+        self.own_version() > self.finalized_version()
     }
 
     /// Returns whether the cluster is known to run in its finalized version, as opposed to being new or replaying its log.
@@ -374,7 +366,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let own_report = self.report();
         let reports = || self.reports.iter().chain([(own_id, &own_report)]);
         let newest = reports().map(|(_, report)| report.version).max()?;
-        if newest <= self.finalized_version() && !self.needs_new_format() {
+        if newest <= self.finalized_version() {
             // Nothing is left to finalize, but a halted node may never apply the entry that has finalized the version.
             return own_report.stall.map(|_| Obstacle::Halted(own_id));
         }
@@ -391,9 +383,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             && !self.has_unapplied_migration(newest)
         {
             return Some(Obstacle::Silent(id));
-        }
-        if let Some(id) = self.member_without_hashes() {
-            return Some(Obstacle::OldRelease(id));
         }
         if let Some((id, _)) = reports().find(|(_, report)| report.stall.is_some()) {
             return Some(Obstacle::Halted(id));
@@ -450,9 +439,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let candidate = Candidate {
             term: self.replica().node().current_term(),
             version: self.common_version(),
-            is_new_format: self.needs_new_format() && self.member_without_hashes().is_none(),
         };
-        (candidate.version > self.version_in_log() || candidate.is_new_format).then_some(candidate)
+        (candidate.version > self.version_in_log()).then_some(candidate)
     }
 
     /// Sets, keeps or drops the barrier, and polls the members while it waits. Returns the gate.

@@ -1,11 +1,7 @@
 //! Schema migrations. Each version of a database is one migration step, which the runtime finalizes after its own
 //! checks.
 //!
-//! A node sends the hashes of its steps before each report. Release 0.1.4 sends no hashes, and finalizes a version as
-//! soon as all members report it. So once the cluster has tables, a report names only the finalized version, and the
-//! number of hashes is the version of the binary.
-//!
-//! The hashes also prove that their sender runs 0.1.5 or newer. Once all servers do, the leader *upgrades* the database.
+//! A node sends the hashes of its steps before each report. The number of hashes is the version of the binary.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -68,11 +64,6 @@ pub enum Mismatch {
         /// The first step that differs, counted from 1.
         step: u32,
     },
-    /// The member has a step that is not finalized, but runs release 0.1.4, which sends no hashes.
-    NoHashes {
-        /// The member.
-        node: NodeId,
-    },
 }
 
 #[derive(Debug, Default)]
@@ -120,8 +111,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         })
     }
 
-    /// Finds out what the other servers run, and proposes the upgrade of the database once all support it. Call this before
-    /// each turn, and before [`finalize`](Self::finalize).
+    /// Asks the other servers what they run. A leader also ends format 1 of the database, in which each log begins.
+    /// Call this before each turn, and before [`finalize`](Self::finalize).
     pub fn step_upgrade(&mut self, now_ms: u64) {
         let Some(migrations) = self.migrations() else {
             return;
@@ -129,18 +120,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let term = self.replica().node().current_term();
         let mut upgrade_term = migrations.upgrade_term;
         let mut next_poll_ms = migrations.next_poll_ms;
-        let is_due = self.machine().flags_raw().needs_upgrade
+        let is_unknown = |id: &NodeId| !migrations.reported.contains_key(id);
+        let unknown: Vec<_> = self.replica().servers().filter(is_unknown).collect();
+        if self.machine().flags_raw().needs_upgrade
             && self.is_leader()
             && self.is_current()
-            && upgrade_term != Some(term);
-        // The upgrade needs recent reports, because a server can have been rolled back.
-        let is_unknown = |id: &NodeId| {
-            !migrations.reported.contains_key(id) || (is_due && self.reports.of(*id).is_none())
-        };
-        let unknown: Vec<_> = self.replica().servers().filter(is_unknown).collect();
-        if is_due && unknown.is_empty() && self.may_finalize() {
-            let time_ms = self.time_ms(now_ms);
-            let version = 0;
+            && upgrade_term != Some(term)
+        {
+            let (time_ms, version) = (self.time_ms(now_ms), 0);
             let ticket = Entry::Migrate { time_ms, version }.propose(self.replica_mut());
             upgrade_term = ticket.map(|_| term);
         } else if now_ms >= next_poll_ms && self.replica().node().leader_id().is_some() {
@@ -178,7 +165,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let Some(migrations) = self.migrations() else {
             return (0, None);
         };
-        let finalized = self.finalized_version();
         let mut shared = self.own_version();
         let mut mismatch = None;
         for node in self.replica().servers() {
@@ -192,14 +178,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                     mismatch = mismatch.or(step.map(|step| Mismatch::Differs { node, step }));
                     step.map_or(version, |step| step.saturating_sub(1))
                 }
-                // Nodes of 0.1.4 and of later releases can bootstrap a cluster together.
-                None if finalized == 0 => version,
-                None => {
-                    if version.min(self.own_version()) > finalized {
-                        mismatch = mismatch.or(Some(Mismatch::NoHashes { node }));
-                    }
-                    version.min(finalized)
-                }
+                None => 0,
             };
             shared = shared.min(equal);
         }
@@ -233,20 +212,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             && matches!(entry, Some(Entry::Version { .. } | Entry::Migrate { .. }))
     }
 
-    /// Returns whether the state is a database that is not upgraded yet.
-    pub(super) fn needs_new_format(&self) -> bool {
-        self.migrations().is_some() && self.machine().flags_raw().needs_upgrade
-    }
-
-    /// Returns a member whose last report came without hashes, if the state is a database.
-    pub(super) fn member_without_hashes(&self) -> Option<NodeId> {
-        let reported = &self.migrations()?.reported;
-        self.reports
-            .iter()
-            .map(|(node, _)| node)
-            .find(|node| !reported.contains_key(node))
-    }
-
     /// The condition is constant, so firmware contains no code for databases.
     pub(super) fn migrations(&self) -> Option<&Migrations> {
         self.migrations.as_deref().filter(|_| M::is_external_raw())
@@ -269,7 +234,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             if report.finalized == 0 {
                 report.checksum = FOLLOWS_HASHES;
             }
-            // Release 0.1.4 skips the command at which apply is halted if a member reports no new version.
+            // Release 0.1.12 reports a mismatch if the hashes are lost, and the report has a new version.
             if let (finalized @ 1.., None) = (self.finalized_version(), report.stall) {
                 report.version = report.version.min(finalized);
             }
@@ -292,17 +257,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// `None` if its hashes are known to be lost.
     pub(super) fn pair_with_steps(&mut self, from: NodeId, mut report: Report) -> Option<Report> {
         if let Some(migrations) = self.migrations_mut() {
-            match migrations.announced.remove(&from) {
-                Some(hashes) => {
-                    report.version = u32::try_from(hashes.len()).unwrap_or(u32::MAX);
-                    migrations.reported.insert(from, hashes);
-                }
-                None if report.checksum == FOLLOWS_HASHES => return None,
-                None => {
-                    migrations.reported.remove(&from);
-                    migrations.libraries.remove(&from);
-                }
-            }
+            let hashes = migrations.announced.remove(&from)?;
+            report.version = u32::try_from(hashes.len()).unwrap_or(u32::MAX);
+            migrations.reported.insert(from, hashes);
         }
         Some(report)
     }

@@ -89,16 +89,10 @@ impl Report {
     /// | 0 to 31 | the version of the binary |
     ///
     /// A halted node sends no flags. It needs no hold, because a leader treats a halt like a hold.
-    ///
-    /// With `hides_version`, 0.1.4 sees no version that it could finalize, and no checksum that it could compare.
-    pub(super) fn pack(&mut self, hides_version: bool) {
+    pub(super) fn pack(&mut self) {
         if self.flags.0 != 0 && self.stall.is_none() {
             self.skip_request =
                 Self::NO_INDEX | u64::from(self.flags.0) << 32 | u64::from(self.version);
-            if hides_version && self.version > self.finalized {
-                self.version = self.finalized;
-                self.checksum.index |= Self::NO_INDEX;
-            }
         }
     }
 
@@ -252,7 +246,7 @@ impl Reports {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::codec::format::{decode, encode};
+    use crate::codec::format::decode;
 
     #[test]
     fn the_flag_of_a_rehearsal_has_the_bit_of_release_0_1_7() {
@@ -260,23 +254,5 @@ mod tests {
         report.skip_request = 0x8000_0010_0000_0003;
         report.unpack();
         assert_eq!(report.flags, Flags(Flags::CHECKS_STEPS));
-    }
-
-    #[test]
-    fn release_0_1_4_sees_neither_the_version_nor_the_checksum_of_a_node_that_holds_an_upgrade() {
-        let bytes = [3, 2, 9, 0, 0, 8, 7];
-        let mut report: Report = decode(&bytes).unwrap();
-        report.flags.set(Flags::HOLDS_UPGRADE, true);
-        report.pack(true);
-        let mut seen: Report = decode(&encode(&report).unwrap()).unwrap();
-        assert_eq!(
-            (seen.version, seen.skip_request, seen.checksum.index),
-            (2, 0x8000_0001_0000_0003, (1 << 63) + 8)
-        );
-        seen.unpack();
-        assert_eq!(
-            (encode(&seen).unwrap(), seen.flags),
-            (bytes.to_vec(), report.flags)
-        );
     }
 }

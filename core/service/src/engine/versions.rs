@@ -8,7 +8,7 @@ use raftbare::replica::{Payload, Problem};
 use super::finalization::Gate;
 use super::frame::Frame;
 use super::migrations::{Finalization, StepCheck};
-use super::reports::{Flags, Report};
+use super::reports::Report;
 use super::{Engine, Error};
 use crate::driver::{Fault, Stall};
 use crate::raw::RawMachine;
@@ -121,7 +121,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let is_ahead = self.own_version() > self.replicated().version();
         let is_needed = is_ahead
             || self.stall().is_some()
-            || self.needs_new_format()
             || self
                 .migrations()
                 .is_some_and(|migrations| migrations.wants_reports);
@@ -199,7 +198,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     pub(super) fn report_to(&mut self, to: NodeId, wants_reply: bool) {
         let mut report = self.announce_steps(to, self.report());
-        report.pack(report.flags.has(Flags::HOLDS_UPGRADE) && self.migrations().is_none());
+        report.pack();
         self.send(
             to,
             &Frame::Report {

@@ -19,8 +19,8 @@ use super::rehearsal::{Objection, Position, Stage};
 use super::schema::{self, Schema};
 use super::validation::DryRun;
 use crate::cluster::problem_table::{
-    Details, NO_HASHES, NO_SPACE_FOR_COPY, NO_SPACE_TO_REHEARSE, NOT_REHEARSED, REHEARSING,
-    STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK,
+    Details, NO_SPACE_FOR_COPY, NO_SPACE_TO_REHEARSE, NOT_REHEARSED, REHEARSING, STEP_DIFFERS,
+    STEP_FAILED, STEP_HELD_BACK,
 };
 use crate::cluster::status::detailed_trouble;
 use crate::storage::database::files::{self, Files};
@@ -148,7 +148,6 @@ impl Finalizer {
     pub(super) fn problems(&self) -> impl Iterator<Item = Problem> {
         let mismatch = self.mismatch.map(|mismatch| match mismatch {
             Mismatch::Differs { node, .. } => (node, STEP_DIFFERS),
-            Mismatch::NoHashes { node } => (node, NO_HASHES),
         });
         let own = self.trouble.map(|it| (self.id, it));
         let troubles = mismatch.into_iter().chain(own);

@@ -221,10 +221,8 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             let _ = self
                 .inbox
                 .send(Input::Checksum(checksums.total, Default::default()));
-            if writer.is_upgraded() {
-                let servers: Vec<_> = engine.replica().servers().collect();
-                self.divergence.record(checksums, &servers);
-            }
+            let servers: Vec<_> = engine.replica().servers().collect();
+            self.divergence.record(checksums, &servers);
         }
         writer
             .failure()

@@ -21,7 +21,6 @@
 
 mod catalog;
 mod divergence;
-mod legacy;
 mod scan;
 #[cfg(test)]
 mod tests;
@@ -58,7 +57,7 @@ pub(super) struct Scrub {
     period: u64,
     /// The table that was read last.
     table: String,
-    /// The key after which the [`legacy`] scan resumes.
+    /// Unused, but part of the stored format.
     after: Vec<Value>,
     /// `None` until the database is upgraded. It then takes no bytes, because 0.1.4 refuses trailing bytes.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
@@ -106,8 +105,11 @@ impl Scrub {
         answer: &[u8],
         is_upgraded: bool,
     ) -> Result<Option<Checksums>> {
-        if is_upgraded && self.tables.is_none() {
-            // The legacy checksums of equal databases can differ.
+        if !is_upgraded {
+            return Ok(None);
+        }
+        if self.tables.is_none() {
+            // The checksums of format 1 can differ between equal databases.
             *self = Self::default();
             self.tables = Some(BTreeMap::new());
         }
@@ -116,11 +118,8 @@ impl Scrub {
         let period = context.time_ms / PERIOD_MS;
         let checksums = if std::mem::replace(&mut self.period, period) == period {
             None
-        } else if is_upgraded {
-            Some(self.read(connection, &mut hasher)?)
         } else {
-            self.read_legacy(connection, &mut hasher)?;
-            legacy::is_reliable(connection)?.then(Checksums::default)
+            Some(self.read(connection, &mut hasher)?)
         };
         self.value = hasher.finalize();
         let total = Checksum {

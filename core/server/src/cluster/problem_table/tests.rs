@@ -11,7 +11,7 @@ const RELEASED: &str = "\
     not_bootstrapped not_joined not_upgraded other outdated paused peer_absent quarantined recovered_elsewhere \
     recovery_unfinished refused_by removed replay_failed rollback_closed rollback_closing server_missing skip_blocked \
     slow_disk snapshot_damaged snapshot_withheld sqlite_versions_differ stalled_disk starved states_differ step_differs \
-    step_failed step_held_back steps_not_compared store_missing store_stalled table_differs two_clusters unknown \
+    step_failed step_held_back store_missing store_stalled table_differs two_clusters unknown \
     unreachable volume_missing witness_ahead witness_foreign witness_id_used witness_in_use witness_storage_failed \
     witness_storage_slow witness_superseded witness_surplus witness_waits wrong_peer";
 
