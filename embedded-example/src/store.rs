@@ -169,7 +169,7 @@ impl<F: NorFlash> Store<F> {
     pub async fn open<P: Payload>(
         &mut self,
         id: NodeId,
-        limits: Limits,
+        _limits: Limits,
     ) -> Result<Stored<P>, OpenError> {
         self.is_open = false;
         let ring = &mut self.ring;
@@ -179,11 +179,10 @@ impl<F: NorFlash> Store<F> {
             true => banks::copy(ring, owner).await?,
             false => ring.mount(owner).await?,
         }
-        let mut stored = ring.load().await?;
+        let stored = ring.load().await?;
         if has_banks {
             banks::remove_label(&mut ring.area).await?;
         }
-        stored.limits = limits;
         self.is_open = true;
         Ok(stored)
     }

@@ -56,7 +56,6 @@ fn a_link_that_is_barely_faster_than_the_writes_is_enough() {
 }
 
 #[test]
-#[allow(deprecated, reason = "`operator_problems` must keep its result")]
 fn an_outpaced_node_is_reported_until_it_has_caught_up() {
     for (state_bytes, load_ms) in [(3_000_000, 0), (100_000, 3_000)] {
         let mut race = Race::new(state_bytes, 0);
@@ -67,12 +66,6 @@ fn an_outpaced_node_is_reported_until_it_has_caught_up() {
         let problem = Problem::MemberOutpaced(id(NEW));
         assert!(race.problems.contains(&problem), "{:?}", race.problems);
         assert!(problem.to_string().contains("`catch_up_bytes`"));
-        assert!(
-            race.timed
-                .replica(1)
-                .operator_problems()
-                .all(|reported| reported != problem)
-        );
 
         (0..10_000).for_each(|_| race.step());
         assert!(race.has_joined());

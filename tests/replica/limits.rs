@@ -182,15 +182,11 @@ fn record(prev: LogPosition, entry: LogEntry, payload: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_store_is_read_whatever_its_limits_say() {
+fn a_store_is_read_beyond_the_default_limits() {
     let mut config = large_config(0);
     config.non_voters.extend((1_000..1_300).map(NodeId::new));
     let mut stored = Stored::<Vec<u8>>::default();
     stored.current_term = term(1);
-    stored.limits.bytes = 0;
-    stored.limits.entries = 0;
-    stored.limits.terms_and_configs = 0;
-    stored.limits.members = 0;
     let rows = [
         record(at(0, 0), LogEntry::ClusterConfig(config.clone()), b""),
         record(at(0, 1), LogEntry::Term(term(1)), b""),

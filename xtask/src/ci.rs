@@ -40,12 +40,6 @@ pub(crate) struct Options {
     /// Leave out these steps
     #[arg(long, value_name = "STEP,STEP", value_delimiter = ',', value_parser = names(), hide_possible_values = true)]
     skip: Vec<String>,
-    /// Deprecated: leave out the steps that are listed before this one
-    #[arg(long, hide = true, value_parser = names(), conflicts_with = "only")]
-    from: Option<String>,
-    /// Deprecated: every run has all steps
-    #[arg(long, hide = true)]
-    all: bool,
 }
 
 fn names() -> PossibleValuesParser {
@@ -135,7 +129,6 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 impl Options {
     fn chosen(&self) -> Vec<&'static Step> {
         steps::all()
-            .skip_while(|step| self.from.as_ref().is_some_and(|name| !step.is_called(name)))
             .filter(|step| match self.only.is_empty() {
                 true => self.long || !step.is_long_only,
                 false => self.only.iter().any(|name| step.is_called(name)),
@@ -217,17 +210,11 @@ mod tests {
     fn steps_are_chosen_by_name() {
         let all: Vec<_> = steps::all().map(|step| step.name).collect();
         assert_eq!(chosen("--long"), all);
-        assert_eq!(chosen("--all"), chosen(""));
         assert!(!chosen("").contains(&"bench-lint"));
         assert_eq!(chosen("--only bench-lint"), ["bench-lint"]);
-        assert_eq!(chosen("--only host"), ["rust"]);
         assert_eq!(chosen("--only links,fmt"), ["fmt", "links"]);
         assert_eq!(chosen("--only engines").len(), 4);
-        assert_eq!(
-            chosen("--long --from released-boards"),
-            ["released-boards", "deploy", "incidents", "operator"]
-        );
-        assert_eq!(chosen("--long --skip docs,kv").len(), all.len() - 2);
+        assert_eq!(chosen("--long --skip docs,rust").len(), all.len() - 2);
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use super::Replica;
 use super::envelope::chunk_in;
 use super::payloads::Payload;
-use super::problem::Problem;
 use super::snapshot::Snapshot;
 use crate::quorum::is_majority;
 use crate::{LogIndex, LogPosition, MessageSeqNo, NodeId};
@@ -44,13 +43,6 @@ impl<P: Payload> Replica<P> {
             |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));
         term == node.current_term()
             && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
-    }
-
-    /// The [problems](Self::problems) without [`Problem::MemberOutpaced`].
-    #[deprecated(note = "this hides a member that cannot catch up: use `problems`")]
-    pub fn operator_problems(&self) -> impl Iterator<Item = Problem> {
-        self.problems()
-            .filter(|problem| !matches!(problem, Problem::MemberOutpaced(_)))
     }
 
     /// Applies the log up to `index` again after a [restart](Self::restart), without waiting for a leader.

@@ -158,10 +158,6 @@ impl Witnesses {
         node.handle_reply_without_repair(reply);
     }
 
-    /// Does nothing: a witness counts for a stored entry when it answers the [`next_call`](Self::next_call).
-    #[deprecated(since = "0.1.5", note = "remove this call; `next_call` is enough")]
-    pub fn note_stored(&mut self, _node: &mut Node) {}
-
     /// Call this after [`Node::handle_election_timeout`].
     pub fn note_timeout(&mut self, node: &Node) {
         if !self.sync_term(node) {

@@ -80,10 +80,10 @@ struct Arguments {
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     leads_last: Vec<u64>,
     /// Use asynchronous storage: each write, with its report, is a separate step
-    #[arg(long, alias = "asynchronous")]
+    #[arg(long)]
     async_storage: bool,
     /// Let crashes remove stored entries from disks. This needs a single leader: `--terms 1`
-    #[arg(long, alias = "lost-tails")]
+    #[arg(long)]
     lost_data: bool,
     /// Explore two servers and a witness, and also check that the witness never blocks a server that has kept up. A
     /// membership change removes the witness, unless you pass `--target`: node 4 is a new server, and node 5 a new witness

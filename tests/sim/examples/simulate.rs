@@ -44,7 +44,7 @@ struct Arguments {
     #[arg(long, conflicts_with_all = ["replicas", "async_storage"])]
     heavy: bool,
     /// Simulate nodes with asynchronous storage and slow disks
-    #[arg(long, alias = "late-disks", conflicts_with = "replicas")]
+    #[arg(long, conflicts_with = "replicas")]
     async_storage: bool,
     /// Add random leadership transfers and random node options. For replicas, draw every option, and make optional calls too
     #[arg(long)]

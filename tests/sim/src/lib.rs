@@ -9,7 +9,6 @@ pub mod async_storage;
 pub mod checker;
 pub mod crash_file;
 pub mod disk;
-mod earlier_names;
 pub mod flaw;
 pub mod hardware;
 pub mod integration;
@@ -30,8 +29,6 @@ pub mod trace;
 pub mod traffic;
 pub mod write;
 
-#[doc(hidden)]
-pub use earlier_names::{late, medium};
 #[doc(inline)]
 pub use raftbare_rules::{notation, violation};
 #[cfg(feature = "service")]

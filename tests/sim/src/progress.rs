@@ -20,9 +20,6 @@ pub enum Exception {
     DisruptiveNode,
     /// The other nodes commit, and compact the log faster than a follower receives a snapshot.
     WritesOutpaceSnapshot,
-    /// No check returns this variant.
-    #[deprecated(note = "an overloaded leader is not an exception to progress")]
-    LeaderOverloaded,
     /// Each voter with the newest log of the majority has `never_leads`.
     WinnerNeverLeads,
     /// A node holds more commands than its `max_log`, which was lowered, so it cannot take the leader's next entry.

@@ -224,9 +224,6 @@ fn world_with_state_bytes<P: Command>(
     })
 }
 
-#[doc(hidden)]
-pub use self::world_with_random_faults as rough_world;
-
 /// A simulation of replicas, with random faults.
 #[must_use]
 pub fn world_with_random_faults<P: Command>(seed: u64) -> Simulation<ReplicaServer<P>> {

@@ -21,10 +21,6 @@ pub use payload::Payload;
 pub use writes::AsyncStorageFlaw;
 use writes::Writes;
 
-// A re-export cannot be deprecated, but unlike a type alias it allows `use LateFlaw::*`.
-#[doc(hidden)]
-pub use writes::AsyncStorageFlaw as LateFlaw;
-
 /// A server of the simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Server {

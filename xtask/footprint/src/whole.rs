@@ -1,7 +1,6 @@
 //! A program with the whole API of the core: also the codec, the notation, `Replica` and witnesses.
 #![no_std]
 #![no_main]
-#![allow(deprecated, reason = "a deprecated function must not panic either")]
 
 extern crate alloc;
 
@@ -109,8 +108,6 @@ calls! {
     drain(Replica::servers(any()));
     Replica::begin_quorum_check(any());
     Replica::has_quorum_without(any(), any(), any());
-    #[allow(deprecated, reason = "it must not panic either")]
-    drain(Replica::operator_problems(any()));
     Replica::restore_commit_index(any(), any());
     Replica::snapshot_in(any(), any());
     Replica::log_bytes_after(any(), any());
@@ -182,7 +179,6 @@ calls! {
     Witnesses::contains(any(), any());
     Witnesses::is_passed_on(any());
     Witnesses::handle_reply(any(), any(), any());
-    Witnesses::note_stored(any(), any());
     Witnesses::note_timeout(any(), any());
     Witnesses::next_call(any(), any());
     Witnesses::in_use(any(), any());

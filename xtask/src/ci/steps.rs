@@ -94,24 +94,11 @@ pub(super) const REAL_TIME: &[Step] = &[
 const ENGINES: &[Tool] = &[Cross, Vite, Browser, Engines];
 const OTHER_NODE: &[Tool] = &[Cross, Vite, Browser, Conda, Unix, Namespaces];
 
-/// Other names for steps: two groups, and then deprecated names with the step that includes each.
+/// Names for groups of steps.
 #[rustfmt::skip]
-pub(super) const ALIASES: [(&str, &[&str]); 15] = [
+pub(super) const ALIASES: [(&str, &[&str]); 2] = [
     ("chips", &["python-lint", "chip-esp32-c3", "chip-nrf52840", "chip-nucleo", "chip-pico2"]),
     ("engines", &["firefox-npm", "firefox-e2e", "webkit-npm", "webkit-e2e"]),
-    ("boards", &["firmware-test"]),
-    ("build", &["rust"]),
-    ("documented", &["compat"]),
-    ("e2e-live", &["e2e"]),
-    ("embedded", &["rust"]),
-    ("gates", &["limits"]),
-    ("host", &["rust"]),
-    ("journeys", &["e2e", "e2e-views"]),
-    ("kv", &["rust"]),
-    ("npm-clients", &["npm"]),
-    ("pack", &["page"]),
-    ("peers", &["compare"]),
-    ("worlds", &["rust"]),
 ];
 
 #[derive(Debug)]

@@ -121,12 +121,13 @@ impl ReplicaDisk {
             return Ok(stored);
         }
         if !self.hard_state.is_empty() {
-            let (term, vote) = codec::decode_hard_state(&self.hard_state, &stored.limits)?;
+            let (term, vote) =
+                codec::decode_hard_state(&self.hard_state, &codec::Limits::default())?;
             stored.current_term = term;
             stored.voted_for = vote;
         }
         if let Some(metadata) = &self.metadata {
-            stored.snapshot = Some(Snapshot::decode(metadata, &stored.limits)?);
+            stored.snapshot = Some(Snapshot::decode(metadata, &codec::Limits::default())?);
         }
         for record in self.records.values() {
             stored.push(&record.bytes)?;
