@@ -208,7 +208,7 @@ impl AdminServer {
         let cannot =
             |reason| format!("cannot pass the request to the leader, node {leader}: {reason}");
         let session = reports::connect(&self.handle.peers, leader).await;
-        let mut session: Session = session.map_err(|it| cannot(it.reason()))?;
+        let mut session: Session = session.map_err(cannot)?;
         let is_forwarded = true;
         session
             .request(Request::Transfer { to, is_forwarded }, FORWARD_TIMEOUT)
@@ -240,7 +240,7 @@ impl AdminServer {
         skipped.await.map_err(|it: Error| it.to_string())
     }
 
-    /// Fails if a [custom](crate::custom) node still has its older format, which a membership entry would end.
+    /// Fails until a [custom](crate::custom) node has its cluster ID. Any other entry would end the old format without one.
     async fn check_format(&self) -> Reply<()> {
         let identity = &self.handle.peers.identity;
         let is_old = || {
@@ -252,11 +252,7 @@ impl AdminServer {
             sleep(FORMAT_WAIT / 100).await;
         }
         match is_old() {
-            true => Err(
-                "this needs a cluster with a leader and the format of version 0.1.4: upgrade all nodes, and start them \
-                 without the option that keeps the old format"
-                    .into(),
-            ),
+            true => Err("this needs a cluster with a leader: start a majority of the nodes".into()),
             false => Ok(()),
         }
     }

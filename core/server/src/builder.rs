@@ -82,8 +82,8 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Sets whether an upgrade waits for [`Service::finalize_upgrade`], so that you can still roll back after all nodes run
     /// the new binary. Default: `false`, which finalizes an upgrade as soon as all members are ready.
     ///
-    /// This holds a new [`VERSION`](StateMachine::VERSION), new steps of a schema, and raftbare's own changes to the format of
-    /// a database. One member with this option holds the whole cluster. A new cluster starts at the version of its binaries.
+    /// This holds a new [`VERSION`](StateMachine::VERSION), and new steps of a schema. One member with this option holds the
+    /// whole cluster. A new cluster starts at the version of its binaries.
     /// A long hold of a state in memory needs [`downgrade`](StateMachine::downgrade).
     #[doc(alias("rollback", "preserve_downgrade"))]
     pub fn hold_upgrades(mut self, holds: bool) -> Self {
@@ -350,8 +350,6 @@ impl<M: StateMachine + Send> Builder<M> {
     /// The witness must respond, and first persists that this node has dismissed it. That fences the other server, even if
     /// it is only partitioned or frozen: that server acknowledges no later write, and cannot be recovered as well.
     /// Afterwards, you can add the witness again with a new node ID.
-    ///
-    /// If a node runs an earlier release, first read "Witnesses" in the repository's `docs/guides/earlier-releases.md`.
     #[doc(alias("force_new_cluster", "quorum_loss"))]
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
         self.settings.recover(others).await

@@ -1,4 +1,4 @@
-//! Hidden interfaces that the key-value server and the simulator use, and that released versions have exported.
+//! Hidden interfaces that the key-value server and the simulator use.
 //!
 //! May import every other module. No other module imports this one.
 

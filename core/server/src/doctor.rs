@@ -3,8 +3,7 @@
 //! This is not a stable API. It is public so that simulated clusters run the same rules as the command.
 //!
 //! The doctor sees what the connected node reaches: the members, the addresses in its peer list, `first_nodes` or `join`, and a
-//! node of another cluster that expects a member there. Of another cluster's nodes, and of members with release 0.1.4, it learns
-//! only the identity and the membership.
+//! node of another cluster that expects a member there. Of another cluster's nodes, it learns only the identity and the membership.
 //!
 //! It offers to remove a member only if another voter has just served a linearizable read, and a working quorum remains. It
 //! judges health as `status` does, but also counts what no single node reports, such as a listed peer that is not a member.

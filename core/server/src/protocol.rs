@@ -17,14 +17,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare_service::engine;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::error::sqlite_failure;
 
 /// The long-poll timeout: how long a node holds a watch before the client must renew it.
 pub(crate) const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// During a long poll, a node sends an empty frame this often, if the client's handshake allows that.
+/// During a long poll, a node sends an empty frame this often. Without that, a watch would need up to 22 s to leave a
+/// partitioned node.
 pub(crate) const WATCH_KEEPALIVE: Duration = Duration::from_millis(500);
 
 /// The maximum length of a frame between a client and a node.
@@ -35,7 +36,7 @@ pub(crate) const MAX_CONTENT: usize = MAX_FRAME - 64;
 /// The prefix of the error text for a skipped poison command. Do not change it: clients recognize the error only by this text.
 const SKIPPED: &str = "`apply` has failed at this command";
 
-/// A client's request. Nodes before version 0.1.4 know only the first three variants.
+/// A client's request.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     /// A command. Retries with the same session and sequence number are deduplicated.
@@ -62,15 +63,9 @@ pub(crate) enum Request {
     End { session: u64, first_unacked: u64 },
     /// A peer asks for a copy of the state. See [`state_transfer`](crate::backend::state_transfer).
     Transfer {
-        /// Whether the peer wants the log entries after a copy of a database, too. Releases before 0.1.6 neither send nor read
-        /// this field.
-        #[serde(deserialize_with = "false_if_missing")]
+        /// Whether the peer wants the log entries after a copy of a database, too.
         wants_log: bool,
     },
-}
-
-fn false_if_missing<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
-    Ok(bool::deserialize(from).unwrap_or(false))
 }
 
 /// The consistency of a query. The variant names are part of the JSON protocol.

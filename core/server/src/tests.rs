@@ -22,8 +22,6 @@ use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
 use crate::{Context, Error, Service, StateMachine, Stop, StopKind};
 
-mod client_versions;
-
 async fn start<M: StateMachine + Send>(config: NodeConfig) -> Result<Service<M>, Stop> {
     launch::start(config).await.map(Service::new)
 }

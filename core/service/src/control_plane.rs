@@ -231,12 +231,11 @@ impl ControlPlane {
             let local = local_health();
             let own = engine.replica().node().id();
             self.stores.record(own, local.lacks_store);
-            let may_send = local.may_send_reports;
             let is_refused = local.admission != Admission::Accepted;
             let report = self
                 .tolerance
                 .step(engine, local, &self.diagnostics, now_ms);
-            for to in engine.replica().servers().filter(|_| may_send) {
+            for to in engine.replica().servers() {
                 emit(Output::Send(to, Packet::Frame(report.clone())));
             }
             refused_leader_target = self.step_refused_leader(engine, is_refused, now_ms);

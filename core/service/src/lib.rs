@@ -45,7 +45,7 @@ extern crate alloc;
 // | `state` | everything that the log determines: entries, sessions, membership, the snapshot format |
 // | `engine` | requests on any node, with backpressure; dry runs of commands; membership changes; versions |
 // | `maintenance` | optional steps: poison recovery, session expiry, consistency checks, diagnostics, the witness policy |
-// | `witness`, `check`, `compat` | a witness's record, frames and protocol; the determinism check; deprecated names |
+// | `witness`, `check` | a witness's record, frames and protocol; the determinism check |
 // | `control_plane` | one turn of a server: the order of those steps, the fault tolerance, and the handover at a shutdown |
 pub mod bootstrap;
 mod check;

@@ -226,8 +226,8 @@ pub enum Hooks<M> {
     Database {
         /// Replaces [`StateMachine::apply`], because a command can fail in a database.
         apply: ApplyBytes<M>,
-        /// Runs at the entry that finalizes a version. The context has the new version. The flag marks an entry that
-        /// release 0.1.4 cannot apply: it upgrades the database, and forbids a `DROP TABLE` that cascades.
+        /// Runs at the entry that finalizes a version. The context has the new version. The flag marks an
+        /// `Entry::Migrate`: it ends format 1 of the database, and forbids a `DROP TABLE` that cascades.
         migrate: fn(&mut M, &Context, bool),
         /// Returns the current flags.
         flags: fn(&M) -> DatabaseFlags,
@@ -242,7 +242,7 @@ pub enum Hooks<M> {
 #[derive(Debug, Clone, Copy, Default)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct DatabaseFlags {
-    /// Commands still get the results of release 0.1.4.
+    /// Commands still get the results of format 1.
     pub needs_upgrade: bool,
     /// The runtime must commit before the next entry is applied.
     pub needs_commit: bool,

@@ -25,13 +25,13 @@ pub enum PeerFrame<'a> {
 }
 
 impl<'a> PeerFrame<'a> {
-    /// The prefix of [`Health`](Self::Health), since release 0.1.4.
+    /// The prefix of [`Health`](Self::Health).
     pub const HEALTH: [u8; 2] = [TAG, 0x40];
-    /// The prefix of [`FaultTolerance`](Self::FaultTolerance), since release 0.1.5.
+    /// The prefix of [`FaultTolerance`](Self::FaultTolerance).
     pub const FAULT_TOLERANCE: [u8; 2] = [TAG, 0x41];
-    /// The prefix of [`TableChecksums`](Self::TableChecksums), since release 0.1.5.
+    /// The prefix of [`TableChecksums`](Self::TableChecksums).
     pub const TABLE_CHECKSUMS: [u8; 2] = [TAG, 0x42];
-    /// The prefix of [`Announcement`](Self::Announcement), since release 0.1.5.
+    /// The prefix of [`Announcement`](Self::Announcement).
     pub const ANNOUNCEMENT: [u8; 2] = [TAG, 0x43];
 
     /// Sorts a frame by its prefix.

@@ -8,9 +8,8 @@ use crate::codec::format::FormatError;
 
 /// The formats of an older application, which wrote the log without an engine.
 ///
-/// Nodes of the predecessor can share a cluster with engines. The engines append no entries of their own until an
-/// engine [proposes a member](crate::engine::Engine::propose_member). From that entry on, the predecessor's entries are
-/// ignored.
+/// Engines replay the predecessor's entries and snapshots. They append no entries of their own until an engine
+/// [proposes a member](crate::engine::Engine::propose_member). From that entry on, the predecessor's entries are ignored.
 #[derive(Debug)]
 pub struct Predecessor<M> {
     /// Returns whether an entry has the predecessor's format.

@@ -15,6 +15,8 @@ pub use cases::{Case, Outcome, Response};
 use crate::ports;
 
 const MAX_HANDSHAKE: usize = 1 << 16;
+/// The server's `Details`, with each field empty.
+const DETAILS: [u8; 6] = [0; 6];
 
 /// The peers of a case. Each responds to a handshake as the case says, and then closes the connection.
 #[derive(Debug)]
@@ -54,7 +56,7 @@ impl Peers {
                 while let Ok((mut stream, _)) = listener.accept().await {
                     let hello = read_frame(&mut stream, MAX_HANDSHAKE).await;
                     if let (Ok(_), Some(welcome)) = (hello, &welcome) {
-                        let _ = write_value(&mut stream, welcome, MAX_HANDSHAKE).await;
+                        let _ = write_value(&mut stream, &(welcome, DETAILS), MAX_HANDSHAKE).await;
                     }
                     count.fetch_add(1, Ordering::Relaxed);
                 }

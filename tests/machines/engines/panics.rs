@@ -226,10 +226,10 @@ fn a_skip_request_never_drops_other_writes() {
 }
 
 #[test]
-fn the_report_of_a_member_with_version_0_1_4_is_not_evidence() {
+fn a_report_whose_second_frame_is_lost_is_not_evidence() {
     let mut fleet = Fleet::new([BAD; 3]);
     fleet.settle();
-    // Node 3 sends only the kinds of frames that version 0.1.4 has.
+    // The frames that follow a report have these tags.
     fleet.network.drops = |it| it.from == 3 && matches!(it.bytes[..], [0x27, 10..=255, ..]);
     assert_eq!(fleet.write(1, POISON, 7), Err(Error::TimedOut));
     assert_kept(fleet, version(0));

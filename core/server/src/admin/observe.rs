@@ -102,7 +102,7 @@ impl Observer {
         };
         // Without a survey request, a node also responds while its thread hangs.
         let (peer, nodes) = match dial(address, &Hello::Witness, &details, tls).await {
-            Ok((_, Ok(peer), details)) => (peer, details.unwrap_or_default().nodes),
+            Ok((_, Ok(peer), details)) => (peer, details.nodes),
             Ok((_, Err(refusal), _)) => return Ok(Answer::Stranger(refusal.to_string())),
             Err(error) => {
                 if let Some(failure) = TlsFailure::of(&error) {
@@ -111,7 +111,7 @@ impl Observer {
                 return Ok(match error.kind() {
                     ErrorKind::InvalidData => Answer::Stranger(error.to_string()),
                     ErrorKind::UnexpectedEof => Answer::Silent(
-                        "it closes the connection, as a proxy or raftbare before 0.1.4 does".into(),
+                        "it closes the connection, as a proxy without its node does".into(),
                     ),
                     _ => Answer::Silent(error.to_string()),
                 });
@@ -127,8 +127,6 @@ impl Observer {
                 Err(reason) => view.add_missing_status(reason),
             },
             Ok((_, Err(refusal), _)) => view.add_refusal(&refusal, own),
-            // Releases before 0.1.5 hang up at this handshake.
-            Err(error) if error.kind() == ErrorKind::UnexpectedEof => {}
             Err(error) => view.add_missing_status(error),
         }
         Ok(Answer::Server(view))

@@ -1,8 +1,7 @@
 //! The admin protocol: one request for each connection, in frames of JSON.
 //!
 //! The node speaks first, with a [`Reply`] of [`NodeInfo`]. It then reads a [`Request`], and sends another `Reply`. Both ends
-//! ignore fields that they do not know. So release 0.1.5 ignores what later nodes tell the doctor about their TLS files and
-//! failed handshakes.
+//! ignore fields that they do not know.
 
 use std::io;
 use std::time::Duration;
@@ -127,8 +126,6 @@ pub(crate) enum State {
     Ok,
     /// The server runs, but could not complete a linearizable read.
     NotServing,
-    /// The server runs, but predates this protocol.
-    OlderVersion,
     Unreachable,
 }
 

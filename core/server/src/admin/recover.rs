@@ -90,8 +90,9 @@ pub(crate) struct Recovery {
     /// The witnesses that must be dismissed first, to fence the other servers.
     witnesses: Vec<Member>,
     membership: Membership,
-    /// Whether the log has a membership. Stores of the key-value server from before 0.1.4 have none.
-    pub(crate) has_membership: bool,
+    /// A member that the membership lacks, so that it has no address at which to check it. The key-value server registers a
+    /// member only once that member has answered its leader.
+    pub(crate) unregistered: Option<u64>,
     /// The marker of a node that has stopped because the others lack its writes. Their newer logs then do not count.
     pub(crate) last_copy: Option<PathBuf>,
 }
@@ -154,7 +155,10 @@ impl Recovery {
         });
         Ok(Self {
             removed: removed.collect(),
-            has_membership: !membership.members().is_empty(),
+            unregistered: others
+                .iter()
+                .copied()
+                .find(|id| membership.get(*id).is_none()),
             last_copy: None,
             membership,
             store,
@@ -169,7 +173,7 @@ impl Recovery {
         let members = self.membership.members().iter();
         for server in members.filter(|it| it.id != own && it.witness_address().is_none()) {
             let dialed = dial(&server.address, &Hello::Witness, &Details::default(), tls).await;
-            if let Ok((_, Ok(peer), Some(details))) = dialed
+            if let Ok((_, Ok(peer), details)) = dialed
                 && peer.store == server.store
                 && details.nodes.contains_key(&peer.id)
                 && !details.nodes.contains_key(&own)

@@ -153,7 +153,7 @@ fn fill(
 ) -> Result<(), StoreError> {
     let node = NodeId::new(id);
     let snapshot = Snapshot::for_new_cluster(position, node, state);
-    store.save_own_snapshot(0, state)?;
+    store.save_own_snapshot(state)?;
     store.copy([], Some(&snapshot))?;
     let mut stored = Stored::<Payload>::default();
     stored.current_term = position.term;

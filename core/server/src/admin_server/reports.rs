@@ -121,11 +121,7 @@ async fn of_server(peers: &Arc<Peers>, id: u64) -> NodeReport {
             let report = session.request(Request::Node, REPORT_TIMEOUT).await;
             report.unwrap_or_else(failed)
         }
-        Err(Failure::OlderVersion) => NodeReport {
-            state: State::OlderVersion,
-            ..NodeReport::OK
-        },
-        Err(Failure::Unreachable(reason)) => failed(reason),
+        Err(reason) => failed(reason),
     }
 }
 
@@ -157,30 +153,9 @@ fn listed(member: Member, node: NodeReport) -> MemberReport {
     }
 }
 
-/// Why there is no admin connection to a member.
-pub(super) enum Failure {
-    OlderVersion,
-    Unreachable(String),
-}
-
-impl Failure {
-    pub(super) fn reason(self) -> String {
-        match self {
-            Self::OlderVersion => "it runs raftbare before 0.1.5: upgrade it".into(),
-            Self::Unreachable(reason) => reason,
-        }
-    }
-}
-
 /// Opens an admin connection to another server.
-pub(super) async fn connect(peers: &Peers, id: u64) -> Result<Session, Failure> {
-    let found = reachability::check_server(peers, id).await;
-    let address = found.map_err(Failure::Unreachable)?;
+pub(super) async fn connect(peers: &Peers, id: u64) -> Result<Session, String> {
+    let address = reachability::check_server(peers, id).await?;
     let stream = protocol::connect(&address, Some(peers.identity.info()), peers.tls()).await;
-    let stream = stream.map_err(|error| match error.kind() {
-        // It has just accepted the handshake of a peer, and hangs up at this one.
-        std::io::ErrorKind::UnexpectedEof => Failure::OlderVersion,
-        _ => Failure::Unreachable(error.to_string()),
-    })?;
-    Session::begin(stream).await.map_err(Failure::Unreachable)
+    Session::begin(stream.map_err(|error| error.to_string())?).await
 }

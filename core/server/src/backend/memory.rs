@@ -239,8 +239,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         };
         let (sender, file) = channel();
         disk.begin(Task::CreateSnapshot(sender));
-        let temporary = self.copy.new_spool();
-        let spool = move || Some(file.recv().ok()?.map_or(temporary, Spool::in_store));
+        let spool = move || file.recv().ok().map(Spool::in_store);
         self.copy.save(engine, false, spool, then);
     }
 

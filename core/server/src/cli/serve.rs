@@ -246,7 +246,7 @@ fn parse_election_timeout(text: &str) -> Result<u64, &'static str> {
         .map_err(|_| "write a whole number of milliseconds, such as 1500")
 }
 
-/// Returns 1 if a restart can help. [`Stop::exit_code`] must keep its released codes, which do not always say that.
+/// Returns 1 if a restart can help. The documented codes of [`Stop::exit_code`] do not always say that.
 fn exit_code(stop: &Stop) -> u8 {
     match stop.kind() {
         StopKind::Unreachable => 1,

@@ -10,7 +10,7 @@ use tokio::task::unconstrained;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::net::frames::{buffered, read_frame, write_value};
-use crate::net::handshake::{Details, Hello, Refusal, TOO_OLD, decode, dial};
+use crate::net::handshake::{Details, Hello, Refusal, decode, dial, too_old};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
@@ -25,13 +25,7 @@ pub(super) struct Responder {
     /// See [`Details::incarnation`].
     pub(super) incarnation: u64,
     /// See [`Details::version`].
-    pub(super) version: Option<u32>,
-}
-
-impl Responder {
-    pub(super) fn sends_keepalives(self) -> bool {
-        self.version.is_some()
-    }
+    pub(super) version: u32,
 }
 
 #[derive(Debug)]
@@ -57,8 +51,8 @@ impl Connection {
             Refusal::Full(_) => io::Error::other(refusal.to_string()),
             _ => io::Error::new(io::ErrorKind::InvalidData, refusal.to_string()),
         })?;
-        let details = details.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, TOO_OLD))?;
-        let (incarnation, version) = (details.incarnation, details.version);
+        let incarnation = details.incarnation;
+        let version = details.version.ok_or_else(too_old)?;
         let members = Members {
             cluster: peer.cluster,
             nodes: details.nodes,

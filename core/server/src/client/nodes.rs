@@ -15,7 +15,7 @@ use super::pool::Pool;
 use crate::Error;
 use crate::net::address::{self, Address};
 use crate::net::tls::Tls;
-use crate::protocol::{Members, Request, Response, WATCH_TIMEOUT};
+use crate::protocol::{Members, Request, Response};
 use crate::util::lock::lock;
 
 /// How long a node may be silent before the client fails over. Each timeout of that node within a call adds this much again.
@@ -168,12 +168,8 @@ impl Nodes {
                 let result = if request.is_watch() {
                     // A long poll is not a failure, so its time does not count against the limit, unless an attempt has failed.
                     let sent = Instant::now();
-                    let silence = match node.sends_keepalives() {
-                        true => idle_timeout,
-                        false => WATCH_TIMEOUT + idle_timeout,
-                    };
-                    let result = connection.send_request(&request, silence).await;
-                    if node.sends_keepalives() && sent.elapsed() > HEALTHY_POLL + silence {
+                    let result = connection.send_request(&request, idle_timeout).await;
+                    if sent.elapsed() > HEALTHY_POLL + idle_timeout {
                         // The cluster has worked since the earlier failures.
                         (started, failures) = (Instant::now(), Failures::default());
                     } else if failures.0.is_empty() {

@@ -341,5 +341,5 @@ async fn probe(peers: &Peers, to: u64, address: &str) -> Result<Found, Failure> 
         Refusal::NoStore => failure(Problem::Unreachable { node }, refusal.to_string()),
         _ => failure(Problem::RefusedBy { node }, refusal.to_string()),
     })?;
-    Ok((peer, details.unwrap_or_default().nodes))
+    Ok((peer, details.nodes))
 }

@@ -23,7 +23,7 @@ use crate::{Status, Stop, StopKind};
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const KEEPALIVE: Duration = Duration::from_secs(1);
 /// The peer counts as gone after this long without a frame.
-pub(crate) const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The name of an empty marker file in the store. It exists once a cluster has started to add the node.
 const MARKER_FILE: &str = "joined";
@@ -142,11 +142,7 @@ pub(crate) async fn request_join(
         let marked = replace(&store_dir.join(MARKER_FILE), &[]);
         marked.map_err(|error| io::Error::other(Stop::of_file(error)))?;
     }
-    // Versions before 0.1.4 send nothing but the result.
-    let silence = details
-        .as_ref()
-        .map_or(KEEPALIVE_TIMEOUT * 5, |_| KEEPALIVE_TIMEOUT);
-    for (id, address) in details.into_iter().flat_map(|it| it.nodes) {
+    for (id, address) in details.nodes {
         peers.suggest(id, address);
     }
     let on_wait = |has_frame| {
@@ -154,7 +150,7 @@ pub(crate) async fn request_join(
             on_progress();
         }
     };
-    let joined = read_result(&mut stream, silence, on_wait).await?;
+    let joined = read_result(&mut stream, on_wait).await?;
     Ok(joined.map_err(failure))
 }
 
@@ -171,11 +167,10 @@ pub(crate) fn failure(reason: String) -> Stop {
 /// Echoes keepalives until the result arrives. After each wait, calls `on_wait` with whether a frame has arrived.
 pub(crate) async fn read_result(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
-    silence: Duration,
     mut on_wait: impl FnMut(bool),
 ) -> io::Result<JoinResult> {
     loop {
-        let frame = timeout(silence, read_frame(stream, MAX_HANDSHAKE)).await;
+        let frame = timeout(KEEPALIVE_TIMEOUT, read_frame(stream, MAX_HANDSHAKE)).await;
         on_wait(matches!(frame, Ok(Ok(_))));
         let frame = frame.map_err(|_| io::Error::other("the member has gone silent"))??;
         if !frame.is_empty() {

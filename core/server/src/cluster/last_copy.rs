@@ -2,7 +2,7 @@
 //!
 //! The node knows this only from its commit index, which it does not store. After a restart, the leader would overwrite its log.
 //! So the node writes a marker beside that of a [removal](super::removal): the empty file `store/last-copy`, or
-//! `node-ID.last-copy`. Only `recover` deletes it. Releases up to 0.1.10 ignore it.
+//! `node-ID.last-copy`. Only `recover` deletes it.
 
 use std::path::{Path, PathBuf};
 

@@ -127,7 +127,7 @@ table! {
             "cannot catch up, because commands arrive faster than its disk and its processor apply them";
         define(COPY_OUTDATED) => at_node(Wait),
             "needs another copy of the database, because it did not get the log after the last copy. The node that sent the copy \
-             has gone away, or runs raftbare 0.1.5 or older. If that repeats, upgrade all servers, or reduce the writes";
+             has gone away. If that repeats, reduce the writes";
     }
     MemberRejectsEntries = "member_rejects_entries" {
         problem(MemberTakesNothing(_)) => at_node(CorrectSettings),
@@ -338,7 +338,7 @@ table! {
     }
     WitnessWaits = "witness_waits" {
         problem(WitnessWaits { .. }) => at_node(CorrectSettings),
-            "the witness waits for node {node}, which must run with raftbare 0.1.4 or newer, and with the same witness";
+            "the witness waits for node {node}, which must run with the same witness";
     }
     WitnessStorageSlow = "witness_storage_slow" {
         define(STORAGE_SLOW) => at_node(CheckDisk), "needs over 300 ms to store a vote, which delays a failover";
@@ -429,7 +429,7 @@ table! {
         detailed(STEP_HELD_BACK) => here(CorrectAllBinaries),
             "holds back step {step} of SCHEMA, which fails on its rows: {error}. No new step runs until that step is \
              corrected, or commands repair the rows. The cluster stays at step {version}, and works with any binary that has \
-             that step and raftbare 0.1.5 or newer";
+             that step";
         detailed(NO_SPACE_FOR_COPY) => here(FreeDiskSpace),
             "holds back the new steps of SCHEMA, which are too slow to rehearse without a copy of its database. Its disk needs \
              {megabytes} MB more for that copy, and also space for what the steps write";

@@ -4,8 +4,7 @@
 //! Otherwise the removed members could restart, and form the old cluster again while the recovered node is down. They would
 //! stop at their next contact with that node, whose cluster lacks the writes that they have acknowledged meanwhile.
 //!
-//! The marker is the empty file `store/removed`, since release 0.1.5. The key-value server has `node-ID.removed` instead,
-//! since 0.1.7. Older releases ignore both.
+//! The marker is the empty file `store/removed`. The key-value server has `node-ID.removed` instead.
 
 use std::path::{Path, PathBuf};
 

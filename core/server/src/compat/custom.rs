@@ -1,4 +1,4 @@
-//! Runs a service behind a protocol that predates this crate, for the key-value server. This is not a stable API.
+//! Runs a service behind a protocol of its own, for the key-value server. This is not a stable API.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -23,7 +23,7 @@ use crate::cluster::last_copy;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::inbox::{self, Call};
 use crate::net::accept::{ConnectionPermit, accept};
-use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode};
+use crate::net::handshake::{Details, Hello, Refusal, decode, decode_hello, decode_welcome};
 use crate::net::stream::Stream;
 use crate::node::launch::launch;
 use crate::rpc::connection::Connections;
@@ -106,18 +106,21 @@ pub fn has_last_copy(id: u64, data_dir: &Path) -> bool {
 }
 
 async fn finish_recovery(id: u64, recovery: Recovery, witnesses: Witnesses) -> Result<(), Stop> {
-    // A node with the marker cannot start, so it cannot get the new format.
-    if !recovery.has_membership && recovery.last_copy.is_some() {
-        warn!(
-            "the old format has no addresses, so nothing checks the other servers: start this node only if they are stopped, \
-             and none of them was recovered"
-        );
-    } else if !recovery.has_membership {
-        let text = format!(
-            "the store of node {id} has no addresses, so nothing can check the other servers. Make sure that they stay \
-             off, create the empty file `node-{id}.last-copy` in the data directory, and repeat this"
-        );
-        return Err(Stop::usage(text).with_kind(StopKind::WrongData));
+    match (recovery.unregistered, &recovery.last_copy) {
+        (None, _) => {}
+        // A node with the marker cannot start, so it can never learn that address.
+        (Some(other), Some(_)) => warn!(
+            "this store has no address for node {other}, so nothing checks that server: start this node only if the other \
+             servers are stopped, and none of them was recovered"
+        ),
+        (Some(other), None) => {
+            let text = format!(
+                "node {id} cannot be recovered: its store has no address for node {other}, so nothing can check that server. \
+                 If a majority can run, start this node instead. Otherwise, make sure that the other servers stay off, create \
+                 the empty file `node-{id}.last-copy` in the data directory, and repeat this"
+            );
+            return Err(Stop::usage(text).with_kind(StopKind::WrongData));
+        }
     }
     recovery.check_membership(None).await?;
     let has_witnesses = matches!(witnesses, Witnesses::Dismiss(_));
@@ -139,10 +142,7 @@ pub fn check_place(text: &str) -> Result<(), String> {
 /// Returns whether this handshake response comes from a witness.
 #[must_use]
 pub fn is_from_witness(response: &[u8]) -> bool {
-    matches!(
-        decode::<Welcome, Details>(response),
-        Ok((Err(Refusal::Witness), _))
-    )
+    matches!(decode_welcome(response), Ok((Err(Refusal::Witness), _)))
 }
 
 /// Returns the record of the witness at this address, if it has one. The caller must apply a timeout.
@@ -224,7 +224,7 @@ impl<M: StateMachine + Send> Access<M> {
     /// Returns whether this handshake frame comes from a [`Client`](crate::Client) of this service.
     #[must_use]
     pub fn is_client(hello: &[u8]) -> bool {
-        matches!(decode::<_, Details>(hello), Ok((Hello::Client, Some(it))) if it.service == M::SERVICE_NAME)
+        matches!(decode_hello(hello), Ok((Hello::Client, details)) if details.service == M::SERVICE_NAME)
     }
 
     /// Returns whether this handshake frame comes from a [`Witness`](crate::Witness) that is joining.
@@ -239,13 +239,13 @@ impl<M: StateMachine + Send> Access<M> {
     /// Returns whether this handshake frame opens an admin connection.
     #[must_use]
     pub fn is_admin(hello: &[u8]) -> bool {
-        matches!(decode::<_, Details>(hello), Ok((Hello::Admin(_), _)))
+        matches!(decode_hello(hello), Ok((Hello::Admin(_), _)))
     }
 
     /// Returns whether this handshake frame is a request to join the cluster.
     #[must_use]
     pub fn is_joining(hello: &[u8]) -> bool {
-        matches!(decode::<_, Details>(hello), Ok((Hello::Join(_), _)))
+        matches!(decode_hello(hello), Ok((Hello::Join(_), _)))
     }
 
     /// Completes the handshake, and serves the connection with this crate's own protocol.
@@ -255,8 +255,8 @@ impl<M: StateMachine + Send> Access<M> {
 
     /// Lets the node learn from a handshake that is refused before [`serve`](Self::serve).
     pub fn observe(&self, hello: &[u8]) {
-        if let Ok((hello, details)) = decode(hello) {
-            self.connections.report_claim(&hello, details.as_ref());
+        if let Ok((hello, details)) = decode_hello(hello) {
+            self.connections.report_claim(&hello, &details);
         }
     }
 
@@ -264,7 +264,7 @@ impl<M: StateMachine + Send> Access<M> {
     /// while this node was away.
     pub fn learn_address(&self, hello: &[u8]) {
         let identity = &self.connections.identity;
-        if let Ok((Hello::Node { peer, .. }, Some(Details { mut nodes, .. }))) = decode(hello)
+        if let Ok((Hello::Node { peer, .. }, Details { mut nodes, .. })) = decode_hello(hello)
             && self.address(peer.id).is_none()
             && peer.cluster.is_some_and(|id| identity.is_own_cluster(id))
             && let Some(address) = nodes.remove(&peer.id)

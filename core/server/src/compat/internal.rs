@@ -1,32 +1,26 @@
-//! The paths under which version 0.1.4 exported parts of the transport and the storage. The key-value server of this
-//! repository uses them. They are not a stable API.
-//!
-//! Renamed items are re-exported under their released names. The compiler ignores `deprecated` on a re-export.
+//! The parts of the transport and the storage that this repository's binaries and tests use. They are not a stable API.
 
 #![allow(
     missing_docs,
-    reason = "only paths and aliases of items that are documented where they are defined"
+    reason = "only paths of items that are documented where they are defined"
 )]
 
 pub mod accept {
-    pub use crate::net::accept::{
-        ClientLimit as Clients, ConnectionPermit as Place, ConnectionPermit, accept,
-        raise_file_limit,
-    };
+    pub use crate::net::accept::{ConnectionPermit, accept, raise_file_limit};
 }
 
 pub mod checksum {
-    pub use crate::util::checksum::{Hasher, checksum};
+    pub use crate::util::checksum::checksum;
 }
 
 pub mod disk {
-    pub use crate::storage::disk::{Payload, SNAPSHOT_LOADED, StoreTimes};
+    pub use crate::storage::disk::{SNAPSHOT_LOADED, StoreTimes};
 }
 
-pub mod folder {
+pub mod data_dir {
+    pub use crate::storage::atomic_file::replace;
     pub use crate::storage::data_dir::{
-        check_name, create as make, create_private as make_private, is_in_memory, private_file,
-        sync, sync_name,
+        check_name, create, create_private, is_in_memory, sync_name,
     };
 }
 
@@ -37,9 +31,7 @@ pub mod frames {
 }
 
 pub mod links {
-    pub use crate::net::links::{
-        Handshaker as Greeter, LinkOptions, Links, MAX_HANDSHAKE as MAX_GREETING, connect,
-    };
+    pub use crate::net::links::connect;
 }
 
 pub mod listen {
@@ -51,8 +43,8 @@ pub mod log {
     pub use crate::telemetry::log::{EscapedFields, LEVELS, LevelFilter, parse_level, subscriber};
 }
 
-pub mod record {
-    pub use crate::telemetry::recorder::{EventKind as Did, Recorder, line_about};
+pub mod recorder {
+    pub use crate::telemetry::recorder::{EventKind, Recorder, line_about};
 }
 
 pub mod signals {
@@ -61,13 +53,13 @@ pub mod signals {
 
 pub mod store {
     pub use crate::storage::log::{
-        Cause, Directory as Folder, DiskDirectory as DiskFolder, LogStore, Owner, Payload,
-        ReadSnapshot, Sizes, SnapshotFile, Store, StoreError, StoreFile, new_identity,
+        Cause, Directory, LogStore, Owner, Payload, ReadSnapshot, Sizes, SnapshotFile, Store,
+        StoreError, StoreFile, new_identity,
     };
 }
 
 pub mod stream {
-    pub use crate::net::stream::{CONNECT_TIMEOUT as PATIENCE, Connection, Stream};
+    pub use crate::net::stream::{CONNECT_TIMEOUT, Connection, Stream};
 }
 
 pub mod text {

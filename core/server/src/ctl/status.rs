@@ -78,7 +78,6 @@ fn node_health(member: &MemberReport) -> NodeHealth {
     let serves = match member.node.state {
         State::Ok if member.is_witness => None,
         State::Ok => Some(true),
-        State::OlderVersion => None,
         State::NotServing | State::Unreachable => Some(false),
     };
     NodeHealth {
@@ -174,7 +173,6 @@ fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 9] {
     let state = match member.node.state {
         State::Ok => "ok",
         State::NotServing => "not serving",
-        State::OlderVersion => "older raftbare",
         State::Unreachable => "unreachable",
     };
     let number = |value: &Value| {

@@ -84,9 +84,9 @@ impl Target {
         let stream = protocol::connect(address, None, Some(&tls)).await;
         stream.map_err(|error| {
             Failure::failed(match error.kind() {
-                ErrorKind::UnexpectedEof => format!(
-                    "{address} has closed the connection: check that the node uses TLS, and raftbare 0.1.5 or newer"
-                ),
+                ErrorKind::UnexpectedEof => {
+                    format!("{address} has closed the connection: check that the node uses TLS")
+                }
                 _ if TlsFailure::of(&error).is_some() => {
                     format!("cannot connect to {address}, because {HANDSHAKE_FAILS}: {error}")
                 }
@@ -125,7 +125,7 @@ async fn connect_to_socket(path: &Path) -> Outcome<Stream> {
     }
     Err(last_error.unwrap_or_else(|| {
         Failure::failed(format!(
-            "{} has no admin socket: check the path, and that the node is running, with raftbare 0.1.5 or newer",
+            "{} has no admin socket: check the path, and that the node is running",
             path.display()
         ))
         .starting_if(true)

@@ -64,7 +64,7 @@ impl Wait {
                     ));
                 }
                 Some(Obstacle::NoResult(reason)) => reason,
-                None => "the last result above says why. If a server runs raftbare before 0.1.5, it never reports".into(),
+                None => "the last result above says why".into(),
             };
             Failure::failed(format!(
                 "after {seconds} s, the cluster is not known to survive a failure: stop no member, and see `status`\n\

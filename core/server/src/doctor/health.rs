@@ -18,8 +18,7 @@ pub enum Health {
 /// What the verdict needs to know about one node.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NodeHealth {
-    /// Whether the node has just completed a linearizable read. `None` for a node that cannot be asked for one: a witness,
-    /// or a server of a release before 0.1.5.
+    /// Whether the node has just completed a linearizable read. `None` for a witness.
     pub(crate) serves: Option<bool>,
     pub(crate) has_problems: bool,
 }

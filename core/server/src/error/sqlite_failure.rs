@@ -6,7 +6,7 @@
 const WITH_CODE: &str = "the command has failed with SQLite code ";
 const WITHOUT_CODE: &str = "the command has failed, and has changed nothing: ";
 
-/// Returns the text for a failure. Release 0.1.4 names no code.
+/// Returns the text for a failure. Format 1 of the database names no code.
 #[cfg(feature = "sqlite")]
 pub(crate) fn encode(code: Option<i32>, cause: &str) -> String {
     match code {

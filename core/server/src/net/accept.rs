@@ -15,8 +15,9 @@ mod limit;
 pub(crate) mod loans;
 mod pending;
 
+pub(crate) use limit::ClientLimit;
 pub(crate) use limit::file_limit;
-pub use limit::{ClientLimit, raise_file_limit};
+pub use limit::raise_file_limit;
 pub use pending::ConnectionPermit;
 use pending::{PendingHandshakes, Serve};
 

@@ -15,7 +15,7 @@ use super::stream::{CONNECT_TIMEOUT, Stream};
 use super::tls::Tls;
 
 /// The maximum length of a handshake frame, in both directions.
-pub const MAX_HANDSHAKE: usize = 1 << 16;
+pub(crate) const MAX_HANDSHAKE: usize = 1 << 16;
 /// The delay before the next IP address of a host is tried in parallel, as in Happy Eyeballs.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// A connection that does not acknowledge bytes for this time counts as broken.

@@ -104,7 +104,7 @@ async fn ask(id: u64, addresses: &[String], own: &Identity, tls: Option<&Tls>) -
             let (_, welcome, details) = dialed.ok()?;
             let process = Process {
                 store: welcome.ok().filter(|peer| peer.id == id)?.store,
-                incarnation: details?.incarnation,
+                incarnation: details.incarnation,
             };
             Some((address, process))
         });

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -42,7 +42,7 @@ pub(crate) struct PeerInfo {
 
 impl PeerInfo {
     /// Returns the identity of a node of which only the ID is known.
-    pub(crate) fn legacy(id: u64) -> Self {
+    pub(crate) fn of_id(id: u64) -> Self {
         Self {
             id,
             address: String::new(),
@@ -65,41 +65,55 @@ pub(crate) enum Hello {
     /// A node that asks to join the cluster. The result follows once the membership change is complete.
     Join(PeerInfo),
     /// A server that connects to a witness, which responds with [`Refusal::Witness`]. A witness and `recover` also send this
-    /// to get a server's [`PeerInfo`]. Since version 0.1.4.
+    /// to get a server's [`PeerInfo`].
     Witness,
-    /// An admin tool, or this member on behalf of one. The [admin protocol](crate::admin::protocol) follows. Since version
-    /// 0.1.5.
+    /// An admin tool, or this member on behalf of one. The [admin protocol](crate::admin::protocol) follows.
     Admin(Option<PeerInfo>),
 }
 
 /// The response to [`Hello`].
 pub(crate) type Welcome = Result<PeerInfo, Refusal>;
 
-/// The extension of a handshake frame, which versions before 0.1.4 neither send nor read.
-#[derive(Debug, Default, Serialize, Deserialize)]
+/// The rest of a handshake frame. New fields go at the end, because each release ignores trailing bytes.
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Details {
     /// See [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME).
     pub(crate) service: String,
     /// A random number that changes at each start of a node. A log index identifies a state only within one incarnation,
     /// because `restore` and `recover` reuse indexes.
     pub(crate) incarnation: u64,
-    /// The addresses of the members. Only set in a response, and towards a witness. Since version 0.1.8, a peer that
+    /// The addresses of the members. Only set in a response, and towards a witness. A peer that
     /// advertises no address sends its own entry.
     pub(crate) nodes: BTreeMap<u64, String>,
-    /// Only sent by and to nodes with a peer list. Since version 0.1.5.
+    /// Only sent by and to nodes with a peer list.
     pub(crate) survey: Option<Survey>,
-    /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients. If both ends send
-    /// it, the node sends keepalives during a long poll. Without those, a watch needs up to 22 s to leave a partitioned
-    /// node. Since version 0.1.5.
+    /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients.
     pub(crate) version: Option<u32>,
+    /// The sender's release of raftbare, so that a later release can refuse by number. Releases up to 0.1.12 send none,
+    /// which decodes as an empty string.
+    #[serde(deserialize_with = "empty_if_missing")]
+    pub(crate) release: String,
 }
 
-/// The reason to refuse a handshake whose [`Details`] are missing or short.
-pub(crate) const TOO_OLD: &str =
-    "the other end runs a release before 0.1.5: stop it, and upgrade it";
+impl Default for Details {
+    fn default() -> Self {
+        Self {
+            service: String::new(),
+            incarnation: 0,
+            nodes: BTreeMap::new(),
+            survey: None,
+            version: None,
+            release: env!("CARGO_PKG_VERSION").to_owned(),
+        }
+    }
+}
+
+fn empty_if_missing<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    Ok(String::deserialize(from).unwrap_or_default())
+}
 
 /// A new connection, with the handshake response of the other end.
-pub(crate) type Dialed = (Stream, Welcome, Option<Details>);
+pub(crate) type Dialed = (Stream, Welcome, Details);
 
 /// Connects to an address and performs the handshake.
 pub(crate) async fn dial(
@@ -109,7 +123,7 @@ pub(crate) async fn dial(
     tls: Option<&Tls>,
 ) -> io::Result<Dialed> {
     let (stream, response) = connect(address, &encode(&(hello, details)), tls).await?;
-    let (welcome, details) = decode(&response)?;
+    let (welcome, details) = decode_welcome(&response)?;
     Ok((stream, welcome, details))
 }
 
@@ -158,7 +172,27 @@ pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
     postcard::to_allocvec(value).expect("a Vec has room")
 }
 
-/// Decodes a value and the optional extension that follows it. Every version ignores trailing bytes that it does not know.
+/// Decodes the first frame of a connection.
+pub(crate) fn decode_hello(frame: &[u8]) -> io::Result<(Hello, Details)> {
+    let (hello, details) = decode(frame)?;
+    Ok((hello, details.ok_or_else(too_old)?))
+}
+
+/// Decodes the response to that frame. A refusal needs no details, so that its reason always reaches the user.
+pub(crate) fn decode_welcome(frame: &[u8]) -> io::Result<(Welcome, Details)> {
+    match decode::<Welcome, _>(frame)? {
+        (welcome, Some(details)) => Ok((welcome, details)),
+        (Ok(_), None) => Err(too_old()),
+        (refusal, None) => Ok((refusal, Details::default())),
+    }
+}
+
+/// The error for a frame whose [`Details`] are short or missing.
+pub(crate) fn too_old() -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, Refusal::TooOld.to_string())
+}
+
+/// Decodes a value and the optional extension that follows it. Trailing bytes are ignored.
 pub(crate) fn decode<T: DeserializeOwned, A: DeserializeOwned>(
     frame: &[u8],
 ) -> io::Result<(T, Option<A>)> {
@@ -167,4 +201,28 @@ pub(crate) fn decode<T: DeserializeOwned, A: DeserializeOwned>(
         io::Error::new(io::ErrorKind::InvalidData, text)
     })?;
     Ok((value, postcard::from_bytes(rest).ok()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `Hello::Client`, for the service "s" in version 7.
+    const HELLO_OF_0_1_12: [u8; 8] = [0, 1, b's', 0, 0, 0, 1, 7];
+
+    #[test]
+    fn the_release_follows_the_handshake_of_0_1_12() {
+        let (_, details) = decode_hello(&HELLO_OF_0_1_12).unwrap();
+        assert_eq!((details.version, &*details.release), (Some(7), ""));
+
+        let own = Details {
+            service: "s".into(),
+            version: Some(7),
+            ..Details::default()
+        };
+        let frame = encode(&(Hello::Client, own));
+        assert!(frame.starts_with(&HELLO_OF_0_1_12));
+        let (_, details) = decode_hello(&frame).unwrap();
+        assert_eq!(details.release, env!("CARGO_PKG_VERSION"));
+    }
 }

@@ -13,7 +13,8 @@ use tokio::runtime::Handle;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
-pub use super::connect::{MAX_HANDSHAKE, connect};
+pub(crate) use super::connect::MAX_HANDSHAKE;
+pub use super::connect::connect;
 use super::frames::Frame;
 use super::outbox::Outbox;
 use super::stream::Stream;
@@ -21,7 +22,7 @@ use super::tls::Tls;
 use crate::util::lock::lock;
 
 /// The connecting side of a link's handshake.
-pub trait Handshaker: Debug + Send + Sync {
+pub(crate) trait Handshaker: Debug + Send + Sync {
     /// Returns the handshake frame for node `to`.
     fn hello(&self, to: u64) -> Vec<u8>;
 
@@ -31,7 +32,7 @@ pub trait Handshaker: Debug + Send + Sync {
 
 /// The configuration of all links of a node.
 #[derive(Debug, Clone)]
-pub struct LinkOptions {
+pub(crate) struct LinkOptions {
     /// The maximum length of a frame's content. Longer frames are dropped.
     pub max_frame: usize,
     /// The TLS settings, or `None` for plain TCP.
@@ -40,7 +41,7 @@ pub struct LinkOptions {
 
 /// The links of a node, and the addresses of its peers. Clones share both.
 #[derive(Debug, Clone)]
-pub struct Links(Arc<Inner>);
+pub(crate) struct Links(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
@@ -54,7 +55,11 @@ struct Inner {
 
 impl Links {
     /// Creates links whose tasks run on `runtime`. No peer is known yet.
-    pub fn new(runtime: Handle, options: LinkOptions, handshaker: Arc<dyn Handshaker>) -> Self {
+    pub(crate) fn new(
+        runtime: Handle,
+        options: LinkOptions,
+        handshaker: Arc<dyn Handshaker>,
+    ) -> Self {
         Self(Arc::new(Inner {
             runtime,
             options,
@@ -65,22 +70,22 @@ impl Links {
     }
 
     /// Returns the runtime on which the links run.
-    pub fn runtime(&self) -> &Handle {
+    pub(crate) fn runtime(&self) -> &Handle {
         &self.0.runtime
     }
 
     /// Sets the address of a node.
-    pub fn set_address(&self, id: u64, address: String) {
+    pub(crate) fn set_address(&self, id: u64, address: String) {
         lock(&self.0.addresses).insert(id, address);
     }
 
     /// Returns the address of a node, if it is known.
-    pub fn address(&self, id: u64) -> Option<String> {
+    pub(crate) fn address(&self, id: u64) -> Option<String> {
         lock(&self.0.addresses).get(&id).cloned()
     }
 
     /// Sends a frame without blocking. Drops the frame if the link is down or its queue is full.
-    pub fn send(&self, to: u64, frame: Frame) {
+    pub(crate) fn send(&self, to: u64, frame: Frame) {
         let len = frame.content().len();
         if len > self.0.options.max_frame {
             return warn!(to, len, "dropping a message that is too long");

@@ -119,11 +119,7 @@ impl Peers {
     }
 
     /// Performs the handshake of a link with node `to`, and returns the response. The connection is then closed.
-    pub(crate) async fn probe(
-        &self,
-        to: u64,
-        address: &str,
-    ) -> io::Result<(Welcome, Option<Details>)> {
+    pub(crate) async fn probe(&self, to: u64, address: &str) -> io::Result<(Welcome, Details)> {
         let (_, response) = connect(address, &self.identity.hello(to), self.tls.as_ref()).await?;
         self.identity.read_welcome(to, &response)
     }

@@ -81,12 +81,12 @@ impl Surveyor {
 
     async fn ask(&self, address: &str) -> Found {
         match dial(address, &Hello::Witness, &self.details(), self.tls.as_ref()).await {
-            Ok((_, Ok(info), details)) => match details.and_then(|it| it.survey) {
+            Ok((_, Ok(info), details)) => match details.survey {
                 Some(Survey::Empty(state)) => Found::Empty(info, state),
                 Some(Survey::Stored(state)) => Found::Stored(info, state),
-                Some(Survey::Request { .. }) | None => {
-                    Found::Stranger("this node is too old: upgrade it to raftbare 0.1.5".into())
-                }
+                Some(Survey::Request { .. }) | None => Found::Stranger(
+                    "it does not answer a survey: check the address and its port".into(),
+                ),
             },
             Ok((_, Err(refusal), _)) => Found::Stranger(refusal.to_string()),
             Err(error) if error.kind() == ErrorKind::InvalidData => {
@@ -99,7 +99,7 @@ impl Surveyor {
 
 /// Returns the nodes of this service that respond at these addresses.
 ///
-/// The request has no [`Survey`], so a node responds whatever its version, and even while its state machine hangs.
+/// The request has no [`Survey`], so a node responds even while its state machine hangs.
 pub(crate) async fn identify_all(
     addresses: impl IntoIterator<Item = String>,
     service: &str,

@@ -42,7 +42,7 @@ pub(crate) struct NodeConfig {
     pub(crate) has_quarantine: bool,
     /// The directory of the store, inside the data directory.
     pub(crate) store_dir: PathBuf,
-    /// The legacy protocol of a [custom](crate::custom) node. Other nodes have none.
+    /// The own protocol of a [custom](crate::custom) node. Other nodes have none.
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
     /// The file to which the node records for the visualizer.
     pub(crate) record: Option<PathBuf>,

@@ -65,8 +65,6 @@ impl<M: StateMachine + Send> Node<M> {
                 admission: problems::admission(&status),
                 lacks_store: self.store_watch.problem(own_id).is_some(),
                 witnesses: self.witness_links.answering().collect(),
-                // A predecessor has no membership.
-                may_send_reports: !self.address_book.membership().members().is_empty(),
             }
         };
         let send = |to: NodeId, frame: Frame| {

@@ -234,7 +234,7 @@ impl WitnessTask {
             (Verdict::Seated(store), _) if self.adding.is_empty() => {
                 let (node, address) = (self.node.clone(), self.endpoint.member_address());
                 self.adding.spawn(task(async move {
-                    node.check_witness_support().await?;
+                    node.check_servers_reachable().await?;
                     match node
                         .change(Change::Add { id, address, store }, pending::<()>())
                         .await

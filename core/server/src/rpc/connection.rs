@@ -26,7 +26,7 @@ use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::Survey;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{
-    Details, Hello, PeerInfo, Refusal, TOO_OLD, Welcome, decode, encode, read_hello,
+    Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, read_hello,
 };
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
@@ -158,11 +158,11 @@ impl Connections {
         (hello, details): (Hello, Option<Details>),
         from: IpAddr,
     ) -> io::Result<()> {
-        if details.is_none() {
-            self.refusals.log(from, &TOO_OLD);
-            return Ok(());
-        }
-        self.report_claim(&hello, details.as_ref());
+        let Some(details) = details else {
+            self.refusals.log_handshake(from, &Refusal::TooOld);
+            return write_value(&mut stream, &Welcome::Err(Refusal::TooOld), MAX_HANDSHAKE).await;
+        };
+        self.report_claim(&hello, &details);
         // Peers need no connection permit, so clients cannot lock them out.
         let permit = match hello {
             Hello::Client => self.clients.take(),
@@ -170,15 +170,14 @@ impl Connections {
         };
         let welcome = match hello {
             Hello::Client if permit.is_none() => Err(Refusal::Full(self.identity.id())),
-            _ => self.welcome(&hello, details.as_ref()),
+            _ => self.welcome(&hello, &details),
         };
         let mut own = self.identity.details();
         if welcome.is_ok() {
             own.nodes = self.members().nodes;
         }
-        let has_keepalives = details.as_ref().is_some_and(|it| it.version.is_some());
-        own.version = has_keepalives.then_some(self.machine.version);
-        let listed = match details.and_then(|it| it.survey) {
+        own.version = details.version.and(Some(self.machine.version));
+        let listed = match details.survey {
             Some(Survey::Request { peers }) => Some(peers),
             _ => None,
         };
@@ -197,7 +196,7 @@ impl Connections {
         match (welcome, hello) {
             (Ok(_), Hello::Node { peer, .. }) => self.forward_frames(stream, peer).await,
             (Ok(_), Hello::Join(peer)) => self.add(stream, peer, listed).await,
-            (Ok(_), Hello::Client) => self.serve_requests(stream, has_keepalives).await,
+            (Ok(_), Hello::Client) => self.serve_requests(stream).await,
             (Ok(_), Hello::Admin(member)) => {
                 if let Some(ServeAdmin(serve)) = self.admin.get() {
                     serve(Box::new(stream), member).await;
@@ -213,8 +212,7 @@ impl Connections {
     }
 
     /// Notifies the node if this handshake shows that another cluster of its service lists it as a member.
-    pub(crate) fn report_claim(&self, hello: &Hello, details: Option<&Details>) {
-        let service = details.map_or("", |it| &it.service);
+    pub(crate) fn report_claim(&self, hello: &Hello, details: &Details) {
         if let Hello::Node { to, peer } = hello
             && *to == self.identity.id()
             && peer.cluster.is_some()
@@ -222,7 +220,7 @@ impl Connections {
                 None => self.identity.waits_to_bootstrap_alone(),
                 own => own != peer.cluster,
             }
-            && self.identity.check_service(service).is_ok()
+            && self.identity.check_service(&details.service).is_ok()
         {
             *lock(&self.peers.claimant) = Some(peer.address.clone());
             let _ = self.inbox.send(Input::Claimed(peer.id));
@@ -238,9 +236,8 @@ impl Connections {
     }
 
     /// Decides whether to accept or refuse a peer or client.
-    fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
-        self.identity
-            .check_service(details.map_or("", |it| &it.service))?;
+    fn welcome(&self, hello: &Hello, details: &Details) -> Welcome {
+        self.identity.check_service(&details.service)?;
         let own = self.identity.info();
         match hello {
             // All members that a removed node knows may have been replaced since.
@@ -275,7 +272,7 @@ impl Connections {
     }
 
     /// Forwards a peer's frames to the node, until the connection closes or the membership no longer admits the peer.
-    pub(crate) async fn forward_frames(
+    async fn forward_frames(
         &self,
         mut stream: BufReader<Stream>,
         peer: PeerInfo,
@@ -335,11 +332,7 @@ impl Connections {
     }
 
     /// Serves the requests of a client, one at a time.
-    async fn serve_requests(
-        &self,
-        mut stream: BufReader<Stream>,
-        has_keepalives: bool,
-    ) -> io::Result<()> {
+    async fn serve_requests(&self, mut stream: BufReader<Stream>) -> io::Result<()> {
         let (mut sent, max) = (None, self.max_frame);
         loop {
             let request = timeout(IDLE, read_value(&mut stream, max)).await??;
@@ -349,9 +342,7 @@ impl Connections {
                     .await;
             }
             let response = match request {
-                _ if has_keepalives && request.is_watch() => {
-                    self.long_poll(&mut stream, request).await?
-                }
+                _ if request.is_watch() => self.long_poll(&mut stream, request).await?,
                 Request::Read { .. } | Request::Query { .. } => {
                     let read = pin!(self.handle_request(request, Format::Postcard));
                     unless_closed(&mut stream, read).await?

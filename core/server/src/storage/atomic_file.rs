@@ -14,7 +14,7 @@ const ABANDONED: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Replaces a file with the concatenation of `parts`, durably and with private permissions. Of concurrent calls, the last to
 /// finish wins.
-pub(crate) fn replace(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
+pub fn replace(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
     replace_with(path, |file| {
         parts.iter().try_for_each(|part| file.write_all(part))
     })

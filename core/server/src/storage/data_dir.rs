@@ -76,7 +76,7 @@ pub fn create_private(path: &Path) -> io::Result<()> {
 
 /// Returns options for writing a file. On Unix, other users cannot read a file that is created with them.
 #[must_use]
-pub fn private_file() -> OpenOptions {
+pub(crate) fn private_file() -> OpenOptions {
     let mut options = File::options();
     options.write(true);
     #[cfg(unix)]
@@ -92,7 +92,7 @@ fn parents_to_sync(path: &Path, exists: impl Fn(&Path) -> bool) -> Vec<PathBuf> 
 }
 
 /// Fsyncs a directory. A new file or subdirectory is durable only after this.
-pub fn sync(path: &Path) -> io::Result<()> {
+pub(crate) fn sync(path: &Path) -> io::Result<()> {
     // Windows cannot fsync a directory.
     #[cfg(unix)]
     {

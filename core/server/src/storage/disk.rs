@@ -1,6 +1,5 @@
 //! [`Disk`]: the thread that owns the store, so that no other thread waits for an fsync of the log.
 
-use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,23 +12,23 @@ use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Snapshot};
 use raftbare_service::driver::Done;
 use tracing::info;
 
-pub use super::log::Payload;
+pub(crate) use super::log::Payload;
 use super::log::{SnapshotFile, Store, StoreError};
 use super::markers;
 use super::spool::Spool;
 use crate::net::links::Links;
 use crate::util::tasks::job;
 
-mod background;
 mod latency;
 mod send_snapshot;
+mod snapshot_load;
 #[cfg(test)]
 mod tests;
 
 pub use latency::StoreTimes;
 
-use background::{Background, log_saved};
 use send_snapshot::SnapshotSender;
+use snapshot_load::SnapshotLoad;
 
 /// The message that is logged when a node loads a snapshot.
 pub const SNAPSHOT_LOADED: &str = "continues from a snapshot";
@@ -58,9 +57,9 @@ pub(crate) enum Task {
     Store(Batch<Payload>),
     /// Sends a chunk of the stored snapshot to a peer.
     SendChunk(NodeId, ChunkToSend),
-    /// Sends the file for a new snapshot through the channel, or `None` if the store has no such files.
-    CreateSnapshot(Sender<Option<SnapshotFile>>),
-    /// Makes the new snapshot in the spool durable. A temporary spool is copied in the background.
+    /// Sends the file for a new snapshot through the channel.
+    CreateSnapshot(Sender<SnapshotFile>),
+    /// Makes the new snapshot in the spool durable.
     Save(NewSnapshot, Spool),
     /// Removes the file of a new snapshot that will not be saved.
     DiscardSnapshot,
@@ -131,8 +130,8 @@ struct Worker {
     needs_cleanup: bool,
     /// The total length of the commands in the last batch. It paces the background work.
     logged: usize,
-    /// The unfinished snapshot reads and writes. Only the first one makes progress.
-    background: VecDeque<Background>,
+    /// The unfinished loads of snapshots. Only the last one makes progress.
+    loads: Vec<SnapshotLoad>,
 }
 
 impl Worker {
@@ -144,7 +143,7 @@ impl Worker {
             sender: SnapshotSender::default(),
             needs_cleanup: true,
             logged: 0,
-            background: VecDeque::new(),
+            loads: Vec::new(),
         }
     }
 
@@ -152,7 +151,7 @@ impl Worker {
     fn run(mut self, tasks: &Receiver<Task>, report: impl Fn(Report)) {
         let mut has_stored = false;
         loop {
-            let is_idle = !self.needs_cleanup && self.background.is_empty();
+            let is_idle = !self.needs_cleanup && self.loads.is_empty();
             let task = match is_idle {
                 true => tasks.recv().map_err(TryRecvError::from),
                 // Under load, a batch may always be waiting. One step after each batch keeps background work from starving.
@@ -162,7 +161,7 @@ impl Worker {
             has_stored = matches!(task, Ok(Task::Store(_)));
             let done = match task {
                 Ok(task) => self.execute(task),
-                Err(TryRecvError::Empty) => self.continue_background(),
+                Err(TryRecvError::Empty) => self.continue_background().map(|()| None),
                 Err(TryRecvError::Disconnected) => break,
             };
             match done {
@@ -205,16 +204,9 @@ impl Worker {
             Task::Save(mut new, spool) => {
                 let len = spool.len();
                 new.set_checksum(len, spool.checksum());
-                match spool.finish_in_store()? {
-                    Some(spool) => {
-                        self.background.push_back(Background::Saving(new, spool, 0));
-                        None
-                    }
-                    None => {
-                        log_saved(&new, len);
-                        Some(Durable::Snapshot(new))
-                    }
-                }
+                spool.finish_in(&mut *self.store)?;
+                info!(position = %new.position(), len, "saved a snapshot");
+                Some(Durable::Snapshot(new))
             }
             Task::DiscardSnapshot => {
                 self.store.discard_own_snapshot();
@@ -222,8 +214,13 @@ impl Worker {
             }
             Task::Load(snapshot, spool, to) => {
                 info!(%snapshot, len = snapshot.len(), "{SNAPSHOT_LOADED}");
-                let reading = Background::Reading(snapshot, self.store.snapshot()?, spool, to);
-                self.background.push_front(reading);
+                let file = self.store.snapshot()?;
+                self.loads.push(SnapshotLoad {
+                    snapshot,
+                    file,
+                    spool,
+                    to,
+                });
                 None
             }
             Task::MarkCopied(store, is_copied) => {
@@ -233,18 +230,14 @@ impl Worker {
         })
     }
 
-    fn continue_background(&mut self) -> Result<Option<Durable>, StoreError> {
+    fn continue_background(&mut self) -> Result<(), StoreError> {
         // Clean up first, to free disk space for the next snapshot.
         if self.needs_cleanup {
             self.needs_cleanup = self.store.clean()?;
-            return Ok(None);
+        } else if let Some(load) = self.loads.pop() {
+            let rest = load.step(std::mem::take(&mut self.logged))?;
+            self.loads.extend(rest);
         }
-        let Some(background) = self.background.pop_front() else {
-            return Ok(None);
-        };
-        let (rest, saved) = background.step(&mut *self.store, std::mem::take(&mut self.logged))?;
-        rest.into_iter()
-            .for_each(|it| self.background.push_front(it));
-        Ok(saved.map(Durable::Snapshot))
+        Ok(())
     }
 }

@@ -20,7 +20,8 @@ mod segments;
 mod snapshot_file;
 
 pub use error::{Cause, StoreError};
-pub use files::{Directory, DiskDirectory, StoreFile};
+pub(crate) use files::DiskDirectory;
+pub use files::{Directory, StoreFile};
 pub use log_store::LogStore;
 pub use segments::Sizes;
 pub use snapshot_file::SnapshotFile;
@@ -72,14 +73,14 @@ pub trait Store: fmt::Debug + Send {
     /// Stores a batch. The batch is durable when this returns `Ok`.
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), StoreError>;
 
-    /// Stores a chunk of a snapshot that this node takes. Offset 0 starts a new snapshot. A later batch installs the
-    /// snapshot.
-    fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError>;
+    /// Starts a snapshot that this node takes. Write its bytes to the file, and finish that. A later batch installs the snapshot.
+    fn create_own_snapshot(&mut self) -> Result<SnapshotFile, StoreError>;
 
-    /// Starts a snapshot whose bytes the caller writes to the returned file, instead of passing them to
-    /// [`save_own_snapshot`](Self::save_own_snapshot). Returns `None` if this store has no file for each snapshot.
-    fn create_own_snapshot(&mut self) -> Result<Option<SnapshotFile>, StoreError> {
-        Ok(None)
+    /// Like [`create_own_snapshot`](Self::create_own_snapshot), for a snapshot that is already in memory.
+    fn save_own_snapshot(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+        let mut file = self.create_own_snapshot()?;
+        file.append(bytes)?;
+        Ok(file.finish()?)
     }
 
     /// Tries to free the space of an own snapshot that no batch will install.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::atomic_file::temporary;
 use super::data_dir;
-use super::log::SnapshotFile;
+use super::log::{SnapshotFile, Store, StoreError};
 use crate::util::checksum::Hasher;
 
 /// A buffer that only grows, and is read at any offset. All but its tail spills to a file.
@@ -91,14 +91,16 @@ impl Spool {
         Ok(())
     }
 
-    /// Makes a spool [in the store](Self::in_store) durable. Returns any other spool, whose bytes the store still needs.
-    pub(crate) fn finish_in_store(self) -> io::Result<Option<Self>> {
+    /// Makes the bytes the store's own snapshot, durably. Only a spool [in the store](Self::in_store) may be large, because any
+    /// other is copied in one step.
+    pub(crate) fn finish_in(self, store: &mut dyn Store) -> Result<(), StoreError> {
         let SpillFile::Snapshot(mut file) = self.file else {
-            return Ok(Some(self));
+            let mut bytes = Vec::new();
+            self.copy_to(&mut bytes)?;
+            return store.save_own_snapshot(&bytes);
         };
         file.append(&self.tail)?;
-        file.finish()?;
-        Ok(None)
+        Ok(file.finish()?)
     }
 
     fn spill(&mut self) -> io::Result<()> {

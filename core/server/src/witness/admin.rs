@@ -39,7 +39,7 @@ impl Relay {
         let own = PeerInfo {
             store: seat.store,
             cluster: Some(seat.cluster),
-            ..PeerInfo::legacy(seat.id)
+            ..PeerInfo::of_id(seat.id)
         };
         let mut addresses: BTreeSet<_> = self.voter.server_addresses();
         addresses.extend(self.member.clone());
@@ -56,7 +56,7 @@ impl Relay {
             }
         }
         Err(format!(
-            "witness {} runs, but reaches no server with raftbare 0.1.5 or newer{reasons}: {remedy}, or run this \
+            "witness {} runs, but reaches no server{reasons}: {remedy}, or run this \
              command at a server",
             seat.id
         ))

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::voter::Voter;
-use crate::cluster::join::{KEEPALIVE_TIMEOUT, failure, read_result};
+use crate::cluster::join::{failure, read_result};
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
@@ -115,12 +115,11 @@ impl Joiner<'_> {
         }
     }
 
-    /// Returns the server's cluster ID, and whether a server has this witness's node ID. A server too old to support
-    /// witnesses closes the connection.
+    /// Returns the server's cluster ID, and whether a server has this witness's node ID.
     async fn cluster(&self) -> io::Result<(u64, bool)> {
         let dialed = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
         let (_, welcome, details) = dialed.map_err(|error| {
-            let advice = "Give `join` the address of a running server with raftbare 0.1.4 or newer";
+            let advice = "Give `join` the address of a running server";
             io::Error::new(error.kind(), format!("{error}. {advice}"))
         })?;
         let info = welcome.map_err(|it| io::Error::other(it.to_stop()))?;
@@ -129,8 +128,7 @@ impl Joiner<'_> {
                 "the server has no working cluster: start the other servers, or read its log";
             io::Error::other(Stop::failed(StopKind::Unreachable, text))
         };
-        let is_server =
-            info.id == self.id || details.is_some_and(|it| it.nodes.contains_key(&self.id));
+        let is_server = info.id == self.id || details.nodes.contains_key(&self.id);
         Ok((info.cluster.ok_or_else(unknown)?, is_server))
     }
 
@@ -139,7 +137,7 @@ impl Joiner<'_> {
             address: WitnessEndpoint::Address(self.address.to_owned()).member_address(),
             store: seat.store,
             cluster: Some(seat.cluster),
-            ..PeerInfo::legacy(seat.id)
+            ..PeerInfo::of_id(seat.id)
         };
         let (mut stream, welcome, _) = dial(
             self.member,
@@ -151,7 +149,7 @@ impl Joiner<'_> {
         if let Err(refusal) = welcome {
             return Ok(Err(refusal));
         }
-        let joined = read_result(&mut stream, KEEPALIVE_TIMEOUT, |_| {}).await?;
+        let joined = read_result(&mut stream, |_| {}).await?;
         joined.map(Ok).map_err(|it| io::Error::other(failure(it)))
     }
 }

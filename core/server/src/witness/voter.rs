@@ -129,7 +129,11 @@ impl Voter {
             self.refusals.log(from, &Refusal::Witness);
             return Ok(());
         }
-        self.remember_servers(details.unwrap_or_default());
+        let Some(details) = details else {
+            self.refusals.log(from, &Refusal::TooOld);
+            return Ok(());
+        };
+        self.remember_servers(details);
         let mut link = WitnessStream::new(stream);
         loop {
             let frame = timeout(IDLE, link.receive()).await??;

@@ -197,18 +197,6 @@ async fn a_node_without_tls_refuses_tls_connections() {
 }
 
 #[tokio::test]
-async fn the_released_way_to_connect_uses_tls_and_keeps_its_error() {
-    let (mut cluster, authority) = prepared(1);
-    let tls = start(&mut cluster, &authority, 1).await;
-    let client = Client::<Bytes>::connect_tls([cluster.address(1)], tls.clone());
-    let client = client.await.unwrap().with_timeout(TIMEOUT);
-    assert_eq!(client.write(vec![0]).await, Ok(1));
-    cluster.stop(1).await;
-    let unreachable = Client::<Bytes>::connect_tls([cluster.address(1)], tls).await;
-    assert_eq!(unreachable.unwrap_err(), Error::TimedOut);
-}
-
-#[tokio::test]
 async fn a_node_with_the_name_of_another_host_is_refused() {
     let (mut cluster, authority) = prepared(3);
     let wrong = authority.certify("node-3", "other.test", 2999);

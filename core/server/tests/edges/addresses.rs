@@ -103,11 +103,7 @@ async fn clients_and_joining_nodes_take_the_addresses_of_a_peer_list() {
 #[tokio::test]
 async fn a_client_names_each_address_that_it_cannot_reach() {
     let closed = [ports::address(), ports::address()];
-    // Released programs match this error.
-    let released = Client::<Numbers>::connect(&closed);
-    let (released, opened) = tokio::join!(released, Client::<Numbers>::open(&closed));
-    assert_eq!(released.unwrap_err(), Error::TimedOut);
-    let error = opened.unwrap_err();
+    let error = Client::<Numbers>::open(&closed).await.unwrap_err();
     assert!(matches!(error, Error::Unreachable(_)), "{error}");
     for address in closed {
         let cause = std::net::TcpStream::connect(&address).unwrap_err();

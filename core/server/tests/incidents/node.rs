@@ -12,7 +12,9 @@ use raftbare::NodeId;
 use raftbare::replica::Batch;
 use raftbare_kit::process::{child_settings, stdin_lines};
 use raftbare_server::custom::{Custom, Dialect};
-use raftbare_server::internal::store::{LogStore, Owner, Payload, ReadSnapshot, Store, StoreError};
+use raftbare_server::internal::store::{
+    LogStore, Owner, Payload, ReadSnapshot, SnapshotFile, Store, StoreError,
+};
 use raftbare_server::{Context, LeaderChange, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
@@ -69,8 +71,8 @@ impl Store for SlowStore {
         self.0.save(batch)
     }
 
-    fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError> {
-        self.0.save_own_snapshot(offset, bytes)
+    fn create_own_snapshot(&mut self) -> Result<SnapshotFile, StoreError> {
+        self.0.create_own_snapshot()
     }
 
     fn snapshot(&self) -> Result<Box<dyn ReadSnapshot>, StoreError> {
@@ -91,8 +93,8 @@ impl Dialect for Plain {
         Vec::new()
     }
 
-    fn check(&self, _answer: &[u8]) -> Result<(), String> {
-        Err("the answer has no card".into())
+    fn refusal(&self, _response: &[u8]) -> Option<String> {
+        None
     }
 
     fn explain(&self, problem: Problem) -> String {

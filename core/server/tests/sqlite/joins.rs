@@ -238,7 +238,6 @@ async fn a_node_that_fails_at_a_command_after_the_copy_takes_a_newer_copy() {
     assert_eq!(log::count(&check_of(&cluster, 2)), 2);
 }
 
-/// A member with release 0.1.5 or older looks like this to the leader.
 #[tokio::test]
 async fn the_snapshot_waits_for_a_member_that_gets_no_entries_with_its_copy() {
     let cluster = Cluster::new(1).with_proxies();

@@ -12,8 +12,8 @@ use crate::engine::{Admission, Proposal, Rejection};
 
 /// The servers whose last report says that they lack their stores, including this node.
 ///
-/// A report does not expire here, because a server that falls silent has not regained its store. Servers before release 0.1.5
-/// and witnesses send no reports, and count as having a store.
+/// A report does not expire here, because a server that falls silent has not regained its store. Witnesses send
+/// no reports, and count as having a store.
 #[derive(Debug, Default)]
 pub(super) struct Stores {
     missing: BTreeSet<NodeId>,

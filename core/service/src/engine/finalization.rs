@@ -1,4 +1,4 @@
-//! When servers finalize an upgrade: a new version of the state machine, or a new format of the database.
+//! When servers finalize an upgrade: a new version of the state machine, or new steps of a schema.
 //!
 //! Members exchange their versions and progress in [reports](super::reports). Only a runtime that runs
 //! [maintenance](crate::maintenance), as `raftbare-server` does, takes the steps of this module.
@@ -22,7 +22,7 @@
 //!    up to there. So a binary that cannot replay the log fails while a rollback is still possible. Commands continue
 //!    meanwhile, because a replay can take minutes.
 //! 3. The leader pauses commands until it has applied its whole log, and proposes the entry. For a database, the runtime takes
-//!    this step, after its own checks. A new database format needs no pause.
+//!    this step, after its own checks.
 //!
 //! Without a hold, all this follows the restart of the last member within moments. In two cases, the leader ignores holds and
 //! sets no barrier: a new cluster has nothing to roll back to, and a runtime without maintenance, such as firmware, never
@@ -169,7 +169,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.reports.flags.set(Flags::HOLDS_UPGRADE, true);
     }
 
-    /// Returns whether this binary has a version or a format that is not finalized, and a member holds it. While a member
+    /// Returns whether this binary has a version that is not finalized, and a member holds it. While a member
     /// rejects a migration step, the upgrade does not wait for a request, and so does not count as held.
     pub fn is_upgrade_held(&self) -> bool {
         self.gate == Gate::Blocked
@@ -283,7 +283,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         });
     }
 
-    /// Returns whether this binary has a version or a database format that is not known to be finalized.
+    /// Returns whether this binary has a version that is not known to be finalized.
     pub(super) fn is_upgrade_pending(&self) -> bool {
         self.own_version() > self.finalized_version()
     }

@@ -75,29 +75,27 @@ pub(super) enum Frame<'a> {
         seq: u64,
         max: usize,
     },
-    /// The leader cannot decode the command, or the state after it. Releases before 0.1.4 drop this frame.
+    /// The leader cannot decode the command, or the state after it.
     Unreadable {
         session: u64,
         seq: u64,
     },
-    /// Goes to any member, which returns its own report if `wants_reply` is set. Releases before 0.1.4 drop this frame.
+    /// Goes to any member, which returns its own report if `wants_reply` is set.
     Report {
         report: Report,
         wants_reply: bool,
     },
-    /// Admission control has rejected the command. Releases before 0.1.4 drop this frame.
+    /// Admission control has rejected the command.
     Rejected {
         session: u64,
         seq: u64,
         rejection: Rejection,
     },
-    /// Follows a report: no process of the sender has ever applied the command that has panicked at `index`. Releases
-    /// before 0.1.5 drop this frame.
+    /// Follows a report: no process of the sender has ever applied the command that has panicked at `index`.
     NeverApplied {
         index: u64,
     },
     /// Precedes a report: four bytes for the version of the database library, and four for each migration step.
-    /// Releases before 0.1.5 drop this frame.
     StepHashes(&'a [u8]),
 }
 

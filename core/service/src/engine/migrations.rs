@@ -19,8 +19,8 @@ use crate::state::entry::Entry;
 
 /// How often a node asks the servers whose hashes it needs.
 const POLL_MS: u64 = 1_000;
-/// Stands for "no checksum" in a report that follows hashes. If the hashes are lost, a new cluster would otherwise take their
-/// sender for release 0.1.4, and run its first steps before the upgrade.
+/// Stands for "no checksum" in a report that follows hashes. If the hashes are lost, a leader with release 0.1.12
+/// would otherwise run the first steps of a new cluster before the upgrade.
 const FOLLOWS_HASHES: Checksum = Checksum { index: 0, value: 1 };
 
 /// The hash of one migration step.
@@ -254,7 +254,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Pairs a report with the hashes before it, so that both describe the same process. Returns the completed report, or
-    /// `None` if its hashes are known to be lost.
+    /// `None` if its hashes are lost.
     pub(super) fn pair_with_steps(&mut self, from: NodeId, mut report: Report) -> Option<Report> {
         if let Some(migrations) = self.migrations_mut() {
             let hashes = migrations.announced.remove(&from)?;

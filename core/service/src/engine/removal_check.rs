@@ -59,7 +59,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .ok_or(Refused::Impossible)
     }
 
-    /// In an idle cluster, only a new entry reveals a broken disk. A predecessor, which has no cluster ID, could not read it.
+    /// In an idle cluster, only a new entry reveals a broken disk. The entry waits for the cluster ID, because it would end a
+    /// predecessor's format without one.
     fn probe_voters(&mut self, now_ms: u64) -> QuorumCheck {
         if self.takes_commands() && self.replicated().membership().cluster().is_some() {
             let time_ms = self.time_ms(now_ms);

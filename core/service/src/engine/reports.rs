@@ -1,8 +1,6 @@
 //! [`Reports`]: what members tell each other about their versions and states.
 //!
-//! A node polls for reports only while it needs them. Releases before 0.1.4 do not respond. So an entry that those
-//! releases cannot decode enters the log only when all members have reported. The exception is a skip that an operator
-//! has requested.
+//! A node polls for reports only while it needs them.
 
 use alloc::vec::Vec;
 
@@ -12,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::driver::Stall;
 
 /// The version and the apply progress of a node. The order of the serialized fields is a wire format, and no field can be
-/// added, because release 0.1.4 drops a longer report.
+/// added, because a receiver drops a longer report.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Report {
     /// The version of the node's binary.
@@ -47,10 +45,9 @@ impl Flags {
     pub(super) const REQUESTS_FINALIZATION: u8 = 2;
     /// The node can send its state in the finalized version.
     pub(super) const CAN_DOWNGRADE: u8 = 4;
-    /// The node holds the upgrade because it rejects a migration step. Release 0.1.5 sees only the hold.
+    /// The node holds the upgrade because it rejects a migration step.
     pub(super) const REJECTS_STEP: u8 = 8;
     /// The node leads, and a finalization request waits while the node checks the migration steps.
-    /// Releases before 0.1.7 ignore this flag.
     pub(super) const CHECKS_STEPS: u8 = 16;
 
     pub(super) fn has(self, flag: u8) -> bool {
@@ -79,12 +76,12 @@ impl Report {
         }
     }
 
-    /// Prepares the report for sending. Release 0.1.4 drops a longer report, and a separate frame with a hold could be lost.
+    /// Prepares the report for sending. A receiver drops a longer report, and a separate frame with a hold could be lost.
     /// So the flags and the version travel in `skip_request`, which only a halted node needs:
     ///
     /// | Bits | Content |
     /// |---|---|
-    /// | 63 | set, so that 0.1.4 finds no command with this index |
+    /// | 63 | set, which no log index has |
     /// | 32 to 39 | the flags |
     /// | 0 to 31 | the version of the binary |
     ///
@@ -103,6 +100,7 @@ impl Report {
             self.skip_request = 0;
             self.version = u32::from_le_bytes(version);
             self.flags = Flags(flags);
+            // Release 0.1.12 sets this bit while it holds an upgrade.
             self.checksum.index &= !Self::NO_INDEX;
         }
     }

@@ -341,10 +341,6 @@ impl Diagnostics {
         self.report_at_ms = now_ms.saturating_add(HealthReport::INTERVAL_MS);
         self.peers.prune(replica.node(), now_ms);
         let mut report = self.health.evaluate(replica, &self.stall_log, &self.peers);
-        // A predecessor can still be a member, and would log each health report as an error.
-        if M::predecessor_raw().is_some() && engine.replicated().membership().cluster().is_none() {
-            return self.health.forget_links();
-        }
         report.term_end = self.term_end;
         report.sent_ms = Some(self.stall_log.process_ms());
         if now_ms >= self.history_at_ms {

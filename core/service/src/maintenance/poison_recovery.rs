@@ -33,8 +33,7 @@
 //!
 //! **An automatic skip cannot,** because only a server that has applied a command can have acknowledged it. A server that is
 //! down, or that [may have applied](PoisonRecovery::with_never_applied) the command before a restart, prevents an automatic
-//! skip. So does a server with release 0.1.4, which reports no such evidence. But a *leader* with 0.1.4 does not follow these
-//! rules, and can skip an acknowledged command by itself.
+//! skip.
 //!
 //! A server can restart with a corrected binary after its report, and apply the command while the skip is in flight. That
 //! acknowledges nothing: a follower gives a remote client only the leader's result, and the command is older than all local

@@ -12,8 +12,7 @@ use crate::codec::format::{self, FormatError};
 /// An upper bound on the bytes that an entry adds to its command.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
 
-/// This byte and the leader's calendar time, as eight bytes in little endian, can precede an entry. Releases before 0.1.5
-/// stop at such an entry.
+/// This byte and the leader's calendar time, as eight bytes in little endian, can precede an entry.
 const DATED: u8 = 0x7f;
 
 /// The payload of a log entry. The order of variants and fields is a stored format.
@@ -43,8 +42,7 @@ pub(crate) enum Entry<'a> {
         time_ms: u64,
         member: Member,
     },
-    /// Finalizes a version of the state machine that all members run. Releases before 0.1.4 stop at this entry, at
-    /// `Skip` and at `Expire`.
+    /// Finalizes a version of the state machine that all members run.
     Version {
         time_ms: u64,
         version: u32,
@@ -60,8 +58,8 @@ pub(crate) enum Entry<'a> {
         before_ms: u64,
     },
     /// Like `Version`, for a database: a migration step fails if its `DROP TABLE` would change the rows of another
-    /// table. Releases before 0.1.5 stop at this entry. So the first such entry, which has the version 0, also upgrades the
-    /// database: commands get the results of 0.1.5 from there on.
+    /// table. The first such entry, which has the version 0, also ends format 1 of the database: later commands get the
+    /// results of format 2.
     Migrate {
         time_ms: u64,
         version: u32,

@@ -4,8 +4,7 @@
 //! frames that make or carry a promise, the CRC also covers a key that is not sent, like the pseudo-header of TCP. So a
 //! link needs no connection: after a cable is moved, the receiver drops the frames that are not meant for it.
 //!
-//! A [dismissal](Frame::dismissal) is a `Leave` with a trailer: the byte 1, a node ID, and a second CRC-32. Witnesses
-//! of release 0.1.4 ignore the trailer, so the same frame works with every release.
+//! A [dismissal](Frame::dismissal) is a `Leave` with a trailer: the byte 1, a node ID, and a second CRC-32.
 //! A `Card` has a trailer of the same form, with the [storage latency](Sealed::store_ms).
 
 use alloc::vec::Vec;

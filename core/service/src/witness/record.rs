@@ -40,8 +40,7 @@ impl Record {
     /// The maximum length of a record. A typical record has 30 to 35 bytes.
     pub const MAX_LEN: usize = 84;
 
-    /// A dismissal is stored as the vote of this term. So it needs no new format, and release 0.1.4 can decode both the
-    /// record and the status.
+    /// A dismissal is stored as the vote of this term. So it needs no field of its own.
     const FINAL_TERM: u64 = u64::MAX;
 
     /// Returns the record of a witness that has just joined a cluster.

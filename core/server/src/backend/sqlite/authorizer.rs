@@ -64,7 +64,7 @@ impl Authorizer {
         Ok(authorizer)
     }
 
-    /// Switches to the rules of release 0.1.5.
+    /// Switches to the rules of format 2.
     pub(super) fn upgrade(&self) {
         self.is_upgraded.store(true, Relaxed);
     }
@@ -131,7 +131,7 @@ pub(super) fn is_reserved(name: &str) -> bool {
         .is_some_and(|it| it.eq_ignore_ascii_case("raftbare"))
 }
 
-/// Decides about the actions that release 0.1.4 allows, although their results depend on the history of a node.
+/// Decides about the actions that format 1 allows, although their results depend on the history of a node.
 fn hide_history(context: &AuthContext<'_>, is_command: bool) -> Option<Authorization> {
     use AuthAction::*;
     let is_in =

@@ -12,7 +12,7 @@ use super::functions::differs;
 use crate::storage::database::error::is_local;
 use crate::util::lock::lock;
 
-/// The advice of release 0.1.4. A command can store the text of an error, so the text changes only with the upgrade.
+/// The advice in format 1. A command can store the text of an error, so the text changes only with the upgrade.
 const OLD_ADVICE: &str = "put the time into the command, or use `context.time_ms`";
 pub(super) const ADVICE: &str = "put the time into the command, or set `Database::CALENDAR_TIME_SINCE`, which gives commands, steps \
      and `wake` the leader's time";

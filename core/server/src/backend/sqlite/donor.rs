@@ -71,8 +71,8 @@ impl Donor {
         self.feeds.clear();
     }
 
-    /// Returns whether a snapshot that is due must wait for a member that copies the database without the log, as releases
-    /// before 0.1.6 do. That member can accept only a snapshot that is not newer than its copy.
+    /// Returns whether a snapshot that is due must wait for a member that copies the database without the log, or whose transfer
+    /// has ended. That member can accept only a snapshot that is not newer than its copy.
     pub(super) fn postpones_snapshot(&self, replica: &Replica<Payload>, wal: &Wal) -> bool {
         let is_waiting =
             |id| retention::needs_snapshot(replica, id) && !retention::is_silent(replica, id);

@@ -14,7 +14,7 @@ pub(super) fn open(answer: Vec<u8>) -> Result<Vec<u8>, String> {
     }
 }
 
-/// Returns the reason that the sender of a failed command gets. Release 0.1.4 names no code.
+/// Returns the reason that the sender of a failed command gets. Format 1 names no code.
 pub(super) fn reason(error: &rusqlite::Error, names_code: bool) -> String {
     let code = extended_code(error).filter(|_| names_code);
     sqlite_failure::encode(code, &authorizer::explain(error))

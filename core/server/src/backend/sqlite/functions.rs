@@ -24,7 +24,7 @@ pub(super) const FORBIDDEN: &[(&str, &str)] = &[
     ("sqlite_compileoption_used", IN_COMMAND),
 ];
 
-/// The functions that release 0.1.4 allows.
+/// The functions that format 1 allows.
 pub(super) const FORBIDDEN_AFTER_UPGRADE: &[(&str, &str)] = &[
     (
         "fts3_tokenizer",

@@ -59,7 +59,7 @@ pub(super) struct Scrub {
     table: String,
     /// Unused, but part of the stored format.
     after: Vec<Value>,
-    /// `None` until the database is upgraded. It then takes no bytes, because 0.1.4 refuses trailing bytes.
+    /// `None` in format 1, in which this field takes no bytes.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     tables: Option<BTreeMap<String, TableScrub>>,
     #[serde(skip)]

@@ -1,7 +1,7 @@
 //! [`Writer`]: the connection that applies commands. Many commands share a transaction, each in its own savepoint.
 //!
 //! Nodes end their transactions and restart at different commands, so no result may depend on either. Nor may a result depend
-//! on the node's release: commands get exactly the results of release 0.1.4, until a log entry [switches](Writer::upgrade) all
+//! on the node's release: commands get exactly the results of format 1, until a log entry [switches](Writer::upgrade) all
 //! nodes to the newer behavior.
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -99,7 +99,7 @@ impl Writer {
         Ok(this)
     }
 
-    /// Switches to the results of release 0.1.5, for good. All nodes do so at the same log entry.
+    /// Switches to the results of format 2, for good. All nodes do so at the same log entry.
     pub(super) fn upgrade(&self, prepare: Prepare) {
         if !self.is_upgraded() && self.begin().is_some() {
             self.attempt(metadata::upgrade);
@@ -378,7 +378,7 @@ impl Writer {
         if running.is_interrupted() {
             return None;
         }
-        // The holder of the write lock can only block itself. Release 0.1.4 stops here, and so has no other result.
+        // The holder of the write lock can only block itself. Release 0.1.4 stopped here, so format 1 has no other result.
         let is_own = has_lock && code == Some(ErrorCode::DatabaseBusy);
         self.attempt(|_| match result {
             Err(error) if !is_own && is_local(&error, self.can_spill.get()) => Err(error),

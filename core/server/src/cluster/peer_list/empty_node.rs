@@ -16,14 +16,14 @@ use super::rule::{self, EmptyStep};
 use super::waiting::{Wait, WaitLog};
 use crate::Status;
 use crate::cluster::discovery::claim_window;
-use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
+use crate::cluster::join::read_result;
 use crate::cluster::problem_table::{BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, CLAIMED, JOINING};
 use crate::net::accept::{ConnectionPermit, accept};
 use crate::net::frames::write_value;
 use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::{EmptyState, Survey};
 use crate::net::handshake::verify_peer::check_service;
-use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, decode, dial, read_hello};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, decode_hello, dial, read_hello};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::surveyor::Surveyor;
 use crate::storage::log::{LogStore, new_identity};
@@ -166,7 +166,7 @@ impl EmptyNode {
             true => io::Error::other(format!("node ID {id} is taken, so this node asks again")),
             false => io::Error::other(refusal.to_string()),
         })?;
-        let result = read_result(&mut stream, KEEPALIVE_TIMEOUT, |_| {}).await?;
+        let result = read_result(&mut stream, |_| {}).await?;
         result.map_err(io::Error::other)
     }
 
@@ -192,9 +192,11 @@ impl EmptyNode {
         };
         let hello = read_hello(stream, self.surveyor.tls.as_ref()).await;
         let (mut stream, hello) = hello.inspect_err(log)?;
-        let (hello, details) = decode::<Hello, Details>(&hello).inspect_err(log)?;
-        let service = details.map(|details| details.service).unwrap_or_default();
-        let welcome = match (check_service(self.surveyor.service, &service), hello) {
+        let (hello, details) = decode_hello(&hello).inspect_err(log)?;
+        let welcome = match (
+            check_service(self.surveyor.service, &details.service),
+            hello,
+        ) {
             (Err(refusal), _) => Err(refusal),
             (Ok(()), Hello::Witness) => Ok(&self.info),
             (Ok(()), Hello::Node { peer, .. }) => {

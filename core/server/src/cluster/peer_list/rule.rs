@@ -209,7 +209,7 @@ mod tests {
         PeerInfo {
             address: format!("127.0.0.1:{store}"),
             store,
-            ..PeerInfo::legacy(0)
+            ..PeerInfo::of_id(0)
         }
     }
 

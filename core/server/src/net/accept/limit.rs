@@ -27,7 +27,7 @@ const REFUSAL_MEMORY: Duration = Duration::from_secs(60);
 
 /// Limits the number of client connections. Clones share the limit.
 #[derive(Debug, Clone)]
-pub struct ClientLimit {
+pub(crate) struct ClientLimit {
     free: Arc<Semaphore>,
     loans: Loans,
     last_refusal: Arc<Mutex<Option<Instant>>>,
@@ -37,7 +37,7 @@ impl ClientLimit {
     /// Derives the limit from the process's soft limit on open files, which it first raises to 1,024 if it is lower, as on
     /// macOS. At least 16 clients are allowed.
     #[must_use]
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let files = file_limit();
         let clients = files.saturating_sub(RESERVED_FILES).max(FEWEST_CLIENTS);
         if files < USUAL_FILES {
@@ -57,7 +57,7 @@ impl ClientLimit {
 
     /// Returns a permit for one more client, or `None` at the limit.
     #[must_use]
-    pub fn take(&self) -> Option<ConnectionPermit> {
+    pub(crate) fn take(&self) -> Option<ConnectionPermit> {
         self.take_or_recall(Duration::ZERO)
     }
 

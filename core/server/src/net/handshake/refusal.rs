@@ -27,8 +27,10 @@ pub(crate) enum Refusal {
     OtherService { expected: String, found: String },
     /// The other end is a witness.
     Witness,
-    /// The other end has no store, and waits for a node ID. Since version 0.1.5.
+    /// The other end has no store, and waits for a node ID.
     NoStore,
+    /// The other end runs a release before 0.1.5, which cannot read the entries that a leader appends unasked.
+    TooOld,
 }
 
 impl Refusal {
@@ -91,6 +93,9 @@ impl fmt::Display for Refusal {
             Self::NoStore => f.write_str(
                 "the node at this address has an empty data directory, and waits to join: its log says what it waits for",
             ),
+            Self::TooOld => {
+ f.write_str("the other end runs raftbare before 0.1.5: stop it, and upgrade it")
+ }
             Self::Full(id) => write!(
                 f,
                 "node {id} has no room for more clients: close some, or let its process open more files (`ulimit -n`)"

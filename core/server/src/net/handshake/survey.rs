@@ -3,7 +3,7 @@
 use raftbare_service::engine::Member;
 use serde::{Deserialize, Serialize};
 
-/// A trailing field of [`Details`](super::Details). Versions before 0.1.5 neither send nor read it.
+/// A field of [`Details`](super::Details).
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum Survey {
     /// With [`Hello::Witness`](super::Hello::Witness), asks for one of the other variants. With [`Hello::Join`](super::Hello::Join), asks the leader to first remove the

@@ -12,17 +12,17 @@ use std::{fmt, io};
 use raftbare::replica::Problem;
 use raftbare_service::engine::{MemberState, Membership};
 
-use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, TOO_OLD, Welcome, decode, encode};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode_welcome, encode};
 use crate::net::links::Handshaker;
 use crate::util::lock::lock;
 
-/// Adapts the handshake for a service whose nodes must also talk to versions that predate the handshake.
+/// Adapts the handshake for a service that has a protocol of its own at the same port.
 pub trait Dialect: fmt::Debug + Send + Sync {
     /// Returns the bytes to send before the handshake to node `to`.
     fn prefix(&self, to: u64) -> Vec<u8>;
 
-    /// Returns the reason in a response that has the application's own format.
-    fn refusal(&self, response: &[u8]) -> String;
+    /// Returns the reason in a response, if that response has the application's own format.
+    fn refusal(&self, response: &[u8]) -> Option<String>;
 
     /// Describes a problem, with the remedy that this application offers.
     fn explain(&self, problem: Problem) -> String;
@@ -225,19 +225,17 @@ impl Identity {
     }
 
     /// Decodes the handshake response of node `to`.
-    pub(crate) fn read_welcome(
-        &self,
-        to: u64,
-        response: &[u8],
-    ) -> io::Result<(Welcome, Option<Details>)> {
-        match (decode(response), &self.dialect) {
+    pub(crate) fn read_welcome(&self, to: u64, response: &[u8]) -> io::Result<(Welcome, Details)> {
+        match (decode_welcome(response), &self.dialect) {
             // A node knows its cluster ID only after the first commit since its start. Until then, members of two clusters
             // mistake each other for nodes that have lost their data.
             (Ok((Err(Refusal::IdUsed(_)), details)), _) if self.is_listed() => {
                 Ok((Err(Refusal::OtherCluster(to)), details))
             }
-            (Ok((Ok(_), None)), _) => Err(io::Error::new(io::ErrorKind::InvalidData, TOO_OLD)),
-            (Err(error), Some(it)) => Err(io::Error::new(error.kind(), it.refusal(response))),
+            (Err(error), Some(dialect)) => Err(match dialect.refusal(response) {
+                Some(reason) => io::Error::new(error.kind(), reason),
+                None => error,
+            }),
             (welcome, _) => welcome,
         }
     }
@@ -316,7 +314,7 @@ mod tests {
             identity.check(&PeerInfo {
                 store,
                 cluster,
-                ..PeerInfo::legacy(1)
+                ..PeerInfo::of_id(1)
             })
         };
         assert_eq!(check(11, Some(11)), Ok(()));

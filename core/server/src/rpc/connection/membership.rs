@@ -65,29 +65,28 @@ impl Connections {
         Some(end.map_err(|error| error.to_string()))
     }
 
-    /// Fails with the ID of a server that may not support witnesses. A server that supports them sends details in its
-    /// handshake.
-    pub(crate) async fn check_witness_support(&self) -> Result<(), u64> {
+    /// Fails with the ID of a server that does not accept this node's handshake. A witness is added only while all do.
+    pub(crate) async fn check_servers_reachable(&self) -> Result<(), u64> {
         let members = self.status.borrow().members.clone();
         for member in members {
             if member.is_witness || member.id == self.identity.id() {
                 continue;
             }
             let handshake = self.peers.probe(member.id, &member.address).await;
-            if !matches!(handshake, Ok((Ok(_), Some(_)))) {
+            if !matches!(handshake, Ok((Ok(_), _))) {
                 return Err(member.id);
             }
         }
         Ok(())
     }
 
-    /// Returns the reason to refuse a join, if any: versions before 0.1.4 cannot be in a cluster with a witness.
+    /// Returns the reason to refuse a join, if any: a new witness waits until all servers run.
     async fn conflict_with_witness(&self, id: u64, address: &str) -> Option<String> {
         let members = self.status.borrow().members.clone();
         if !address.starts_with(Member::WITNESS) || members.iter().any(|it| it.id == id) {
             return None;
         }
-        let node = NodeId::new(self.check_witness_support().await.err()?);
+        let node = NodeId::new(self.check_servers_reachable().await.err()?);
         Some(Problem::WitnessWaits { node }.to_string())
     }
 

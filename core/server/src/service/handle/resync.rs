@@ -35,7 +35,7 @@ impl NodeHandle {
             let peers = self.peers.clone();
             let forward = task(async move {
                 let mut session = connect(&peers, id).await.map_err(|reason| {
-                    format!("cannot pass the request to node {id} ({reason}): start it, with raftbare 0.1.5 or newer")
+                    format!("cannot pass the request to node {id} ({reason}): start it")
                 })?;
                 session
                     .request(Request::Resync { id, from }, RESYNC_TIMEOUT)

@@ -20,7 +20,7 @@ use super::error::{DatabaseError, Result};
 use crate::StopKind;
 
 const FORMAT: u32 = 1;
-/// The same tables, once commands get the results of release 0.1.5. Release 0.1.4 refuses this format.
+/// The same tables, once commands get the results of format 2.
 const UPGRADED: u32 = 2;
 
 pub(crate) const TABLES: &str = "

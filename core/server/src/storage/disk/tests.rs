@@ -19,8 +19,8 @@ impl Store for Blank {
         Ok(())
     }
 
-    fn save_own_snapshot(&mut self, _: u64, _: &[u8]) -> Result<(), StoreError> {
-        Ok(())
+    fn create_own_snapshot(&mut self) -> Result<SnapshotFile, StoreError> {
+        unreachable!("the test takes no snapshot")
     }
 
     fn snapshot(&self) -> Result<Box<dyn ReadSnapshot>, StoreError> {

@@ -49,7 +49,7 @@ pub trait StoreFile: fmt::Debug + Send {
 
 /// A directory of the real file system.
 #[derive(Debug)]
-pub struct DiskDirectory {
+pub(crate) struct DiskDirectory {
     path: PathBuf,
     /// Whether fsync is enabled.
     syncs: bool,
@@ -64,7 +64,7 @@ impl DiskDirectory {
     /// Opens and locks a directory. Fails if another process holds the lock.
     ///
     /// Without `syncs`, nothing is fsynced, and a power failure can lose all data.
-    pub fn open(path: &Path, syncs: bool) -> Result<Self, StoreError> {
+    pub(crate) fn open(path: &Path, syncs: bool) -> Result<Self, StoreError> {
         let lock = data_dir::private_file()
             .create(true)
             .truncate(false)

@@ -18,7 +18,7 @@
 //!
 //! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.
 //!
-//! Older releases ignore these files, so they do not prevent a rollback: `newest-segment-NUMBER`, `removed`, `diverged` and
+//! Stores of earlier releases lack these files: `newest-segment-NUMBER`, `removed`, `diverged` and
 //! `copied` (since 0.1.5), `commands` (since 0.1.7), and `types` (since 0.1.8).
 //!
 //! If the directory is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices
@@ -26,7 +26,6 @@
 //! with `Error::Excluded`. A witness has no data, so it counts towards that majority only while the leader's own store exists.
 //! Reads, backups and membership changes continue.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -229,11 +228,6 @@ impl LogStore {
         }
     }
 
-    /// Reads all rows, to copy them into another store.
-    pub fn rows(&self) -> Result<BTreeMap<u64, Vec<u8>>, StoreError> {
-        Ok(read(&*self.dir, Sizes::default())?.1.rows)
-    }
-
     /// Imports the rows and the snapshot of another store. Write the snapshot's bytes with `save_own_snapshot` first.
     pub fn copy(
         &mut self,
@@ -343,17 +337,8 @@ impl Store for LogStore {
         }
     }
 
-    fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError> {
-        let mut file = match offset {
-            0 => self.dir.create(OWN_SNAPSHOT)?,
-            _ => self.dir.open(OWN_SNAPSHOT)?,
-        };
-        file.write(offset, bytes)?;
-        Ok(file.sync()?)
-    }
-
-    fn create_own_snapshot(&mut self) -> Result<Option<SnapshotFile>, StoreError> {
-        Ok(Some(SnapshotFile::new(self.dir.create(OWN_SNAPSHOT)?)))
+    fn create_own_snapshot(&mut self) -> Result<SnapshotFile, StoreError> {
+        Ok(SnapshotFile::new(self.dir.create(OWN_SNAPSHOT)?))
     }
 
     fn discard_own_snapshot(&mut self) {

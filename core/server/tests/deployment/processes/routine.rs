@@ -22,7 +22,7 @@ const OF_THE_MACHINE: [&str; 11] = [
     "tmpfs",
     "open files",
 ];
-const ALARMS: [&str; 8] = [
+const ALARMS: [&str; 7] = [
     "WARN",
     "ERROR",
     "doctor",
@@ -30,7 +30,6 @@ const ALARMS: [&str; 8] = [
     "Keep ",
     "deleted",
     "correct the",
-    "0.1.5",
 ];
 
 #[track_caller]

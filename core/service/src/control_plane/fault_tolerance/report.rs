@@ -3,7 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use super::FaultTolerance;
 use crate::peer_frame::PeerFrame;
@@ -26,8 +26,6 @@ pub(super) struct Report {
     pub(super) lacks_store: bool,
     /// Only a leader sends this.
     pub(super) assessment: Option<Assessment>,
-    /// Since version 0.1.6.
-    #[serde(deserialize_with = "trailing")]
     pub(super) admission: Admission,
 }
 
@@ -42,11 +40,6 @@ pub enum Admission {
     Refused,
     /// The server has found a defect in its own TLS files.
     InvalidTlsFiles,
-}
-
-/// Decodes a field that an earlier release leaves out.
-fn trailing<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Admission, D::Error> {
-    Ok(Admission::deserialize(deserializer).unwrap_or_default())
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -97,10 +90,8 @@ mod tests {
         };
         let bytes = [
             0x27, 0x41, 0xac, 2, 1, 2, 5, 1, 2, 1, 9, 1, 7, 1, 8, 1, 1, 4, 1, 3, 1, 1, 1, 1, 1,
-            b'x',
+            b'x', 2,
         ];
-        assert_eq!(report.encode(), [&bytes[..], &[2]].concat());
-        let released = Report::decode(&bytes[2..]).unwrap();
-        assert_eq!(released.admission, Admission::Accepted);
+        assert_eq!(report.encode(), bytes);
     }
 }

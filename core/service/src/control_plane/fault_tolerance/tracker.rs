@@ -19,7 +19,7 @@ use crate::raw::RawMachine;
 const INTERVAL_MS: u64 = 200;
 /// A report counts while its echo is at most this old.
 const FRESH_MS: u64 = 1_500;
-/// Longer than [`Diagnostics::hears`] remembers a peer, so that a crashed server is not taken for an older release.
+/// Longer than [`Diagnostics::hears`] remembers a peer, so that a crashed server is not taken for one that runs without reporting.
 const FORGET_MS: u64 = 5_000;
 /// A server lags if it lacks an entry that was committed this long ago, [stretched](Timing::stretch).
 const LAG_MS: u64 = 1_000;
@@ -35,8 +35,6 @@ pub struct LocalHealth {
     pub lacks_store: bool,
     /// The witnesses that answer this node, by node ID, each with the storage latency that it reports.
     pub witnesses: BTreeMap<u64, Option<u64>>,
-    /// `false` while a peer can be a predecessor, which would log each report as an error.
-    pub may_send_reports: bool,
 }
 
 /// The leader computes the result from the reports of all servers. A follower repeats the result of its leader.

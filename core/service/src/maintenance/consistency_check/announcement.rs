@@ -42,10 +42,7 @@ impl ConsistencyCheck {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) {
-        // A predecessor would log each frame as an error.
-        if self.next_announcement_ms.is_none_or(|it| now_ms < it)
-            || engine.replicated().is_inherited()
-        {
+        if self.next_announcement_ms.is_none_or(|it| now_ms < it) {
             return;
         }
         self.next_announcement_ms = Some(now_ms.saturating_add(PERIOD_MS));

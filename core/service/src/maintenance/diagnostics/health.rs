@@ -96,11 +96,6 @@ impl Health {
         own
     }
 
-    /// Call this if the report is not sent, because its absence then says nothing about the links.
-    pub(super) fn forget_links(&mut self) {
-        self.lost.clear();
-    }
-
     /// Tracks the links between voters that look lost: the sender is known to send reports, but the receiver gets no
     /// report.
     fn track_links<P: Payload>(

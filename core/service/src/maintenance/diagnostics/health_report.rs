@@ -1,8 +1,8 @@
 //! [`HealthReport`]: the frame in which a server reports its health to the other servers, five times a second.
 //!
-//! postcard has no field names, so a later release can only append to a frame. Two fields came after release 0.1.4:
-//! [`HealthReport::sent_ms`], and [`TermEnd::clock`], which belongs in the middle. So serde skips both fields, `encode` writes
-//! them after the report, and `decode` puts them back, or takes their defaults if the sender is older.
+//! postcard has no field names, so a later release can only append to a frame. The frame ends with
+//! [`TermEnd::clock`], which belongs in the middle. So serde skips that field, `encode` writes it after the report, and `decode`
+//! puts it back.
 
 use alloc::vec::Vec;
 
@@ -25,9 +25,7 @@ pub(super) struct HealthReport {
     pub(super) lagging: Vec<u64>,
     /// The sender's history of leader changes. Empty in most reports.
     pub(super) changes: Vec<LeaderChange>,
-    /// The process time of the sender. Release 0.1.4 does not send it, so a pause of its virtual
-    /// machine has the cause `unknown`.
-    #[serde(skip)]
+    /// The process time of the sender.
     pub(super) sent_ms: Option<u64>,
 }
 
@@ -37,15 +35,13 @@ impl HealthReport {
     pub(super) fn encode(&self) -> Result<Vec<u8>, FormatError> {
         let mut bytes = PeerFrame::HEALTH.to_vec();
         let clock = self.term_end.map(|it| it.clock).unwrap_or_default();
-        format::write(&(self, self.sent_ms, clock), &mut bytes)?;
+        format::write(&(self, clock), &mut bytes)?;
         Ok(bytes)
     }
 
     /// Decodes the body of a [`PeerFrame::Health`]. Trailing bytes are ignored, so that later releases can append fields.
     pub(super) fn decode(body: &[u8]) -> Option<Self> {
-        let (mut this, rest) = postcard::take_from_bytes::<Self>(body).ok()?;
-        let clock: ClockCheck;
-        (this.sent_ms, clock) = postcard::from_bytes(rest).unwrap_or_default();
+        let (mut this, clock): (Self, ClockCheck) = postcard::from_bytes(body).ok()?;
         this.term_end = this.term_end.map(|it| TermEnd { clock, ..it });
         Some(this)
     }

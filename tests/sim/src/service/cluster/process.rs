@@ -283,7 +283,6 @@ impl<M: RawMachine + Default> Process<M> {
                 .map(|ms| (WITNESS, Some(ms)))
                 .into_iter()
                 .collect(),
-            may_send_reports: true,
         };
         match control.turn(&mut self.engine, inputs, local_health, emit) {
             Ok(events) => turn.leader_change = events.leader_change,

@@ -138,10 +138,6 @@ fn checksums_ignore_the_physical_layout_of_tables() {
         .execute_batch(&format!("BEGIN; {up} COMMIT; ANALYZE"))
         .unwrap();
     nodes[1].tables.execute_batch(&down).unwrap();
-    for node in &mut nodes {
-        assert_eq!(node.apply("", false), None, "0.1.4 would raise an alarm");
-    }
-    assert_ne!(nodes[0].scrub.value, nodes[1].scrub.value);
     assert_eq!(compare(&mut nodes, 3, ""), "");
 }
 
