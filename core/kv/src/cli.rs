@@ -23,7 +23,7 @@
 //! For a board, `status` also shows how many writes its flash has left.
 
 mod args;
-pub mod lists;
+mod lists;
 mod status;
 
 use std::env::args_os;
@@ -34,7 +34,7 @@ use std::process::ExitCode;
 use clap::Parser as _;
 use raftbare_server::ctl;
 use raftbare_server::custom::has_last_copy;
-use raftbare_server::internal::folder;
+use raftbare_server::internal::data_dir;
 use raftbare_server::internal::log;
 use tracing::level_filters::LevelFilter;
 
@@ -150,7 +150,7 @@ async fn run(command: Command) -> Result<(), Failure> {
         Command::Check { files } => check::run(&files),
         Command::Bench { dir, seconds, keys } => {
             let dir = dir.unwrap_or_else(std::env::temp_dir);
-            folder::check_name(&dir)?;
+            data_dir::check_name(&dir)?;
             match keys {
                 Some(keys) => growth::run(&dir, keys).await,
                 None => bench::run(&dir, seconds).await,
@@ -166,7 +166,7 @@ async fn run_cluster(args: ClusterArgs) -> Result<(), Failure> {
         "raftbare-kv"
     };
     let dir = args.dir.unwrap_or_else(|| std::env::temp_dir().join(name));
-    folder::check_name(&dir)?;
+    data_dir::check_name(&dir)?;
     let options = cluster::Options {
         dir,
         port: args.port,
@@ -184,7 +184,8 @@ async fn run_server(args: ServeArgs) -> Result<(), Failure> {
         id: args.id,
         peers: args.peers.by_id()?,
         dir: args.dir,
-        found: args
+        listen: args.listen,
+        initial_voters: args
             .create_cluster
             .into_iter()
             .flat_map(|list| list.0)
@@ -198,7 +199,7 @@ async fn run_server(args: ServeArgs) -> Result<(), Failure> {
         shows: args.show,
         stops_with_stdin: args.stop_with_stdin,
     };
-    server::serve_at(options, args.listen.as_deref()).await
+    server::serve(options).await
 }
 
 async fn run_witness(args: WitnessArgs) -> Result<(), Failure> {

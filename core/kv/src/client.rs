@@ -281,7 +281,7 @@ pub async fn status(address: &str) -> io::Result<Status> {
     Ok(inspect(address).await?.0)
 }
 
-/// As [`status`], with the node's identities if its version has them.
+/// As [`status`], with the node's identities, unless it runs a release before 0.1.4.
 pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<NodeIdentity>)> {
     let (status, info, _) = fetch_status(address).await?;
     Ok((status, info))
@@ -312,8 +312,8 @@ pub async fn survey(
     ))
 }
 
-/// Returns whether the node at `address` responds, and its cluster has the format of version 0.1.4.
-pub async fn has_new_format(address: &str) -> bool {
+/// Returns whether the node at `address` responds, and knows the ID of its cluster.
+pub async fn has_cluster_id(address: &str) -> bool {
     matches!(inspect(address).await, Ok((_, Some(info))) if info.cluster_id.is_some())
 }
 

@@ -11,12 +11,12 @@
 //!
 //! May import `client`, `protocol`, `pairs` and `util`. It starts servers as processes, and never imports `server`.
 
-pub mod bench;
-pub mod check;
-pub mod cluster;
-pub mod growth;
-pub mod processes;
+pub(crate) mod bench;
+pub(crate) mod check;
+pub(crate) mod cluster;
+pub(crate) mod growth;
+pub(crate) mod processes;
 mod table;
-pub mod watch;
-pub mod watched;
-pub mod wires;
+pub(crate) mod watch;
+pub(crate) mod watched;
+pub(crate) mod wires;

@@ -139,14 +139,14 @@ impl fmt::Display for Status {
     }
 }
 
-/// The identities of a node. They follow [`Answer::Status`] in its frame; versions up to 0.1.3 neither send nor read them.
+/// The identities of a node. They follow [`Answer::Status`] in its frame.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct NodeIdentity {
     /// The ID of the node's store. It changes if the data directory is lost.
     pub(crate) store_id: u64,
     /// The ID of the node's process. It changes with every restart.
     pub(crate) incarnation: u64,
-    /// The cluster ID. `None` until the cluster has the format of version 0.1.4.
+    /// The cluster ID. `None` until the node has applied the first membership entry.
     pub(crate) cluster_id: Option<u64>,
     /// Always `false`. Release 0.1.12 decodes this field, and more follows it in the frame.
     pub(crate) keeps_old_format: bool,

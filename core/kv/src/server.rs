@@ -26,18 +26,19 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
-use crate::record::Recorder;
 use crate::server::bootstrap::{InitialVoters, register_members};
 use crate::server::frontend::{Frontend, Handshake};
 use crate::util::failure::Failure;
 use crate::util::signals::StopSignals;
+use crate::v1;
 use crate::v1::Machine;
 use crate::v1::store;
-use crate::{folder, v1};
+use raftbare_server::internal::data_dir;
+use raftbare_server::internal::recorder::Recorder;
 
 /// A client tries another node after this time, so a request need not wait longer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// The maximum bytes of commands in one message. Version 0.1.0 accepts messages of up to 64 KiB.
+/// The maximum bytes of commands in one message. All members must have the same limit.
 const MAX_APPEND_BYTES: usize = 59_900;
 
 /// The options of a node.
@@ -46,11 +47,12 @@ pub struct Options {
     pub id: u64,
     /// The addresses of all nodes that are known at startup, including this node.
     pub peers: BTreeMap<u64, String>,
+    /// The listen address, if it is not the one that follows from `peers`.
+    pub listen: Option<String>,
     /// The data directory.
     pub dir: PathBuf,
     /// The voters with which to bootstrap a cluster if the store is empty. If there are none, the node waits to be added.
-    #[doc(alias = "bootstrap")]
-    pub found: Vec<u64>,
+    pub initial_voters: Vec<u64>,
     /// The node ID of a witness, and its serial device or address.
     pub witness: Option<(u64, String)>,
     /// The maximum number of commands between two snapshots. The size of the log can make a snapshot due earlier.
@@ -67,18 +69,13 @@ pub struct Options {
 
 /// Runs a node until a signal stops it or its store fails.
 pub async fn serve(options: Options) -> Result<(), Failure> {
-    serve_at(options, None).await
-}
-
-/// As [`serve`], but `listen` overrides the listen address that follows from `peers`.
-pub async fn serve_at(options: Options, listen: Option<&str>) -> Result<(), Failure> {
     let id = options.id;
     let Some(address) = options.peers.get(&id) else {
         let message = format!("--peers has no address for node {id}: add `{id}=HOST:PORT`");
         return Err(Failure::usage(message));
     };
     if let Some(voter) = options
-        .found
+        .initial_voters
         .iter()
         .find(|id| !options.peers.contains_key(id))
     {
@@ -88,7 +85,7 @@ pub async fn serve_at(options: Options, listen: Option<&str>) -> Result<(), Fail
     }
     check_witness(&options)?;
     raise_file_limit();
-    let listeners = listen::listen(address, listen).await?;
+    let listeners = listen::listen(address, options.listen.as_deref()).await?;
     let store = open_store(id, &options.dir, options.syncs)?;
     let mut signals = StopSignals::of_node()?;
     for address in listeners.iter().flat_map(TcpListener::local_addr) {
@@ -120,7 +117,7 @@ fn check_witness(options: &Options) -> Result<(), Failure> {
     let Some((id, _)) = &options.witness else {
         return Ok(());
     };
-    if *id == options.id || options.found.contains(id) {
+    if *id == options.id || options.initial_voters.contains(id) {
         return Err(Failure::usage(format!(
             "witness {id} has the node ID of a server: give it its own ID, and leave it out of --create-cluster"
         )));
@@ -154,12 +151,13 @@ async fn start(
         builder = builder.witness(*id, place);
     }
     // The service checks that no existing cluster lists a node that bootstraps alone.
-    let is_single_voter = !options.found.is_empty() && options.found.iter().all(|it| *it == id);
+    let is_single_voter =
+        !options.initial_voters.is_empty() && options.initial_voters.iter().all(|it| *it == id);
     if is_single_voter {
         builder = builder.first_nodes([(id, "")]);
     }
     let (service, node) = custom.start(builder).await?;
-    let (shared, voters) = (handshake.clone(), options.found.clone());
+    let (shared, voters) = (handshake.clone(), options.initial_voters.clone());
     node.visit(move |mut it| {
         shared
             .initial_voters
@@ -182,7 +180,7 @@ async fn start(
     frontend.node.spawn(async move {
         tokio::join!(
             v1::learn_addresses(&shared.node),
-            register_members(&shared.node, (id, shared.info))
+            register_members(&shared.node, id, shared.info)
         );
     });
     Ok(service)
@@ -203,13 +201,13 @@ pub(crate) fn open_store(id: u64, dir: &Path, syncs: bool) -> Result<OpenedStore
         let message = format!("the store {} cannot be used: {error}", path.display());
         Failure::new(Failure::STORE, message)
     };
-    folder::check_name(dir)?;
-    folder::make(dir).map_err(|error| {
+    data_dir::check_name(dir)?;
+    data_dir::create(dir).map_err(|error| {
         let dir = dir.display();
         let message = format!("cannot create the data directory {dir}: {error}");
         Failure::new(Failure::STORE, message)
     })?;
-    if folder::is_in_memory(dir) {
+    if data_dir::is_in_memory(dir) {
         let dir = dir.display();
         warn!(%dir, "the store is in memory (tmpfs): a restart of the machine empties it");
     }

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, Snapshot};
-use raftbare_kv::state::{Command, Write, encode};
-use raftbare_kv::store::{self, StoreError};
+use raftbare_kv::v1::state::{Command, Write, encode};
+use raftbare_kv::v1::store::{self, StoreError};
 use raftbare_server::internal::checksum::checksum;
 use raftbare_sim::random::Random;
 
@@ -21,7 +21,7 @@ fn read(path: &Path) -> Result<String, StoreError> {
     let bytes = store.snapshot()?.read(0, len)?;
     // A node checks this when it reads the snapshot.
     match checksum(&bytes) == snapshot.map_or(0, Snapshot::checksum) {
-        true => Ok(format!("{:?}", stored)),
+        true => Ok(format!("{stored:?}")),
         false => Err(StoreError::damaged("the checksum of the snapshot")),
     }
 }
@@ -50,7 +50,7 @@ fn make_store(path: &Path) -> (String, Vec<String>) {
             let bytes = vec![b'x'; 100_000];
             let mut snapshot = replica.begin_snapshot().unwrap();
             snapshot.write(&bytes);
-            store.save_own_snapshot(0, &bytes).unwrap();
+            store.save_own_snapshot(&bytes).unwrap();
             replica.finish_snapshot(snapshot);
         }
         while let Some(batch) = replica.next_batch() {

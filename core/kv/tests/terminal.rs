@@ -10,8 +10,8 @@ use std::process::{Command, Stdio};
 use raftbare::NodeId;
 use raftbare_kit::process::{Signal, signal};
 use raftbare_kit::{Process, ports, wait};
-use raftbare_kv::client::has_new_format;
-use raftbare_kv::store;
+use raftbare_kv::client::has_cluster_id;
+use raftbare_kv::v1::store;
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
@@ -21,7 +21,15 @@ const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 fn serve(dir: &Path) -> (Command, String) {
     let peers = format!("1={}", ports::address());
     let mut command = Command::new(KV);
-    command.args(["serve", "--id", "1", "--found", "1", "--peers", &peers]);
+    command.args([
+        "serve",
+        "--id",
+        "1",
+        "--create-cluster",
+        "1",
+        "--peers",
+        &peers,
+    ]);
     command.arg("--dir").arg(dir);
     (command, peers)
 }
@@ -113,10 +121,10 @@ fn a_second_signal_ends_a_cluster_and_its_nodes() {
 async fn a_cluster_says_that_its_leader_stood_still() {
     let (dir, ports) = (tempfile::tempdir().unwrap(), ports::consecutive(3));
     let mut cluster = cluster(dir.path(), ports.start);
-    // Only nodes with the new format explain a leader change.
+    // The leader must not stand still before the cluster runs.
     for address in ports.map(|port| format!("127.0.0.1:{port}")) {
-        let is_ready = async || has_new_format(&address).await.then_some(());
-        wait::until_some("the node has the new format", is_ready).await;
+        let is_ready = async || has_cluster_id(&address).await.then_some(());
+        wait::until_some("the node has its cluster ID", is_ready).await;
     }
     while cluster.next_line().is_some() {}
     let leader = |line: &str| row(line).filter(|it| it.2 == "leader").map(|it| it.1);

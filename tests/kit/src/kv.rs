@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 
 use raftbare_kv::client::{report, status};
-use raftbare_kv::witnesses::State;
+use raftbare_kv::protocol::witnesses::State;
 
 pub use client::{Addresses, Client};
 pub use workload::Workload;

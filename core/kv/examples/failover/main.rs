@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
-use raftbare_kv::folder;
+use raftbare_server::internal::data_dir;
 
 /// Kill the servers beside a witness on an emulated board, and measure pauses and speed
 #[derive(Debug, Parser)]
@@ -43,7 +43,7 @@ struct Options {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
     let options = &Options::parse();
-    if folder::is_in_memory(&options.dir) {
+    if data_dir::is_in_memory(&options.dir) {
         let dir = options.dir.display();
         println!(
             "{dir} is in memory (tmpfs), where syncs cost nothing: name a directory on a disk with --dir."

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use raftbare_kit::wait;
-use raftbare_kv::client::{has_new_format, status};
+use raftbare_kv::client::{has_cluster_id, status};
 use tokio::time::sleep;
 
 use crate::board::Board;
@@ -82,7 +82,7 @@ async fn records(board: &mut Option<&mut Board>) -> u64 {
 async fn follower_of_three(servers: &Servers) -> u64 {
     wait::until_some("the three servers form a cluster", async || {
         for (&id, address) in &servers.processes.addresses {
-            if has_new_format(address).await && status(address).await.ok()?.role == "follower" {
+            if has_cluster_id(address).await && status(address).await.ok()?.role == "follower" {
                 return Some(id);
             }
         }

@@ -179,7 +179,7 @@ pub(crate) struct ServeArgs {
     #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
     pub(super) dir: PathBuf,
     /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
-    #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
+    #[arg(long, value_parser = lists::ids, value_name = "ID,ID,...")]
     pub(super) create_cluster: Vec<List<u64>>,
     /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Pass it to both
     /// servers, and leave it out of `--create-cluster`

@@ -7,19 +7,19 @@ use raftbare_server::custom::check_place;
 use tracing::warn;
 
 /// A node ID and its address: `1=127.0.0.1:7001`.
-pub type Peer = (u64, String);
+pub(crate) type Peer = (u64, String);
 
 /// The elements of one list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct List<T>(pub Vec<T>);
+pub(crate) struct List<T>(pub Vec<T>);
 
 /// Reads `ID=HOST:PORT,...`.
-pub fn peers(text: &str) -> Result<List<Peer>, String> {
+pub(crate) fn peers(text: &str) -> Result<List<Peer>, String> {
     list(text, peer)
 }
 
 /// Reads `ID,ID,...`.
-pub fn ids(text: &str) -> Result<List<u64>, String> {
+pub(crate) fn ids(text: &str) -> Result<List<u64>, String> {
     list(text, |text| id(&normalize(text)))
 }
 
@@ -35,7 +35,7 @@ fn list<T>(text: &str, read: impl Fn(&str) -> Result<T, String>) -> Result<List<
 }
 
 /// Reads `ID=HOST:PORT`.
-pub fn peer(text: &str) -> Result<Peer, String> {
+pub(crate) fn peer(text: &str) -> Result<Peer, String> {
     let text = normalize(text);
     let (node_id, at) = text
         .split_once('=')
@@ -44,7 +44,7 @@ pub fn peer(text: &str) -> Result<Peer, String> {
 }
 
 /// Reads `ID=PLACE`, where `PLACE` is a serial device or `HOST:PORT`.
-pub fn witness(text: &str) -> Result<Peer, String> {
+pub(crate) fn witness(text: &str) -> Result<Peer, String> {
     let text = normalize(text);
     let (node_id, endpoint) = text.split_once('=').ok_or_else(|| {
         format!("`{text}` is not ID=PLACE, such as 3=/dev/ttyACM0 or 3=10.0.0.3:7001")
@@ -60,7 +60,7 @@ fn id(text: &str) -> Result<u64, String> {
 }
 
 /// Reads `HOST:PORT`.
-pub fn address(text: &str) -> Result<String, String> {
+pub(crate) fn address(text: &str) -> Result<String, String> {
     let text = normalize(text);
     let (host, port) = text.rsplit_once(':').unwrap_or((&text, ""));
     let host = host.trim();
@@ -85,7 +85,7 @@ fn is_separator(c: char) -> bool {
 /// Adds the missing brackets to an address such as `::1:7001`. That is also a valid IPv6 address without a port, so this logs
 /// how it was interpreted.
 #[must_use]
-pub fn with_brackets(address: String) -> String {
+pub(crate) fn with_brackets(address: String) -> String {
     let Some((host, port)) = address.rsplit_once(':').filter(|_| is_ipv6(&address)) else {
         return address;
     };
@@ -117,7 +117,7 @@ fn normalize(text: &str) -> String {
 }
 
 /// Rejoins lists that the shell has split at spaces, as in `--peers 1=alpha:7001, 2=beta:7001`.
-pub fn join_cut(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
+pub(crate) fn join_cut(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut joined: Vec<OsString> = Vec::new();
     for argument in arguments {
         match &mut joined[..] {
@@ -140,7 +140,7 @@ fn is_continued(option: &OsStr, list: &OsStr, next: &OsStr) -> bool {
     };
     let is_rest = match option {
         "--peers" => peers(next).is_ok(),
-        "--create-cluster" | "--found" => ids(next).is_ok(),
+        "--create-cluster" => ids(next).is_ok(),
         _ => false,
     };
     is_rest && normalize(list).ends_with(',')
@@ -230,7 +230,7 @@ mod tests {
                 "kv --peers 1=a:1,2=b:2,3=c:3 --id 1",
             ),
             ("kv --peers=1=a:1, 2=b:2", "kv --peers=1=a:1,2=b:2"),
-            ("kv --found 1, 2, 3", "kv --found 1,2,3"),
+            ("kv --create-cluster 1, 2, 3", "kv --create-cluster 1,2,3"),
             ("kv --create-cluster=1, 2", "kv --create-cluster=1,2"),
             // Other arguments stay what they are.
             ("kv get --peers 1=a:1, color", "kv get --peers 1=a:1, color"),

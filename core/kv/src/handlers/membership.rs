@@ -16,15 +16,15 @@ use crate::protocol::{Answer, NodeIdentity, Status};
 
 /// A running node that the operator wants to add.
 #[derive(Debug)]
-pub(crate) struct Candidate {
-    pub(crate) status: Status,
-    /// The node's identities. `None` if it runs a version up to 0.1.3.
-    pub(crate) info: Option<NodeIdentity>,
+struct Candidate {
+    status: Status,
+    /// The node's identities. `None` if it runs a release before 0.1.4.
+    info: Option<NodeIdentity>,
 }
 
 impl Candidate {
     /// Queries the node at `address`. Fails unless it is node `id`, and the only running node with that ID.
-    pub(crate) async fn probe<M: StateMachine + Send>(
+    async fn probe<M: StateMachine + Send>(
         node: &Access<M>,
         id: u64,
         address: &str,
@@ -56,7 +56,7 @@ impl Candidate {
         Ok(Self { status, info })
     }
 
-    pub(crate) fn of_another_cluster(&self) -> Answer {
+    fn of_another_cluster(&self) -> Answer {
         let id = self.status.id;
         Answer::Refused(format!(
             "node {id} belongs to another cluster, and can have the only copy of its data: check the address. To add that \
@@ -77,18 +77,12 @@ impl Candidate {
             .get(id)
             .is_some_and(|it| it.store == info.store_id);
         // A member that was down when the old format ended has no entry, and no cluster ID.
-        let is_unregistered = inside
-            .engine
-            .replica()
-            .node()
-            .config()
-            .contains(NodeId::new(id))
-            && (membership.get(id), info.cluster_id) == (None, None);
-        match is_listed
-            || is_unregistered
-            || self.status.last == 0
-            || info.cluster_id == membership.cluster()
-        {
+        let config = inside.engine.replica().node().config();
+        let is_unregistered = config.contains(NodeId::new(id))
+            && membership.get(id).is_none()
+            && info.cluster_id.is_none();
+        let is_known = is_listed || is_unregistered || info.cluster_id == membership.cluster();
+        match is_known || self.status.last == 0 {
             true => Ok(info.store_id),
             false if is_ready_leader(inside) => Err(self.of_another_cluster()),
             false => Err(not_ready()),
@@ -133,7 +127,7 @@ pub(crate) async fn add<M: StateMachine + Send>(
 }
 
 /// Tells the client to retry, and how far node `id` is from becoming a voter.
-pub(crate) fn catch_up_progress<P: Payload>(replica: &Replica<P>, id: NodeId) -> Answer {
+fn catch_up_progress<P: Payload>(replica: &Replica<P>, id: NodeId) -> Answer {
     let node = replica.node();
     Answer::TryAgain(match node.match_index(id) {
         None | Some(LogIndex::ZERO) => {

@@ -7,23 +7,23 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use crate::client::Client;
-use crate::folder;
 use crate::lab::processes::Processes;
 use crate::pairs::Write;
 use crate::protocol::{Meter, Status};
 use crate::util::failure::Failure;
 use crate::util::output::print_line;
 use crate::util::signals::StopSignals;
+use raftbare_server::internal::data_dir;
 
 /// Prints a table, measuring each row for `seconds`. The stores are in a temporary directory inside `dir`.
-pub async fn run(dir: &Path, seconds: u64) -> Result<(), Failure> {
-    folder::make(dir).map_err(|error| {
+pub(crate) async fn run(dir: &Path, seconds: u64) -> Result<(), Failure> {
+    data_dir::create(dir).map_err(|error| {
         Failure::failed(format!(
             "cannot create the directory {}: {error}",
             dir.display()
         ))
     })?;
-    if folder::is_in_memory(dir) {
+    if data_dir::is_in_memory(dir) {
         print_line(format_args!(
             "{} is in memory (tmpfs), where syncs cost nothing: name a directory on a disk with --dir.",
             dir.display()

@@ -10,7 +10,7 @@ use crate::util::failure::Failure;
 use crate::util::output::print;
 
 /// Checks the recordings of one cluster, and prints the report. A directory stands for its `.jsonl` files, `-` for standard input.
-pub fn run(paths: &[PathBuf]) -> Result<(), Failure> {
+pub(crate) fn run(paths: &[PathBuf]) -> Result<(), Failure> {
     let mut files = Vec::new();
     for path in paths {
         for file in files_at(path).map_err(|error| unreadable(path, &error))? {

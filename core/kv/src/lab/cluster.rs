@@ -10,7 +10,6 @@ use tokio::sync::mpsc::Receiver;
 use tokio::time::{interval, sleep};
 
 use crate::client::Client;
-use crate::folder;
 use crate::lab::processes::Processes;
 use crate::lab::table::Table;
 use crate::lab::watch::{self, Act, Feed, Verb};
@@ -20,9 +19,10 @@ use crate::protocol::Status;
 use crate::util::failure::Failure;
 use crate::util::output::{print_line, print_raw};
 use crate::util::signals::StopSignals;
+use raftbare_server::internal::data_dir;
 
 #[derive(Debug, Clone)]
-pub struct Options {
+pub(crate) struct Options {
     pub dir: PathBuf,
     /// The port of node 1; the other nodes use the following ports. 0 picks free ports.
     pub port: u16,
@@ -41,7 +41,7 @@ pub struct Options {
 /// How long a killed node stays down, so that you can see the others continue.
 const RESTART_DELAY: Duration = Duration::from_secs(2);
 
-pub async fn run(options: Options) -> Result<(), Failure> {
+pub(crate) async fn run(options: Options) -> Result<(), Failure> {
     let mut signals = StopSignals::new()?;
     let (processes, page) = start(&options).await?;
     let dir = options.dir.display();
@@ -53,7 +53,7 @@ pub async fn run(options: Options) -> Result<(), Failure> {
     print_line(format_args!(
         "{nodes} on this machine; their stores and logs are in {dir}."
     ))?;
-    if folder::is_in_memory(&options.dir) {
+    if data_dir::is_in_memory(&options.dir) {
         print_line(
             "This directory is in memory (tmpfs): a restart of the machine empties it. Name one on a disk with --dir.",
         )?;

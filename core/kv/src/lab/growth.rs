@@ -32,7 +32,7 @@ struct Load {
 }
 
 /// Writes `keys` keys to three nodes, then measures catch-up, restarts, large values and many clients. Prints a table.
-pub async fn run(dir: &Path, keys: u64) -> Result<(), Failure> {
+pub(crate) async fn run(dir: &Path, keys: u64) -> Result<(), Failure> {
     raise_file_limit();
     print_line(
         "| | time | per second | in the last tenth | slowest answer | memory of a node | disk of a node | new leaders |",

@@ -11,12 +11,12 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::client::status;
-use crate::folder;
 use crate::lab::watch::Feed;
 use crate::lab::wires::Wires;
 use crate::protocol::Status;
 use crate::util::failure::Failure;
 use raftbare_server::custom::WATCH_PORT;
+use raftbare_server::internal::data_dir;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 
 /// A watched node takes a snapshot after this many commands, so that the viewer sees some snapshots.
@@ -24,7 +24,7 @@ const SNAPSHOT_AFTER: &str = "500";
 
 /// The child processes of a cluster. Each stops when its standard input closes, so they exit even if this process is killed.
 #[derive(Debug)]
-pub struct Processes {
+pub(crate) struct Processes {
     /// The servers' addresses, by node ID.
     pub peers: BTreeMap<u64, String>,
     /// The node ID and the address of the witness.
@@ -42,7 +42,7 @@ pub struct Processes {
 
 impl Processes {
     /// Starts nodes 1 to `count`, with these further arguments for `serve`.
-    pub fn start(
+    pub(crate) fn start(
         dir: &Path,
         port: u16,
         count: u8,
@@ -151,7 +151,7 @@ impl Processes {
     }
 
     /// The value of `--peers`.
-    pub fn peers_argument(&self) -> String {
+    pub(crate) fn peers_argument(&self) -> String {
         self.peers_of(0)
     }
 
@@ -165,10 +165,10 @@ impl Processes {
     }
 
     /// Starts this node, as a child that writes its log to a file beside its store.
-    pub fn start_one(&mut self, id: u64) -> Result<(), Failure> {
+    pub(crate) fn start_one(&mut self, id: u64) -> Result<(), Failure> {
         let cannot =
             |error: std::io::Error| Failure::failed(format!("cannot start node {id}: {error}"));
-        folder::make(&self.dir).map_err(cannot)?;
+        data_dir::create(&self.dir).map_err(cannot)?;
         let log = self.dir.join(format!("node-{id}.log"));
         let log = std::fs::File::options().create(true).append(true).open(log);
         let mut command = Command::new(std::env::current_exe().map_err(cannot)?);
@@ -225,7 +225,7 @@ impl Processes {
     }
 
     /// Kills a node, without a graceful shutdown.
-    pub async fn kill(&mut self, id: u64) -> std::io::Result<()> {
+    pub(crate) async fn kill(&mut self, id: u64) -> std::io::Result<()> {
         match self.children.get_mut(&id) {
             Some(child) => child.kill().await,
             None => Ok(()),
@@ -233,13 +233,13 @@ impl Processes {
     }
 
     /// Asks a node to shut down gracefully.
-    pub fn stop_one(&mut self, id: u64) {
+    pub(crate) fn stop_one(&mut self, id: u64) {
         let child = self.children.get_mut(&id);
         drop(child.and_then(|it| it.stdin.take()));
     }
 
     /// Shuts all nodes down gracefully.
-    pub async fn stop(mut self) {
+    pub(crate) async fn stop(mut self) {
         for child in self.children.values_mut() {
             drop(child.stdin.take());
         }
@@ -250,18 +250,18 @@ impl Processes {
     }
 
     /// Returns the PID of a running node.
-    pub fn process_id(&self, id: u64) -> Option<u32> {
+    pub(crate) fn process_id(&self, id: u64) -> Option<u32> {
         self.children.get(&id)?.id()
     }
 
     /// Returns the nodes that have exited, with their exit statuses.
-    pub fn ended(&mut self) -> Vec<(u64, ExitStatus)> {
+    pub(crate) fn ended(&mut self) -> Vec<(u64, ExitStatus)> {
         let ended = |(&id, child): (&u64, &mut Child)| Some((id, child.try_wait().ok()??));
         self.children.iter_mut().filter_map(ended).collect()
     }
 
     /// Returns the last line of a node's log, which says why the node exited.
-    pub fn last_words(&self, id: u64) -> String {
+    pub(crate) fn last_words(&self, id: u64) -> String {
         let log = std::fs::read_to_string(self.dir.join(format!("node-{id}.log")));
         let log = log.unwrap_or_default();
         let last = log.lines().last().unwrap_or_default();
@@ -269,7 +269,7 @@ impl Processes {
     }
 
     /// Returns how many snapshots the nodes have received from leaders, according to their logs.
-    pub fn loaded_snapshots(&self) -> usize {
+    pub(crate) fn loaded_snapshots(&self) -> usize {
         let logs = self.peers.keys().map(|id| {
             let log = std::fs::read_to_string(self.dir.join(format!("node-{id}.log")));
             log.unwrap_or_default()
@@ -277,7 +277,7 @@ impl Processes {
         logs.map(|log| log.matches(SNAPSHOT_LOADED).count()).sum()
     }
 
-    pub async fn statuses(&self) -> BTreeMap<u64, Option<Status>> {
+    pub(crate) async fn statuses(&self) -> BTreeMap<u64, Option<Status>> {
         let mut statuses = BTreeMap::new();
         for (&id, address) in &self.peers {
             statuses.insert(id, status(address).await.ok());

@@ -15,15 +15,15 @@ mod http;
 mod page;
 mod site;
 
-pub use feed::Feed;
-pub use site::{Act, Verb};
+pub(crate) use feed::Feed;
+pub(crate) use site::{Act, Verb};
 
 use site::Site;
 
 /// Starts serving the page. Returns its URL, and a receiver for the actions of its buttons.
 ///
 /// Builds the visualizer first if it is missing.
-pub async fn serve(feed: Arc<Feed>) -> Result<(String, Receiver<Act>), Failure> {
+pub(crate) async fn serve(feed: Arc<Feed>) -> Result<(String, Receiver<Act>), Failure> {
     let cannot = |error| Failure::failed(format!("cannot serve the visualizer: {error}"));
     let html = page::read_or_build().await?;
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.map_err(cannot)?;

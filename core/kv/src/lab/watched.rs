@@ -21,7 +21,7 @@ use crate::util::output::print_line;
 use crate::util::signals::StopSignals;
 
 /// Starts `program` once per node, and shows the nodes until a signal arrives.
-pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
+pub(crate) async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
     if count > 1 && !program.iter().any(|it| it.contains("{id}")) {
         return Err(Failure::usage(
             "all nodes would have the same arguments: write {id} where the node ID belongs",
@@ -160,7 +160,7 @@ async fn follow(
         Err(_) => {
             warn!(
                 id,
-                "this process has not started a service of raftbare-server 0.1.4 or later yet"
+                "this process has not started a service of raftbare-server yet"
             );
             listener.accept().await
         }

@@ -9,7 +9,7 @@ use tokio::sync::watch::{Receiver, Sender, channel};
 
 /// The state of a wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wire {
+pub(crate) enum Wire {
     Open,
     /// Existing connections are closed, and new connections are refused.
     Cut,
@@ -20,11 +20,16 @@ pub enum Wire {
 /// The proxies, keyed by the node IDs of source and destination.
 #[doc(alias = "proxy")]
 #[derive(Debug, Default)]
-pub struct Wires(BTreeMap<(u64, u64), Sender<Wire>>);
+pub(crate) struct Wires(BTreeMap<(u64, u64), Sender<Wire>>);
 
 impl Wires {
     /// Starts a proxy for the node IDs `ends` (source, destination), which forwards connections from `port` to `target`.
-    pub async fn lay(&mut self, ends: (u64, u64), port: u16, target: String) -> io::Result<()> {
+    pub(crate) async fn lay(
+        &mut self,
+        ends: (u64, u64),
+        port: u16,
+        target: String,
+    ) -> io::Result<()> {
         let listener = TcpListener::bind(("127.0.0.1", port)).await?;
         let (sender, wire) = channel(Wire::Open);
         self.0.insert(ends, sender);
@@ -38,19 +43,8 @@ impl Wires {
         Ok(())
     }
 
-    /// Forwards an accepted connection to `target` through the wire for `ends`. A new wire starts open.
-    pub fn carry(&mut self, ends: (u64, u64), near: TcpStream, target: String) {
-        let wire = self
-            .0
-            .entry(ends)
-            .or_insert_with(|| Sender::new(Wire::Open));
-        if *wire.borrow() != Wire::Cut {
-            tokio::spawn(forward(near, target, wire.subscribe()));
-        }
-    }
-
     /// Sets the state of every wire whose source and destination satisfy `is_meant`.
-    pub fn set(&self, to: Wire, is_meant: impl Fn(u64, u64) -> bool) {
+    pub(crate) fn set(&self, to: Wire, is_meant: impl Fn(u64, u64) -> bool) {
         for (&(from, end), wire) in &self.0 {
             if is_meant(from, end) {
                 wire.send_replace(to);

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::witnesses::Witnesses;
 use crate::util::failure::explain;
 
-/// A server's problems and recent leader changes. They follow the identities in a status response; versions up to 0.1.3
-/// neither send nor read them. From 0.1.5 on, the fault tolerance comes next.
+/// A server's problems and recent leader changes. They follow the identities in a status response, and the fault
+/// tolerance follows them.
 #[doc(alias = "Diagnostics")]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Findings {

@@ -11,11 +11,10 @@ use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::protocol::{Hello, Welcome, encode};
-pub use raftbare_server::internal::stream::PATIENCE;
 
 /// The maximum frame size. This crate's client never exceeds it.
 const MAX_FRAME: usize = 1 << 17;
-/// The protocol version in a peer's handshake. From version 2 on, the service's own handshake follows it.
+/// The protocol version in a peer's handshake. The service's own handshake follows it.
 pub const VERSION: u8 = 2;
 
 /// Writes a frame: the length and the CRC-32 of the bytes, little-endian, then the bytes.
@@ -63,11 +62,9 @@ pub async fn connect(address: &str, hello: &Hello) -> io::Result<Stream> {
     Ok(stream)
 }
 
-/// Decodes a [`Hello`] and the sender's protocol version. Release 0.1.0 neither sends nor reads a version; it counts as 0.
-pub fn read_hello(bytes: &[u8]) -> io::Result<(Hello, u8)> {
-    let read = postcard::take_from_bytes(bytes);
-    let (hello, rest) = read.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-    Ok((hello, rest.first().copied().unwrap_or(0)))
+/// Decodes the [`Hello`] at the start of a handshake frame.
+pub(crate) fn read_hello(bytes: &[u8]) -> io::Result<Hello> {
+    postcard::from_bytes(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
 /// Refuses a connection. Both ends log the reason.

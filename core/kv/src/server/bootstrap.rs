@@ -2,6 +2,7 @@
 //!
 //! `--create-cluster` is the user's order, which takes the place of the [bootstrap rule](raftbare_service::bootstrap).
 
+use std::ops::ControlFlow;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -9,12 +10,15 @@ use raftbare::{LogIndex, NodeId};
 use raftbare_server::StateMachine;
 use raftbare_server::custom::{Access, Inside};
 use raftbare_service::engine::{Member, MemberState};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::info;
 
 use crate::client::inspect;
 use crate::handlers::leader::is_ready_leader;
-use crate::protocol::{NodeIdentity, Status};
+use crate::protocol::NodeIdentity;
+
+/// How often a leader looks for members to register.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The initial voters of this node's cluster, once they are known. They distinguish clusters that have no cluster ID yet.
 #[derive(Debug, Default)]
@@ -76,21 +80,48 @@ impl InitialVoters {
 }
 
 /// Registers members in the replicated membership while this node is the leader. Returns once all are registered.
-///
-/// The first registration ends the old format. It waits for no other member, because no write is served before it.
 pub(crate) async fn register_members<M: StateMachine + Send>(
     node: &Access<M>,
-    (own_id, own): (u64, NodeIdentity),
+    own_id: u64,
+    own: NodeIdentity,
 ) {
-    while let Some(Some(mut ids)) = node.visit(|it| unregistered(&it)).await {
-        ids.sort_by_key(|id| *id != own_id);
+    register_first(node, member(node, own_id, own)).await;
+    while let Some(Some(ids)) = node.visit(|it| unregistered(&it)).await {
         for id in ids {
-            let own = (id == own_id).then_some(own);
-            if let Some(member) = describe_member(node, id, own).await {
+            let identity = match id == own_id {
+                true => Some(own),
+                false => identity_of_follower(node, id).await,
+            };
+            if let Some(member) = identity.map(|identity| member(node, id, identity)) {
                 node.visit(move |mut it| register(&mut it, member)).await;
             }
         }
-        sleep(Duration::from_millis(200)).await;
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Returns once the cluster has its ID. Until then, this node registers itself in each term in which it leads.
+///
+/// That entry also ends the old format. It waits for no other member, because clients are not served before it.
+async fn register_first<M: StateMachine + Send>(node: &Access<M>, own: Member) {
+    let mut status = node.status().clone();
+    let mut proposed_in = None;
+    loop {
+        let own = own.clone();
+        let step = node.visit(move |mut inside| {
+            if inside.engine.replicated().membership().cluster().is_some() {
+                return ControlFlow::Break(());
+            }
+            let term = Some(inside.engine.replica().node().current_term());
+            let is_proposed = proposed_in == term || register(&mut inside, own);
+            ControlFlow::Continue(term.filter(|_| is_proposed))
+        });
+        let Some(ControlFlow::Continue(term)) = step.await else {
+            return;
+        };
+        proposed_in = term;
+        // Clients wait for this entry, so a new leader must not sleep through a poll interval.
+        let _ = timeout(POLL_INTERVAL, status.changed()).await;
     }
 }
 
@@ -112,36 +143,30 @@ fn unregistered<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
     }
 }
 
-/// Builds the membership entry of node `id`, if that node follows this leader. `own` is set if `id` is this node.
-async fn describe_member<M: StateMachine + Send>(
+fn member<M: StateMachine + Send>(node: &Access<M>, id: u64, identity: NodeIdentity) -> Member {
+    Member {
+        id,
+        address: node.address(id).unwrap_or_default(),
+        store: identity.store_id,
+        standing: MemberState::Member,
+    }
+}
+
+/// Returns the identity of node `id`, if that node answers and has this node's leader.
+async fn identity_of_follower<M: StateMachine + Send>(
     node: &Access<M>,
     id: u64,
-    own: Option<NodeIdentity>,
-) -> Option<Member> {
-    let address = node.address(id).unwrap_or_default();
-    let info = match own {
-        Some(own) => own,
-        None => match inspect(&address).await {
-            Ok((status, info)) if status.id == id && has_same_leader(node, &status) => info?,
-            _ => return None,
-        },
-    };
-    Some(Member {
-        id,
-        address,
-        store: info.store_id,
-        standing: MemberState::Member,
-    })
-}
-
-fn has_same_leader<M: StateMachine + Send>(node: &Access<M>, other: &Status) -> bool {
+) -> Option<NodeIdentity> {
+    let (other, identity) = inspect(&node.address(id)?).await.ok()?;
     let own = node.status().borrow();
-    (other.term, other.leader) == (own.term, own.leader)
+    identity.filter(|_| (other.id, other.term, other.leader) == (id, own.term, own.leader))
 }
 
-fn register<M: StateMachine>(inside: &mut Inside<'_, M>, member: Member) {
-    if unregistered(inside).is_some_and(|it| it.contains(&member.id)) {
-        info!(id = member.id, "registering the members' store IDs");
-        inside.engine.propose_member(member, inside.now_ms);
+/// Proposes the entry of a member that this node must register now. Returns whether the entry is in the log.
+fn register<M: StateMachine>(inside: &mut Inside<'_, M>, member: Member) -> bool {
+    if !unregistered(inside).is_some_and(|ids| ids.contains(&member.id)) {
+        return false;
     }
+    info!(id = member.id, "registering a member's store ID");
+    inside.engine.propose_member(member, inside.now_ms)
 }

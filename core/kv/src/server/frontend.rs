@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use crate::handlers;
 use crate::handlers::leader::{not_leader, not_ready};
 use crate::protocol::findings::Findings;
-use crate::protocol::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
+use crate::protocol::transport::{VERSION, read_hello, read_value, refuse, write_value};
 use crate::protocol::witnesses::Witnesses;
 use crate::protocol::{Answer, Hello, NodeIdentity, Request, Welcome, encode};
 use crate::server::bootstrap::InitialVoters;
@@ -21,6 +21,9 @@ use crate::v1::Machine;
 
 /// A client connection that is idle for this time is closed. The client reconnects when it needs to.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Why a peer is refused whose handshake ends before that of the service.
+const TOO_OLD: &str = "runs raftbare before 0.1.5: stop it, and upgrade it";
 
 /// The start of a peer's handshake: both node IDs, the protocol version, and the initial voters. The service's handshake
 /// follows.
@@ -42,11 +45,13 @@ impl Dialect for Handshake {
         ))
     }
 
-    fn refusal(&self, response: &[u8]) -> String {
-        let old = "it runs a release before 0.1.4: stop it, and upgrade it";
-        transport::check_welcome(response)
-            .err()
-            .unwrap_or(old.into())
+    fn refusal(&self, response: &[u8]) -> Option<String> {
+        match postcard::take_from_bytes::<Welcome>(response).ok()? {
+            (Err(reason), []) => Some(reason),
+            // A later release accepts a peer with the service's response, which is longer.
+            (Ok(()), []) => Some(format!("the other end {TOO_OLD}")),
+            _ => None,
+        }
     }
 
     fn explain(&self, problem: Problem) -> String {
@@ -61,8 +66,8 @@ pub(crate) struct Frontend {
     /// This node's identities. `cluster_id` is always `None` here; each status response fills it in.
     pub(crate) info: NodeIdentity,
     handshake: Arc<Handshake>,
-    /// Caches that the cluster has the format of version 0.1.4. It never goes back to `false`.
-    has_new_format: AtomicBool,
+    /// Caches that this node has applied the first membership entry, before which it must propose nothing else.
+    has_cluster_id: AtomicBool,
     /// The value of `--witness`.
     witness: Option<(u64, String)>,
 }
@@ -84,7 +89,7 @@ impl Frontend {
             node,
             info,
             handshake,
-            has_new_format: false.into(),
+            has_cluster_id: false.into(),
             witness,
         }
     }
@@ -101,21 +106,19 @@ impl Frontend {
         if Access::<Machine>::is_witness(&hello) {
             return self.serve_witness(incoming, &hello).await;
         }
-        let Hello::Node { from, to } = read_hello(&hello)?.0 else {
+        let Hello::Node { from, to } = read_hello(&hello)? else {
             return match Access::<Machine>::is_client(&hello) {
-                true if self.has_new_format().await => {
+                true if self.has_cluster_id().await => {
                     Box::pin(self.node.serve(incoming, &hello)).await
                 }
-                // The service's client needs the new format. It retries when the connection closes.
+                // The service's client retries when the connection closes.
                 true => Ok(()),
                 false => self.serve_client(incoming).await,
             };
         };
         let Ok(((_, _, voters), hello)) = postcard::take_from_bytes::<HandshakePrefix>(&hello)
         else {
-            let reason =
-                format!("node {from} runs a release before 0.1.4: stop it, and upgrade it");
-            return refuse(&self.node, incoming, reason).await;
+            return refuse(&self.node, incoming, format!("node {from} {TOO_OLD}")).await;
         };
         self.node.learn_address(hello);
         match self.admit_peer(from, to, voters.as_deref()) {
@@ -146,10 +149,10 @@ impl Frontend {
         })
     }
 
-    /// Serves a joining witness. Its membership entry would end the old format, so it must wait for the new format.
+    /// Serves a joining witness. Its membership entry must not be the first, which gives the cluster its ID.
     async fn serve_witness(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
         // The witness retries when the connection closes.
-        if Access::<Machine>::is_joining(hello) && !self.has_new_format().await {
+        if Access::<Machine>::is_joining(hello) && !self.has_cluster_id().await {
             return Ok(());
         }
         Box::pin(self.node.serve(incoming, hello)).await
@@ -198,17 +201,17 @@ impl Frontend {
         if role != Role::Leader && !is_status {
             return not_leader(leader);
         }
-        match is_status || self.has_new_format().await {
+        match is_status || self.has_cluster_id().await {
             true => handlers::handle(&self.node, request).await,
             false => not_ready(),
         }
     }
 
-    async fn has_new_format(&self) -> bool {
-        if !self.has_new_format.load(Relaxed) && self.cluster_id().await.is_some() {
-            self.has_new_format.store(true, Relaxed);
+    async fn has_cluster_id(&self) -> bool {
+        if !self.has_cluster_id.load(Relaxed) && self.cluster_id().await.is_some() {
+            self.has_cluster_id.store(true, Relaxed);
         }
-        self.has_new_format.load(Relaxed)
+        self.has_cluster_id.load(Relaxed)
     }
 
     async fn cluster_id(&self) -> Option<u64> {

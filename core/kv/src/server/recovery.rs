@@ -6,8 +6,8 @@ use raftbare_server::StopKind;
 use raftbare_server::custom::{self, Witnesses};
 
 use crate::server::open_store;
-use crate::store;
 use crate::util::failure::Failure;
+use crate::v1::store;
 
 #[derive(Debug, Clone)]
 pub struct Options {

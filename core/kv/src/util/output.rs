@@ -8,12 +8,12 @@ use raftbare_server::internal::text::one_line;
 use crate::util::failure::Failure;
 
 /// Writes a line to standard output.
-pub fn print_line(line: impl Display) -> Result<(), Failure> {
+pub(crate) fn print_line(line: impl Display) -> Result<(), Failure> {
     print(format_args!("{line}\n"))
 }
 
 /// Writes `text` to standard output, and flushes it. A terminal gets escape sequences in place of control characters.
-pub fn print(text: impl Display) -> Result<(), Failure> {
+pub(crate) fn print(text: impl Display) -> Result<(), Failure> {
     print_raw(escaped_for(&stdout(), text))
 }
 

@@ -13,10 +13,10 @@ use crate::util::failure::Failure;
 /// Once this value has been created, these signals no longer terminate the process. Keep calling [`next`](Self::next) during
 /// shutdown, so that a second Ctrl-C has an effect.
 #[derive(Debug)]
-pub struct StopSignals(signals::StopSignals);
+pub(crate) struct StopSignals(signals::StopSignals);
 
 impl StopSignals {
-    pub fn new() -> Result<Self, Failure> {
+    pub(crate) fn new() -> Result<Self, Failure> {
         signals::StopSignals::new()
             .map(Self)
             .map_err(cannot_install)
@@ -29,7 +29,7 @@ impl StopSignals {
     }
 
     /// Waits for the next signal.
-    pub async fn next(&mut self) {
+    pub(crate) async fn next(&mut self) {
         self.0.next().await;
     }
 

@@ -14,7 +14,7 @@ use crate::protocol::encode;
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
     pairs: Pairs,
-    /// The state in the old format. It is empty once the cluster has the new format.
+    /// The state in the old format. Once the cluster has the new format, only its addresses remain, which no snapshot keeps.
     #[serde(skip)]
     pub(super) old: State,
 }

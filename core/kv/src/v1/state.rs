@@ -1,4 +1,4 @@
-//! The commands and the state of versions up to 0.1.3, which had sessions and addresses of their own.
+//! The commands and the state of the old format, which has sessions and addresses of its own.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +23,7 @@ pub enum Command {
     },
     /// The address of a node that was added.
     Address { id: u64, address: String },
-    /// Raises the session limit to [`MANY_SESSIONS`]. Version 0.1.0 can read neither this command nor the resulting state,
-    /// and stops.
+    /// Raises the session limit to [`MANY_SESSIONS`].
     KeepManySessions,
 }
 
@@ -39,7 +38,7 @@ pub(super) struct Session {
     used: u64,
 }
 
-/// The initial session limit, as in version 0.1.0.
+/// The initial session limit.
 const FEW_SESSIONS: usize = 1_000;
 /// The session limit after [`Command::KeepManySessions`].
 pub const MANY_SESSIONS: usize = 20_000;

@@ -7,7 +7,7 @@ mod file;
 mod tables;
 
 use std::fs::{self, File};
-use std::io::{Read as _, Write as _};
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use raftbare::NodeId;
@@ -15,10 +15,11 @@ use raftbare::replica::Stored;
 use raftbare_server::internal::store::{LogStore, Owner, Payload, Store};
 use tracing::info;
 
-use crate::folder;
 pub use error::StoreError;
+use raftbare_server::internal::data_dir;
 
-/// The content of `node-ID.redb` beside a log. This text is a stored format.
+/// The content of `node-ID.redb` beside a log. This text is a stored format, although its flag no longer exists:
+/// a file with any other content counts as a redb file.
 const MARKER: &str = "The data of this node are in the folder beside this file that ends with .store. Keep this file.\n\
                       For version 0.1.0, start the node once with `--store redb`.\n";
 
@@ -42,7 +43,7 @@ pub fn open(
     let file = file::open(path)?;
     // A conversion may have been killed before it synced this file's directory entry.
     if syncs {
-        folder::sync_name(path)?;
+        data_dir::sync_name(path)?;
     }
     match file {
         Some(mut file) => {
@@ -70,10 +71,7 @@ fn is_marker(file: &mut File) -> Result<bool, StoreError> {
 
 /// Writes the marker, which makes the log the authoritative store.
 fn write_marker(path: &Path) -> Result<(), StoreError> {
-    file::create(path, |mut file| {
-        file.write_all(MARKER.as_bytes())?;
-        Ok(file.sync_all()?)
-    })
+    Ok(data_dir::replace(path, &[MARKER.as_bytes()])?)
 }
 
 /// Copies a redb file into a log, row by row. The file stays locked until the marker has replaced it.
@@ -85,7 +83,7 @@ fn convert(path: &Path, log: &Path, file: File, id: NodeId) -> Result<(), StoreE
         fs::remove_dir_all(log)?;
     }
     LogStore::make_with(log, owner(id), old.identity, |store| {
-        store.save_own_snapshot(0, &old.snapshot_bytes)?;
+        store.save_own_snapshot(&old.snapshot_bytes)?;
         store.copy(old.rows, old.snapshot.as_ref())
     })?;
     write_marker(path)

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex};
 
-use raftbare_server::internal::store::{Folder, StoreFile};
-use redb::StorageBackend;
+use raftbare_server::internal::store::{Directory, StoreFile};
 
 /// A change on the disk, or an acknowledgement. Files have numbers, and names in the directory.
 #[derive(Debug, Clone)]
@@ -15,7 +14,6 @@ pub(crate) enum Event {
     Remove(String),
     SyncDirectory,
     Write(usize, u64, Vec<u8>),
-    SetLen(usize, u64),
     Sync(usize),
     /// The store has acknowledged a write. From here on, a power failure must leave at least the content with this index in
     /// the workload's list of contents.
@@ -31,7 +29,7 @@ impl Event {
     /// Returns the file that this changes.
     pub(crate) fn file(&self) -> Option<usize> {
         match self {
-            Self::Write(file, ..) | Self::SetLen(file, _) => Some(*file),
+            Self::Write(file, ..) => Some(*file),
             _ => None,
         }
     }
@@ -54,7 +52,6 @@ impl Content {
             }
             Event::Remove(name) => drop(self.names.remove(name)),
             Event::Write(file, offset, data) => self.write(*file, *offset, data),
-            Event::SetLen(file, len) => self.file(*file).resize(usize::try_from(*len).unwrap(), 0),
             Event::SyncDirectory | Event::Sync(_) | Event::Acknowledged(_) => {}
         }
     }
@@ -100,11 +97,6 @@ impl Disk {
         !self.0.lock().unwrap().0.names.is_empty()
     }
 
-    /// Opens a file, or makes one.
-    pub(crate) fn file(&self, name: &str) -> DiskFile {
-        self.find(name).unwrap_or_else(|_| self.make(name))
-    }
-
     fn find(&self, name: &str) -> io::Result<DiskFile> {
         let number = self.0.lock().unwrap().0.names.get(name).copied();
         let (disk, number) = (self.clone(), number.ok_or(ErrorKind::NotFound)?);
@@ -123,7 +115,7 @@ impl Disk {
     }
 }
 
-impl Folder for Disk {
+impl Directory for Disk {
     fn names(&self) -> io::Result<Vec<String>> {
         Ok(self.0.lock().unwrap().0.names.keys().cloned().collect())
     }
@@ -161,12 +153,12 @@ pub(crate) struct DiskFile {
     number: usize,
 }
 
-impl StorageBackend for DiskFile {
-    fn len(&self) -> io::Result<u64> {
+impl StoreFile for DiskFile {
+    fn size(&mut self) -> io::Result<u64> {
         Ok(self.disk.0.lock().unwrap().0.file(self.number).len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&mut self, offset: u64, out: &mut [u8]) -> io::Result<()> {
         let offset = usize::try_from(offset).unwrap();
         let file = self.disk.0.lock().unwrap().0.files[self.number].clone();
         let bytes = file.get(offset..offset + out.len());
@@ -174,37 +166,14 @@ impl StorageBackend for DiskFile {
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.disk.note(Event::SetLen(self.number, len));
-        Ok(())
-    }
-
-    fn sync_data(&self) -> io::Result<()> {
-        self.disk.note(Event::Sync(self.number));
-        Ok(())
-    }
-
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        let write = Event::Write(self.number, offset, data.to_vec());
+    fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let write = Event::Write(self.number, offset, bytes.to_vec());
         self.disk.note(write);
         Ok(())
     }
-}
-
-impl StoreFile for DiskFile {
-    fn size(&mut self) -> io::Result<u64> {
-        StorageBackend::len(self)
-    }
-
-    fn read(&mut self, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
-        StorageBackend::read(self, offset, bytes)
-    }
-
-    fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        StorageBackend::write(self, offset, bytes)
-    }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.sync_data()
+        self.disk.note(Event::Sync(self.number));
+        Ok(())
     }
 }

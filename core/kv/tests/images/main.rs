@@ -106,7 +106,7 @@ fn no_crash_image_of_a_log_loses_what_was_acknowledged() {
 fn a_large_snapshot_is_synced_in_steps() {
     let disk = Disk::default();
     let (mut store, _) = open(&disk, NodeId::new(1)).unwrap();
-    let mut file = store.create_own_snapshot().unwrap().unwrap();
+    let mut file = store.create_own_snapshot().unwrap();
     disk.take_events();
     for _ in 0..9 {
         file.append(&vec![1; 1 << 20]).unwrap();

@@ -71,11 +71,10 @@ impl Window {
         let share = [1, 8, 15][random.below(3) as usize];
         let mut has_names = true;
         for change in self.before.iter().chain(&self.changes[..end]) {
-            // Names and lengths are the filesystem's: they come with its journal, in order.
+            // Names are the filesystem's: they come with its journal, in order.
             has_names &= !change.is_of_directory() || random.below(16) < share;
             match change {
                 Event::Write(..) => apply(&mut image, change, |_| random.below(16) < share),
-                Event::SetLen(..) => image.apply(change),
                 _ if has_names => image.apply(change),
                 _ => {}
             }

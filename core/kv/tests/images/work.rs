@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use raftbare::NodeId;
 use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Stored};
-use raftbare_kv::state::{Command, State, Write, encode};
-use raftbare_kv::store::StoreError;
-use raftbare_server::internal::disk::Payload;
+use raftbare_kv::v1::state::{Command, State, Write, encode};
+use raftbare_kv::v1::store::StoreError;
+use raftbare_server::internal::store::Payload;
 use raftbare_server::internal::store::{LogStore, Owner, Sizes, Store};
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_sim::random::Random;
@@ -223,24 +223,14 @@ impl Worker {
         taken.write(&bytes);
         let (start, end) = bytes.split_at(bytes.len() / 2);
         self.past.snapshots += 1;
-        // A state in memory goes straight into the store's file. The marker of a database goes in chunks.
-        let file = match self.past.snapshots % 3 {
-            0 => None,
-            _ => self.store.create_own_snapshot().unwrap(),
-        };
-        if let Some(mut file) = file {
-            file.append(start).unwrap();
-            if self.past.snapshots.is_multiple_of(4) {
-                self.store.discard_own_snapshot();
-                return self.replica.abandon_snapshot(taken);
-            }
-            file.append(end).unwrap();
-            file.finish().unwrap();
-        } else {
-            self.store.save_own_snapshot(0, start).unwrap();
-            let offset = start.len() as u64;
-            self.store.save_own_snapshot(offset, end).unwrap();
+        let mut file = self.store.create_own_snapshot().unwrap();
+        file.append(start).unwrap();
+        if self.past.snapshots.is_multiple_of(4) {
+            self.store.discard_own_snapshot();
+            return self.replica.abandon_snapshot(taken);
         }
+        file.append(end).unwrap();
+        file.finish().unwrap();
         self.replica.finish_snapshot(taken);
     }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use raftbare_kit::wait::{self, TIMEOUT};
 use raftbare_kv::client::Client;
 use raftbare_kv::pairs::{Outcome, Pairs, Write};
+use raftbare_kv::protocol::transport::{connect, read_frame, read_value, write_value};
 use raftbare_kv::protocol::{Answer, Hello, Request};
-use raftbare_kv::transport::{connect, read_frame, read_value, write_value};
 use tokio::net::TcpListener;
 
 use crate::harness::{LISTED, Nodes};

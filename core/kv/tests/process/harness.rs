@@ -10,7 +10,7 @@ use raftbare_kit::{Processes, kv, wait};
 use crate::{KV, errors, kv, said};
 
 /// The leader logs this when its cluster gets an identity.
-pub(crate) const LISTED: &str = "registering the members";
+pub(crate) const LISTED: &str = "registering a member";
 
 /// Processes with one `--dir`. Servers and clients get the current `addresses` as `--peers`.
 pub(crate) struct Nodes {
@@ -43,7 +43,7 @@ impl Nodes {
     /// As [`stopped`](Self::stopped), but server 1 bootstraps a cluster alone.
     pub(crate) fn new(count: u64) -> Self {
         let mut nodes = Self::stopped(count);
-        nodes.start(1, &["--found", "1"]);
+        nodes.start(1, &["--create-cluster", "1"]);
         nodes
     }
 

@@ -31,7 +31,7 @@ use std::process::{Command, Output, Stdio};
 
 use raftbare::NodeId;
 use raftbare_kit::ports;
-use raftbare_kv::store;
+use raftbare_kv::v1::store;
 
 const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 
@@ -221,7 +221,7 @@ fn pasted_lists_are_read() {
             "\u{201c}2=127.0.0.1:7002\u{ff0c}3=127.0.0.1:7003\u{201d}",
         ],
         &["--peers", "2=127.0.0.1:7002,", "3=127.0.0.1:7003"],
-        &["--peers", "2=127.0.0.1:7002", "--found", "1, 2"],
+        &["--peers", "2=127.0.0.1:7002", "--create-cluster", "1, 2"],
     ] {
         let (code, error) = said(&kv(&[&["serve", "--id", "1"], list].concat()));
         let is_read = error.contains("--peers has no address for node 1");

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use raftbare_kv::client::{Client, status};
+use raftbare_kv::free_ports;
 use raftbare_kv::pairs::Write;
-use raftbare_kv::processes::free_ports;
 use tokio::process::{Child, Command};
 use tokio::time::sleep;
 

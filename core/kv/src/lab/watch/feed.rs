@@ -7,14 +7,14 @@ use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
 use tokio::sync::broadcast::{self, Receiver, Sender};
 
-use crate::record::{Did, line_about};
+use raftbare_server::internal::recorder::{EventKind, line_about};
 
 /// The number of lines that a newly opened page receives: about 20 seconds of events.
 const RECENT: usize = 4_096;
 
 /// The event lines of all nodes, for all open pages.
 #[derive(Debug)]
-pub struct Feed {
+pub(crate) struct Feed {
     recent: Mutex<Recent>,
     live: Sender<Arc<str>>,
 }
@@ -51,16 +51,16 @@ impl Feed {
         while let Ok(Some(line)) = lines.next_line().await {
             self.push(node, line);
         }
-        self.push(node, line_about(node, Did::Crash, None));
+        self.push(node, line_about(node, EventKind::Crash, None));
     }
 
     /// Records that a node was partitioned or reconnected.
-    pub fn set_cut(&self, node: u64, is_cut: bool) {
+    pub(crate) fn set_cut(&self, node: u64, is_cut: bool) {
         let text = match is_cut {
             true => "cut off from the others",
             false => "connected again",
         };
-        self.push(node, line_about(node, Did::Note, Some(text)));
+        self.push(node, line_about(node, EventKind::Note, Some(text)));
         let mut recent = self.lock();
         match is_cut {
             true => recent.cut.insert(node),
@@ -138,7 +138,7 @@ mod tests {
         let feed = Feed::default();
         let state = r#"{"node":1,"did":"start","now":"1 follower"}"#;
         feed.push(1, state.to_owned());
-        feed.push(2, line_about(2, Did::Crash, None));
+        feed.push(2, line_about(2, EventKind::Crash, None));
         for number in 0..RECENT {
             feed.push(3, number.to_string());
         }

@@ -17,7 +17,7 @@ use super::http::{Request, respond};
 /// The effect of a button on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Verb {
+pub(crate) enum Verb {
     /// Kill the process, without a graceful shutdown.
     Kill,
     /// Shut the node down gracefully.
@@ -31,7 +31,7 @@ pub enum Verb {
 
 /// A button that was pressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-pub struct Act {
+pub(crate) struct Act {
     pub act: Verb,
     pub node: u64,
 }

@@ -1,11 +1,10 @@
-//! Opens and creates the file `node-ID.redb`.
+//! Opens the file `node-ID.redb`.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use super::StoreError;
-use crate::folder;
 
 /// Opens the file of a store. Returns `None` if the file does not exist.
 pub(super) fn open(path: &Path) -> Result<Option<File>, StoreError> {
@@ -27,22 +26,4 @@ pub(super) fn open(path: &Path) -> Result<Option<File>, StoreError> {
         return Err(StoreError::damaged("the file is empty"));
     }
     Ok(Some(file))
-}
-
-/// Creates a file atomically: `fill` writes a temporary file, which is then renamed. A power failure never leaves a partial
-/// store.
-pub(super) fn create(
-    path: &Path,
-    fill: impl FnOnce(File) -> Result<(), StoreError>,
-) -> Result<(), StoreError> {
-    let new = path.with_extension("new");
-    let file = folder::private_file()
-        .read(true)
-        .create(true)
-        .truncate(true)
-        .open(&new)?;
-    fill(file)?;
-    fs::rename(&new, path)?;
-    let dir = path.parent().unwrap_or(Path::new(""));
-    Ok(folder::sync(dir)?)
 }
