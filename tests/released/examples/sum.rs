@@ -1,6 +1,6 @@
 //! A replicated sum, as a node or as a client, for `tests/upgrade`.
 //!
-//! `cargo xtask released` also builds this program on version 0.1.3, so it must use nothing newer.
+//! `cargo xtask released` also builds this program on the last release, so it must use nothing newer.
 //!
 //! `sum client ADDRESS...` starts a client. [`node`] has the other arguments.
 
@@ -44,7 +44,7 @@ async fn main() -> Result<()> {
 }
 
 async fn client(addresses: &[&str]) -> Result<()> {
-    let client = Client::<Sum>::connect(addresses.to_vec()).await?;
+    let client = Client::<Sum>::open(addresses.to_vec()).await?;
     let client = client.with_timeout(TIMEOUT);
     let mut watch = client.watch();
     for line in stdin().lines() {

@@ -1,6 +1,6 @@
 //! The nodes of `sum.rs` with their state in SQLite.
 //!
-//! `cargo xtask released` also builds this program on version 0.1.4, so it must use nothing newer.
+//! `cargo xtask released` also builds this program on the last release, so it must use nothing newer.
 //!
 //! With `next` as its first argument, the program has one more migration step.
 
@@ -32,7 +32,7 @@ impl<const N: usize> Database for Sum<N> {
 
     fn apply(tables: &Connection, number: u64, context: &Context) -> Result<u64> {
         if number == 0 {
-            // This adds 1 once the cluster has math functions. Version 0.1.4 lacks them.
+            // This adds 1 in format 2 of the database. Format 1 has no math functions.
             let _ = tables.execute("INSERT INTO numbers VALUES (floor(1), 0)", []);
         }
         let row = (summand(number), context.version);

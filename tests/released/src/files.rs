@@ -67,13 +67,15 @@ pub fn pack_directory(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Restores a directory that [`pack_directory`] has archived.
+/// Restores a directory that [`pack_directory`] has archived, and the directories below it.
 pub fn unpack_directory(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in entries(from)? {
         let name = name(&file);
-        let name = name.strip_suffix(".gz").unwrap_or(&name);
-        fs::write(to.join(name), unpack(&file)?)?;
+        match name.strip_suffix(".gz") {
+            Some(name) => fs::write(to.join(name), unpack(&file)?)?,
+            None => unpack_directory(&file, &to.join(name))?,
+        }
     }
     Ok(())
 }

@@ -5,10 +5,10 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use raftbare::NodeId;
 use raftbare::replica::{Batch, Replica, ReplicaOptions, Snapshot};
-use raftbare_kv::state::{Command, Outcome, State, Write, encode};
-use raftbare_kv::store;
 use raftbare_kv::v1::Machine;
-use raftbare_server::internal::disk::Payload;
+use raftbare_kv::v1::state::{Command, Outcome, State, Write, encode};
+use raftbare_kv::v1::store;
+use raftbare_server::internal::store::Payload;
 use raftbare_server::internal::store::Store;
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::{self, Member, Replicated};
@@ -80,7 +80,7 @@ pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     Ok(text)
 }
 
-/// Describes a store written by 0.1.3 or earlier, then the progress of its node and a client. Modifies the file.
+/// Describes a store in the old format, then the progress of its node and a client. Modifies the file.
 pub fn describe(path: &Path, id: u64) -> Result<String> {
     let (id, options) = (NodeId::new(id), ReplicaOptions::default());
     let (store, stored) = store::open(path, id, false)?;

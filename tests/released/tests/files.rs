@@ -1,5 +1,7 @@
 //! Opens the files of each released version: the current code must read all their data, and make progress from it.
 
+#[path = "files/redb.rs"]
+mod redb;
 #[path = "files/tables.rs"]
 mod tables;
 
@@ -17,9 +19,10 @@ use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
 use tables::{
-    APPLICATIONS, BOARDS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED, GRANTED,
-    LAST_COPY, MARKER, MIGRATED, NEW_SERVERS, PEERS, RECORDINGS, REMOVED, REPLACED, SCENARIOS,
-    SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER, TYPES, VERSIONED, WITNESS_BOARDS,
+    APPLICATIONS, BOARDS, CLUSTERS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED,
+    GRANTED, HANDSHAKES, LAST_COPY, MARKER, MIGRATED, NEW_SERVERS, PEERS, RECORDINGS, REMOVED,
+    REPLACED, SCENARIOS, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER, TYPES,
+    VERSIONED, WITNESS_BOARDS,
 };
 
 /// Held by each test that advances the simulated clock, which all threads share. A poisoned lock excludes others too.
@@ -443,6 +446,12 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
         // `wasm/js/test/released-scenarios.test.mjs` tests these.
         .chain(forms("0.1.9/npm/resume", &["txt", "messages.txt"]))
+        // `tests/upgrade/stored.rs` tests these.
+        .chain(CLUSTERS.iter().flat_map(|name| forms(name, &["txt"])))
+        .chain((3..=12).map(|patch| format!("0.1.{patch}/alone/key-value.txt")))
+        .chain((3..=12).map(|patch| format!("0.1.{patch}/alone/sum.txt")))
+        .chain((4..=12).map(|patch| format!("0.1.{patch}/alone/sum-sqlite.txt")))
+        .chain(HANDSHAKES.iter().flat_map(|name| forms(name, &["bin"])))
         // `xtask/src/compat/released/runtime.rs` tests these.
         .chain(forms("0.1.9/runtime/follower", &["tar.gz", "txt"]))
         .chain(forms("0.1.9/runtime/follower.request", &["bin"]))

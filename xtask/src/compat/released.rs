@@ -1,9 +1,10 @@
-//! The programs of released versions, on today's libraries: on this machine, on boards and in JavaScript.
+//! The programs of the last release, on today's libraries: on this machine, on boards and in JavaScript.
 //!
 //! Their sources come from git history. `tests/released/README.md` lists what is compiled and what runs.
 
 mod board_recipe;
 mod board_upgrade;
+mod breaks;
 mod compiler;
 mod firmware;
 mod libraries;
@@ -35,14 +36,12 @@ pub(crate) fn run() -> Result<()> {
     build.arg("--examples");
     let compiler = Compiler::for_host(Libraries::of(&mut build, None)?);
     // Both threads below read these.
-    for release in versions::selected() {
-        release.sources()?;
-    }
+    versions::NEWEST.sources()?;
     let servers = thread::scope(|scope| {
         let servers = scope.spawn(|| servers::build(&compiler));
         runtime::test(&compiler)?;
         programs::test(&compiler)?;
         servers.join().expect("the build does not panic")
     })?;
-    servers::test(&compiler, servers)
+    servers::test(servers)
 }

@@ -19,21 +19,6 @@ use raftbare_server::{Builder, Service, StateMachine, restore};
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(100);
 const BACKUP: &str = "sum.backup";
 
-/// Lets this file compile with releases before 0.1.5. Later releases have these functions themselves, which take precedence.
-#[allow(dead_code, reason = "today's types have the functions themselves")]
-trait Fallback<M>: Sized {
-    fn hold_upgrades(self, _: bool) -> Self {
-        panic!("this release cannot hold an upgrade")
-    }
-
-    fn with_peers(_: &str, _: Vec<&str>) -> Builder<M> {
-        panic!("this release has no peer lists")
-    }
-}
-
-impl<M: Total> Fallback<M> for Builder<M> {}
-impl<M: Total> Fallback<M> for Service<M> {}
-
 /// A state machine that adds each command to its sum, and answers with the new sum.
 pub(crate) trait Total: StateMachine<Command = u64, Answer = u64> + Send {
     fn total(&self) -> u64;

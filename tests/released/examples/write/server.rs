@@ -24,7 +24,7 @@ pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
 /// A single voter with three clients, stopped by a signal.
 async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &[]);
-    nodes.start(1, &["--found", "1"]);
+    nodes.start(1, &["--create-cluster", "1"]);
     let [mut one, mut two, mut three] = [nodes.client(), nodes.client(), nodes.client()];
     one.write(put("color", "red")).await?;
     nodes.wait_for_membership().await?;
@@ -42,7 +42,7 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
 /// A single voter that was killed while eight clients were writing.
 async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"]);
-    nodes.start(1, &["--found", "1"]);
+    nodes.start(1, &["--create-cluster", "1"]);
     nodes.wait_for_membership().await?;
     nodes.kill_under_load(1).await?;
     nodes.save_fixture(1, to, "alone-killed")
@@ -51,7 +51,7 @@ async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
 /// A cluster of three voters, with membership changes and snapshots of more than one chunk.
 async fn members(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 5, &["--snapshot-after", "40"]);
-    nodes.start(1, &["--found", "1,2,3"]);
+    nodes.start(1, &["--create-cluster", "1,2,3"]);
     nodes.start(2, &[]);
     nodes.start(3, &[]);
     let mut client = nodes.client();
@@ -97,7 +97,7 @@ pub(crate) async fn record(programs: &Programs, directory: &Path) -> Result<()> 
     for id in [3, 2] {
         nodes.start(id, &[]);
     }
-    nodes.start(1, &["--found", "1,2,3"]);
+    nodes.start(1, &["--create-cluster", "1,2,3"]);
     let mut client = nodes.client();
     client.write(put("color", "red")).await?;
     nodes.processes[1].kill();
@@ -138,7 +138,7 @@ impl<'a> Nodes<'a> {
     /// Waits until the membership is in the replicated state. A `raftbare_server::Client` cannot connect before that.
     async fn wait_for_membership(&self) -> Result<()> {
         Ok(
-            raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
+            raftbare_server::Client::<Pairs>::open(self.processes.addresses.values())
                 .await
                 .map(drop)?,
         )

@@ -29,6 +29,31 @@ pub(crate) const NEW_SERVERS: &[(&str, u64)] = &[
     ("0.1.4/server/member-stopped", 3),
 ];
 
+/// The data directories of stopped clusters.
+pub(crate) const CLUSTERS: &[&str] = &[
+    "0.1.3/clusters/key-value",
+    "0.1.4/clusters/sqlite-apart",
+    "0.1.12/old-format/added",
+    "0.1.12/old-format/log-diverged",
+    "0.1.12/old-format/log-lagging",
+    "0.1.12/old-format/never-together",
+    "0.1.12/old-format/redb-alone",
+    "0.1.12/old-format/redb-diverged",
+    "0.1.12/old-format/redb-lagging",
+    "0.1.12/old-format/redb-receiving",
+    "0.1.12/old-format/uncommitted-members",
+];
+
+/// Frames of handshakes that servers refuse.
+pub(crate) const HANDSHAKES: &[&str] = &[
+    "0.1.3/handshakes/key-value.request",
+    "0.1.3/handshakes/key-value.response",
+    "0.1.4/handshakes/client.request",
+    "0.1.4/handshakes/node.request",
+    "0.1.4/handshakes/node.response",
+    "0.1.4/handshakes/witness.request",
+];
+
 /// Stores of `raftbare-server`.
 pub(crate) const SERVICES: &[&str] = &[
     "0.1.1/service/alone",

@@ -5,12 +5,12 @@ use raftbare_kit::wait;
 use serde_json::Value;
 
 use crate::sum::{Cluster, ask, expect_healthy};
-use crate::versions::{V0_1_5, pairs_since};
+use crate::versions::BOTH_ORDERS;
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn the_tool_administers_the_other_version() {
-    for (tool, other) in pairs_since(V0_1_5) {
+    for (tool, other) in BOTH_ORDERS {
         let mut cluster = Cluster::new();
         let mut nodes = [(1, other), (2, tool), (3, tool)]
             .map(|(id, version)| cluster.start_initial(version, id, 3));
@@ -49,7 +49,7 @@ fn a_diverged_database_is_named_and_repaired_by_the_other_version() {
 
 /// The majority has one node of each version, so their checksums must be equal.
 fn resync(new_cluster: fn() -> Cluster) {
-    for (tool, other) in pairs_since(V0_1_5) {
+    for (tool, other) in BOTH_ORDERS {
         let mut cluster = new_cluster();
         let mut nodes = [(1, other), (2, tool), (3, tool)]
             .map(|(id, version)| cluster.start_initial(version, id, 3));
@@ -69,7 +69,7 @@ fn resync(new_cluster: fn() -> Cluster) {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_step_is_held_by_one_version_and_finalized_by_the_other() {
-    for (holder, other) in pairs_since(V0_1_5) {
+    for (holder, other) in BOTH_ORDERS {
         let mut cluster = Cluster::with_sqlite();
         let mut nodes =
             [(1, other), (2, holder)].map(|(id, version)| cluster.start_initial(version, id, 2));
@@ -101,7 +101,7 @@ fn a_step_is_held_by_one_version_and_finalized_by_the_other() {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_witness_of_the_other_version_lets_only_one_server_recover() {
-    for (servers, other) in pairs_since(V0_1_5) {
+    for (servers, other) in BOTH_ORDERS {
         let mut cluster = Cluster::new();
         let mut nodes = [1, 2].map(|id| cluster.start_initial(servers, id, 2));
         cluster.expect_progress(&mut nodes);

@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
 use raftbare_kit::wait::until_some;
 use raftbare_kv::client::Client;
+use raftbare_kv::pairs::{Outcome, Write};
+use raftbare_kv::protocol::transport::{connect, read_value, write_value};
 use raftbare_kv::protocol::{Answer, Hello, Request};
-use raftbare_kv::state::{Outcome, Write};
-use raftbare_kv::transport::{connect, read_value, write_value};
 use tokio::task::JoinHandle;
 
 use crate::nodes::Nodes;
@@ -124,7 +124,14 @@ impl RetriedWrite {
         let Outcome::Opened(session) = ask_leader(nodes, &Request::Open).await else {
             panic!("no session is opened");
         };
-        let retried = Self(Request::Write {
+        let retried = Self::in_session(session);
+        retried.retry(nodes).await;
+        retried
+    }
+
+    /// The first write of this session.
+    pub(crate) fn in_session(session: u64) -> Self {
+        Self(Request::Write {
             session,
             number: 1,
             write: Write::Cas {
@@ -132,9 +139,7 @@ impl RetriedWrite {
                 expected: None,
                 value: "written".into(),
             },
-        });
-        retried.retry(nodes).await;
-        retried
+        })
     }
 
     /// Expects the original outcome. A second execution would fail, because the key now exists.

@@ -2,23 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::net::TcpListener;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 
 use raftbare_kit::{kv, ports};
 
 use crate::nodes::Nodes;
-use crate::programs::Program::{self, Of};
-use crate::versions::Version::{self, Today};
-use crate::versions::{V0_1_0, V0_1_4, V0_1_5, pairs_since, since};
-
-pub(crate) fn help(program: Program, command: &[&str]) -> String {
-    let output = program.run(&[&["help"], command].concat());
-    String::from_utf8(output.stdout).unwrap()
-}
-
-pub(crate) fn commands(program: Program) -> Vec<String> {
-    commands_in(&help(program, &[]))
-}
+use crate::versions::BOTH_ORDERS;
+use crate::versions::Version::{self, Released, Today};
 
 fn commands_in(help: &str) -> Vec<String> {
     let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
@@ -29,15 +19,13 @@ fn commands_in(help: &str) -> Vec<String> {
 /// These binaries have too many flags to try each, so this compares their help texts.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
-fn every_released_flag_is_offered() {
-    for (name, first) in [("KV", V0_1_4), ("WITNESS", V0_1_4), ("CTL", V0_1_5)] {
-        for released in since(first) {
-            expect_flags(name, released, &[]);
-            let commands = commands_in(&help_of(name, released, &[]));
-            assert_eq!(commands.is_empty(), name == "WITNESS");
-            for command in commands.iter().filter(|command| *command != "help") {
-                expect_flags(name, released, &[command]);
-            }
+fn every_released_flag_is_offered_or_listed_as_a_break() {
+    for name in ["KV", "WITNESS", "CTL"] {
+        expect_flags(name, &[]);
+        let commands = commands_in(&help_of(name, Released, &[]));
+        assert_eq!(commands.is_empty(), name == "WITNESS");
+        for command in commands.iter().filter(|command| *command != "help") {
+            expect_flags(name, &[command]);
         }
     }
 }
@@ -48,19 +36,36 @@ fn help_of(name: &str, version: Version, command: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn expect_flags(name: &str, released: Version, command: &[&str]) {
+fn expect_flags(name: &str, command: &[&str]) {
     let flags = |help: &str| -> BTreeSet<String> {
         let lines = help.lines().map(str::trim_start);
         let options = lines.filter(|line| line.starts_with('-'));
         let flags = options.filter_map(|line| line.split(' ').find(|word| word.starts_with("--")));
         flags.map(str::to_owned).collect()
     };
-    let [released, today] = [released, Today].map(|version| help_of(name, version, command));
-    assert!(flags(&released).len() > 1, "{released}");
-    assert!(
-        flags(&released).is_subset(&flags(&today)),
-        "{released}\n{today}"
-    );
+    let [released, today] =
+        [Released, Today].map(|version| flags(&help_of(name, version, command)));
+    assert!(released.len() > 1, "{released:?}");
+    for flag in released.difference(&today) {
+        let is_listed = breaking_changes().contains(&format!("`{flag}`"));
+        assert!(is_listed, "{name} {command:?} has lost {flag}");
+    }
+}
+
+/// The section "Breaking" of the next release.
+fn breaking_changes() -> &'static str {
+    let changelog = include_str!("../../../../core/CHANGELOG.md");
+    let next_release = changelog.split("\n## ").nth(1).unwrap();
+    let mut sections = next_release.split("\n### ");
+    let section = sections.find(|section| section.starts_with("Breaking\n"));
+    section.unwrap_or_default()
+}
+
+/// Runs the key-value server's binary until it exits.
+pub(crate) fn run_kv(version: Version, arguments: &[&str]) -> Output {
+    let mut command = Command::new(version.program("KV"));
+    let output = command.args(arguments).stdin(Stdio::null()).output();
+    output.expect("the program starts")
 }
 
 #[test]
@@ -82,9 +87,9 @@ fn exit_codes_are_the_released_ones() {
         (serve("2=127.0.0.1:1"), 2),
         (serve(&free), 3),
     ] {
-        for program in since(V0_1_0).into_iter().chain([Today]).map(Of) {
-            let status = program.run(&arguments).status;
-            assert_eq!(status.code(), Some(code), "{program:?}: {arguments:?}");
+        for version in [Released, Today] {
+            let status = run_kv(version, &arguments).status;
+            assert_eq!(status.code(), Some(code), "{version:?}: {arguments:?}");
         }
     }
 }
@@ -92,22 +97,20 @@ fn exit_codes_are_the_released_ones() {
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn clients_understand_the_servers_of_other_versions() {
-    for (client, server) in pairs_since(V0_1_4) {
-        use_as_client(Of(client), Of(server)).await;
+    for (client, server) in BOTH_ORDERS {
+        use_as_client(client, server).await;
     }
 }
 
 /// Runs the commands of a client on two servers.
-pub(crate) async fn use_as_client(client: Program, server: Program) {
+async fn use_as_client(client: Version, server: Version) {
     let nodes = Nodes::start(&[server, server]);
     nodes.hand_over_to(1).await;
-    if matches!(server, Of(version) if version >= V0_1_4) {
-        nodes.expect_new_format().await;
-    }
+    nodes.expect_new_format().await;
     let peers = kv::peers(&nodes.processes.addresses);
     let run = |line: &str| {
         let words = line.split(' ').chain(["--peers", &peers]);
-        let Output { status, stdout, .. } = client.run(&words.collect::<Vec<_>>());
+        let Output { status, stdout, .. } = run_kv(client, &words.collect::<Vec<_>>());
         let text = String::from_utf8(stdout).unwrap();
         (status.code(), text.trim().to_owned())
     };

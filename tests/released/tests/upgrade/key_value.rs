@@ -3,30 +3,42 @@
 use crate::clients::{Clients, RetriedWrite};
 use crate::nodes::End::{Killed, Stopped};
 use crate::nodes::Nodes;
-use crate::programs::Program::{self, Of};
-use crate::versions::Version::Today;
-use crate::versions::{V0_1_4, V0_1_8, pairs_since, since};
+use crate::versions::BOTH_ORDERS;
+use crate::versions::Version::{Released, Today};
 
-/// Released nodes and today's replace each other under load, and both lead.
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
-async fn a_cluster_in_the_new_format_is_upgraded_and_rolled_back() {
-    for released in since(V0_1_4) {
-        upgrade_and_roll_back(Of(released)).await;
-    }
+async fn a_cluster_is_upgraded_and_rolled_back() {
+    let nodes = Nodes::start(&[Released; 3]);
+    nodes.expect_new_format().await;
+    upgrade_and_roll_back(nodes).await;
 }
 
-async fn upgrade_and_roll_back(released: Program) {
-    let mut nodes = Nodes::start(&[released, released, Of(Today)]);
-    nodes.expect_new_format().await;
+#[tokio::test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+async fn a_cluster_in_the_old_format_is_upgraded_and_rolled_back() {
+    upgrade_and_roll_back(Nodes::start_with(&[Released; 3], &["--keep-old-format"])).await;
+}
+
+/// Each node is registered while it has a redb file, so its store ID must survive the conversions.
+#[tokio::test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+async fn a_cluster_with_redb_files_is_upgraded_and_rolled_back() {
+    upgrade_and_roll_back(Nodes::start_with(&[Released; 3], &["--store=redb"])).await;
+}
+
+/// Replaces one node after the other under load. Both versions lead.
+async fn upgrade_and_roll_back(mut nodes: Nodes) {
     let retried = RetriedWrite::write(&nodes).await;
     let clients = Clients::start(&nodes);
-    for (id, end, program, leaders) in [
-        (2, Killed, Of(Today), [2, 1]),
-        (1, Stopped, Of(Today), [3, 1]),
-        (2, Killed, released, [2, 3]),
+    for (id, end, version, leaders) in [
+        (2, Killed, Today, [1, 2]),
+        (3, Stopped, Today, [1, 3]),
+        (2, Killed, Released, [2, 3]),
+        (2, Stopped, Today, [2, 1]),
+        (1, Killed, Today, [3, 1]),
     ] {
-        nodes.replace(id, end, program).await;
+        nodes.replace(id, end, version).await;
         for leader in leaders {
             nodes.hand_over_to(leader).await;
             retried.retry(&nodes).await;
@@ -39,13 +51,27 @@ async fn upgrade_and_roll_back(released: Program) {
 
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
+async fn both_versions_bootstrap_a_cluster_together() {
+    for (first, second) in BOTH_ORDERS {
+        let nodes = Nodes::start(&[first, second, second]);
+        nodes.expect_new_format().await;
+        let retried = RetriedWrite::write(&nodes).await;
+        for leader in [2, 1] {
+            nodes.hand_over_to(leader).await;
+            retried.retry(&nodes).await;
+        }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn a_node_that_was_away_takes_the_address_of_a_new_member_from_its_handshake() {
-    for (away, added) in pairs_since(V0_1_8) {
-        let mut nodes = Nodes::start(&[Of(away); 3]);
+    for (away, added) in BOTH_ORDERS {
+        let mut nodes = Nodes::start(&[away; 3]);
         nodes.expect_new_format().await;
         nodes.expect_applied(3).await;
         nodes.processes[3].shut_down();
-        let address = nodes.start_another(4, Of(added));
+        let address = nodes.start_another(4, added);
         let mut client = nodes.client();
         client.add_node(4, &address).await.unwrap();
         client.remove_node(1).await.unwrap();
@@ -54,7 +80,7 @@ async fn a_node_that_was_away_takes_the_address_of_a_new_member_from_its_handsha
         nodes.processes[2].kill();
         // A read now needs nodes 3 and 4, and node 3 has no other source for the address.
         nodes.processes.addresses.remove(&4);
-        nodes.start_node(3, Of(away));
+        nodes.start_node(3, away);
         assert_eq!(client.get("color").await.unwrap(), None);
     }
 }

@@ -1,4 +1,4 @@
-//! The nodes of a cluster, each a process of one of the programs.
+//! The nodes of a cluster, each a process of the key-value server in one of the versions.
 
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions};
@@ -7,12 +7,11 @@ use raftbare_kit::{Processes, kv, ports};
 use raftbare_kv::client::{Client, status};
 use raftbare_kv::pairs::Pairs;
 use raftbare_kv::protocol::Status;
-use raftbare_kv::store::{self, Form};
-use raftbare_kv::v1::Machine;
+use raftbare_kv::v1::{Machine, store};
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::Replicated;
 
-use crate::programs::Program;
+use crate::versions::Version;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum End {
@@ -24,30 +23,47 @@ pub(crate) enum End {
 
 pub(crate) struct Nodes {
     pub(crate) processes: Processes,
+    /// More flags for the nodes that run the last release.
+    released_flags: &'static [&'static str],
 }
 
 impl Nodes {
-    /// Bootstraps a cluster with one node per program. Node IDs start at 1.
-    pub(crate) fn start(programs: &[Program]) -> Self {
-        let processes = Processes::new(programs.len() as u64);
-        let mut nodes = Self { processes };
-        for (id, &program) in (1..).zip(programs) {
-            nodes.start_node(id, program);
+    /// Gives addresses to nodes 1 to `count`. Starts no process.
+    pub(crate) fn stopped(count: u64) -> Self {
+        Self {
+            processes: Processes::new(count),
+            released_flags: &[],
+        }
+    }
+
+    /// Bootstraps a cluster with one node per version. Node IDs start at 1.
+    pub(crate) fn start(versions: &[Version]) -> Self {
+        Self::start_with(versions, &[])
+    }
+
+    pub(crate) fn start_with(
+        versions: &[Version],
+        released_flags: &'static [&'static str],
+    ) -> Self {
+        let mut nodes = Self::stopped(versions.len() as u64);
+        nodes.released_flags = released_flags;
+        for (id, &version) in (1..).zip(versions) {
+            nodes.start_node(id, version);
         }
         nodes
     }
 
     /// Starts a node of which the others know nothing, and returns its address.
-    pub(crate) fn start_another(&mut self, id: u64, program: Program) -> String {
+    pub(crate) fn start_another(&mut self, id: u64, version: Version) -> String {
         self.processes.addresses.insert(id, ports::address());
-        self.start_node(id, program);
+        self.start_node(id, version);
         self.processes.addresses[&id].clone()
     }
 
     /// Waits until a `raftbare_server::Client` can connect, which requires the new format.
     pub(crate) async fn expect_new_format(&self) {
         let connect = async || {
-            raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
+            raftbare_server::Client::<Pairs>::open(self.processes.addresses.values())
                 .await
                 .ok()
         };
@@ -58,26 +74,23 @@ impl Nodes {
         Client::new(self.processes.addresses.clone(), TIMEOUT)
     }
 
-    pub(crate) fn start_node(&mut self, id: u64, program: Program) {
+    pub(crate) fn start_node(&mut self, id: u64, version: Version) {
         let addresses = &self.processes.addresses;
         let voters: Vec<_> = addresses.keys().map(u64::to_string).collect();
-        let mut command = kv::serve(program.path(), id, addresses, self.processes.dir());
+        let mut command = kv::serve(version.program("KV"), id, addresses, self.processes.dir());
         command.args(["--snapshot-after", "100"]);
         if id == 1 {
-            command.args(["--found", &voters.join(",")]);
+            command.args(["--create-cluster", &voters.join(",")]);
         }
-        if program == Program::TodayInOldFormat {
-            command.arg("--keep-old-format");
-        }
-        if program == Program::TodayWithRedb {
-            command.args(["--store", "redb"]);
+        if version == Version::Released {
+            command.args(self.released_flags);
         }
         self.processes.start(id, &mut command);
     }
 
-    /// Stops a node, and starts this program on its store. The others compact their logs in between, so the node also needs
+    /// Stops a node, and starts this version on its store. The others compact their logs in between, so the node also needs
     /// a snapshot of the leader.
-    pub(crate) async fn replace(&mut self, id: u64, end: End, program: Program) {
+    pub(crate) async fn replace(&mut self, id: u64, end: End, version: Version) {
         match end {
             End::Stopped => self.processes[id].shut_down(),
             End::Killed => self.processes[id].kill(),
@@ -87,7 +100,7 @@ impl Nodes {
             (self.leader().await?.snapshot > last).then_some(())
         })
         .await;
-        self.start_node(id, program);
+        self.start_node(id, version);
         self.expect_applied(id).await;
     }
 
@@ -141,9 +154,9 @@ impl Nodes {
     fn stored_state(&self, id: u64) -> Vec<u8> {
         let id = NodeId::new(id);
         let file = self.processes.dir().join(format!("node-{}.redb", id.get()));
-        let (store, loaded) = store::open(&file, id, Form::Log, true).unwrap();
+        let (store, stored) = store::open(&file, id, true).unwrap();
         let mut state = Replicated::<Machine>::default();
-        let replica = Replica::restart(id, ReplicaOptions::default(), loaded.stored).unwrap();
+        let replica = Replica::restart(id, ReplicaOptions::default(), stored).unwrap();
         if let Some(snapshot) = replica.snapshot() {
             let len = usize::try_from(snapshot.len()).unwrap();
             let bytes = store.snapshot().unwrap().read(0, len).unwrap();

@@ -1,35 +1,29 @@
 //! Nodes and clients of the released `raftbare-server` beside today's.
 
-use crate::sum::{Cluster, ask, expect_healthy};
-use crate::versions::Version::{self, Today};
-use crate::versions::{V0_1_3, V0_1_4, V0_1_5, pairs_since, since};
+use std::thread;
 
-/// An empty cluster for each release, and one with SQLite for each release from `with_sqlite` on.
-fn clusters(with_sqlite: Version) -> impl Iterator<Item = (Cluster, Version)> {
-    let in_memory = since(V0_1_3)
-        .into_iter()
-        .map(|release| (Cluster::new(), release));
-    in_memory.chain(
-        since(with_sqlite)
-            .into_iter()
-            .map(|release| (Cluster::with_sqlite(), release)),
-    )
+use raftbare_kit::wait;
+
+use crate::stored::databases::{APART, APART_SUM, APART_UNACKNOWLEDGED};
+use crate::sum::{CHECKSUM_PERIOD, Cluster, ask, expect_healthy};
+use crate::versions::BOTH_ORDERS;
+use crate::versions::Version::{self, Released, Today};
+
+/// Two empty clusters: one with its state in memory, and one with SQLite.
+fn clusters() -> [Cluster; 2] {
+    [Cluster::new(), Cluster::with_sqlite()]
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn todays_clients_use_released_nodes() {
-    for released in since(V0_1_3) {
-        clients(Today, released);
-    }
+    clients(Today, Released);
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn released_clients_use_todays_nodes() {
-    for released in since(V0_1_3) {
-        clients(released, Today);
-    }
+    clients(Released, Today);
 }
 
 /// Clients write, read and watch, at the leader and at a follower.
@@ -50,17 +44,16 @@ fn clients(clients: Version, nodes: Version) {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn todays_nodes_join_a_released_cluster() {
-    for (cluster, released) in clusters(V0_1_4) {
-        join(cluster, Today, released);
+    for cluster in clusters() {
+        join(cluster, Today, Released);
     }
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn released_nodes_join_todays_cluster() {
-    // Version 0.1.4 cannot read the database of a new cluster.
-    for (cluster, released) in clusters(V0_1_5) {
-        join(cluster, released, Today);
+    for cluster in clusters() {
+        join(cluster, Released, Today);
     }
 }
 
@@ -81,16 +74,16 @@ fn join(mut cluster: Cluster, newcomers: Version, initial: Version) {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn todays_nodes_install_released_snapshots() {
-    for (cluster, released) in clusters(V0_1_4) {
-        snapshot(cluster, Today, released);
+    for cluster in clusters() {
+        snapshot(cluster, Today, Released);
     }
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn released_nodes_install_todays_snapshots() {
-    for (cluster, released) in clusters(V0_1_5) {
-        snapshot(cluster, released, Today);
+    for cluster in clusters() {
+        snapshot(cluster, Released, Today);
     }
 }
 
@@ -112,55 +105,93 @@ fn snapshot(mut cluster: Cluster, newcomer: Version, initial: Version) {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_cluster_is_bootstrapped_by_both_versions_and_upgraded() {
-    for released in since(V0_1_3) {
-        let mut cluster = Cluster::new();
-        let versions = [(1, released), (2, Today), (3, released)];
-        let mut nodes = versions.map(|(id, version)| cluster.start_initial(version, id, 3));
+    let mut cluster = Cluster::new();
+    let versions = [(1, Released), (2, Today), (3, Released)];
+    let mut nodes = versions.map(|(id, version)| cluster.start_initial(version, id, 3));
+    cluster.expect_progress(&mut nodes);
+    let mut client = cluster.client(Released, 1);
+    for id in 1..=3 {
+        cluster.expect_progress([&mut client]);
+        nodes[id - 1].kill();
+        cluster.expect_progress([&mut nodes[id % 3]]);
+        nodes[id - 1] = cluster.start_initial(Today, id, 3);
         cluster.expect_progress(&mut nodes);
-        let mut client = cluster.client(released, 1);
-        for id in 1..=3 {
-            cluster.expect_progress([&mut client]);
-            nodes[id - 1].kill();
-            cluster.expect_progress([&mut nodes[id % 3]]);
-            nodes[id - 1] = cluster.start_initial(Today, id, 3);
-            cluster.expect_progress(&mut nodes);
-            cluster.expect_watched(&mut client);
-        }
+        cluster.expect_watched(&mut client);
     }
 }
 
-/// Both versions finalize the schema together, and each opens the files that the other has left at a kill. One node
-/// always runs the release, so the database keeps a format that the release has.
+/// Both versions finalize the schema together, and each opens the files that the other has left at a kill.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_cluster_with_sqlite_is_upgraded_and_rolled_back() {
-    for released in since(V0_1_4) {
-        let mut cluster = Cluster::with_sqlite();
-        let mut nodes =
-            [(1, released), (2, Today)].map(|(id, version)| cluster.start_initial(version, id, 2));
+    let mut cluster = Cluster::with_sqlite();
+    let mut nodes =
+        [(1, Released), (2, Today)].map(|(id, version)| cluster.start_initial(version, id, 2));
+    cluster.expect_progress(&mut nodes);
+    for (id, version) in [(2, Released), (1, Today)] {
+        nodes[id - 1].kill();
+        nodes[id - 1] = cluster.start_initial(version, id, 2);
         cluster.expect_progress(&mut nodes);
-        for (id, version) in [(2, released), (1, Today)] {
-            nodes[id - 1].kill();
-            nodes[id - 1] = cluster.start_initial(version, id, 2);
-            cluster.expect_progress(&mut nodes);
-        }
     }
+}
+
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn both_versions_bootstrap_a_database_in_format_2() {
+    for (majority, other) in BOTH_ORDERS {
+        let mut cluster = Cluster::with_sqlite();
+        let mut nodes = [(1, majority), (2, other), (3, majority)]
+            .map(|(id, version)| cluster.start_initial(version, id, 3));
+        assert!(cluster.has_format_2(&mut nodes[1]));
+        cluster.expect_no_divergence(&mut nodes);
+    }
+}
+
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn a_database_is_upgraded_together_with_a_new_step() {
+    let mut cluster = Cluster::with_sqlite();
+    let mut nodes = [1, 2, 3].map(|id| cluster.start_initial(Released, id, 3));
+    cluster.expect_progress(&mut nodes);
+    for id in [2, 3, 1] {
+        nodes[id - 1].kill();
+        nodes[id - 1] = cluster.start_as(Today, "next found", id, 3);
+        cluster.expect_progress(&mut nodes);
+    }
+    cluster.expect_ctl(Today, "status --json --dir 1", 0, "\"version\": 3");
+    cluster.expect_no_divergence(&mut nodes);
+}
+
+/// The last release can keep a database of 0.1.4 in format 1. Today's leader ends that format despite the hold.
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn a_database_that_is_held_in_format_1_is_upgraded() {
+    let mut cluster = Cluster::with_sqlite().with_files(APART, APART_SUM);
+    let mut nodes = [1, 2, 3].map(|id| cluster.start_as(Released, "hold", id, 3));
+    cluster.settle(&mut nodes[0], APART_UNACKNOWLEDGED);
+    assert!(!cluster.has_format_2(&mut nodes[0]));
+    for id in [2, 3, 1] {
+        nodes[id - 1].kill();
+        nodes[id - 1] = cluster.start_as(Today, "hold", id, 3);
+        thread::sleep(CHECKSUM_PERIOD);
+        cluster.expect_progress(&mut nodes);
+    }
+    wait::blocking("the database has format 2", || {
+        cluster.has_format_2(&mut nodes[0]).then_some(())
+    });
+    cluster.expect_no_divergence(&mut nodes);
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_released_witness_serves_both_versions() {
-    for released in since(V0_1_4) {
-        witness(released, released, Today);
-    }
+    witness(Released, Released, Today);
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn todays_witness_serves_both_versions() {
-    for released in since(V0_1_4) {
-        witness(released, Today, released);
-    }
+    witness(Released, Today, Released);
 }
 
 /// Each server runs alone with the witness, long enough for a grant. Then the witness changes its version.
@@ -195,7 +226,7 @@ fn witness(server: Version, first: Version, second: Version) {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn both_versions_bootstrap_from_a_peer_list() {
-    for (first, second) in pairs_since(V0_1_5) {
+    for (first, second) in BOTH_ORDERS {
         let mut cluster = Cluster::new();
         let versions = [(1, first), (2, first), (3, second)];
         let mut nodes = versions.map(|(host, version)| cluster.start_as(version, "peers", host, 3));

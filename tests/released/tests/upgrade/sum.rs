@@ -1,14 +1,17 @@
 //! Processes of `examples/sum.rs`, of `examples/sum_sqlite.rs`, of `raftbare-witness` and of `raftbare-ctl`.
 
-use std::fs;
 use std::process::Command;
 use std::time::Duration;
+use std::{fs, thread};
 
 use raftbare_kit::{Process, ports, wait};
-use raftbare_server::{Stop, Witness};
+use raftbare_released::files::{directory, unpack_directory};
 use tempfile::TempDir;
 
 use crate::versions::Version;
+
+/// A database computes a checksum at the first command of each such period.
+pub(crate) const CHECKSUM_PERIOD: Duration = Duration::from_secs(1);
 
 /// The directory and the addresses for the nodes 1 to 4, and the sum that they must have.
 pub(crate) struct Cluster {
@@ -35,6 +38,17 @@ impl Cluster {
             program: "SUM_SQLITE",
             ..Self::new()
         }
+    }
+
+    /// Copies stored data directories into the cluster. Their nodes have acknowledged this sum.
+    pub(crate) fn with_files(self, name: &str, sum: u64) -> Self {
+        let files = directory().join(format!("{name}.store"));
+        unpack_directory(&files, self.directory.path()).unwrap();
+        Self { sum, ..self }
+    }
+
+    pub(crate) fn address(&self, id: usize) -> &str {
+        &self.addresses[id - 1]
     }
 
     /// Starts or restarts one of the first `count` nodes.
@@ -65,17 +79,6 @@ impl Cluster {
     /// Starts a new cluster from the last backup.
     pub(crate) fn restore(&self, version: Version, id: usize) -> Process {
         self.start(version, &format!("restore {id}"), [id])
-    }
-
-    /// Starts a new witness, which joins as node 3 through `member`.
-    pub(crate) async fn witness(&self, member: usize, timeout: Duration) -> Result<Witness, Stop> {
-        let directory = tempfile::tempdir_in(&self.directory).unwrap().keep();
-        let witness = Witness::builder(&self.addresses[2], directory);
-        witness
-            .join(3, &self.addresses[member - 1])
-            .timeout(timeout)
-            .start()
-            .await
     }
 
     /// Starts or restarts the witness program as node 3, which joins at a server.
@@ -138,6 +141,30 @@ impl Cluster {
             self.sum += 7;
             assert_eq!(ask(process, "add 7"), self.sum, "{process}");
         }
+    }
+
+    /// Reads the sum at a node, and adds 0, which adds 1 in format 2 of the database. Returns whether it has.
+    pub(crate) fn has_format_2(&mut self, node: &mut Process) -> bool {
+        let before = self.sum;
+        assert_eq!(ask(node, "read"), before, "{node}");
+        self.sum = ask(node, "add 0");
+        self.sum > before
+    }
+
+    /// Takes a write into account that has got no response, if the node has applied it.
+    pub(crate) fn settle(&mut self, node: &mut Process, unacknowledged: u64) {
+        if ask(node, "read") != self.sum {
+            self.sum += unacknowledged;
+        }
+    }
+
+    /// Writes for longer than the nodes take to compare their checksums, and expects no divergence.
+    pub(crate) fn expect_no_divergence(&mut self, nodes: &mut [Process]) {
+        for _ in 0..3 {
+            thread::sleep(CHECKSUM_PERIOD);
+            self.expect_progress(&mut *nodes);
+        }
+        nodes.iter_mut().for_each(expect_healthy);
     }
 
     /// Adds a number at which node 3 diverges. `node` must be another node.

@@ -99,7 +99,7 @@ impl Compiler {
         let code = code(source)?;
         let mut rustc = self.command(&code);
         let crate_name = name.replace('-', "_");
-        // Warnings are allowed: released programs can use deprecated names.
+        // Warnings are allowed: a newer compiler has more of them.
         rustc
             .arg(source)
             .args(["--cap-lints=allow", "-Cmetadata=released"])

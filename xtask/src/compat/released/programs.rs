@@ -3,7 +3,7 @@
 use super::{
     compiler::{Compiler, Output},
     sources::{code, emptied, read},
-    versions::{Release, selected},
+    versions::NEWEST,
 };
 use crate::{
     checks::{examples, shop},
@@ -14,7 +14,6 @@ use crate::{
 };
 use anyhow::{Context, Result, ensure};
 use std::{
-    collections::HashSet,
     fs::{self, File},
     io::{BufRead, BufReader},
     path::Path,
@@ -24,9 +23,9 @@ use std::{
 /// Runs a program, whose command has an empty working directory, and checks the result.
 type Check = fn(&mut Command) -> Result<()>;
 
-/// The examples of all releases: name, source and check.
+/// The examples: name, source and check.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, Check); 25] = [
+const EXAMPLES: [(&str, &str, Check); 24] = [
     ("counter", "core/examples/counter.rs", examples::counter),
     ("three_nodes", "core/examples/three_nodes.rs", examples::three_nodes),
     ("follower_reads", "core/examples/follower_reads/main.rs", run),
@@ -48,7 +47,6 @@ const EXAMPLES: [(&str, &str, Check); 25] = [
     ("simulate", "tests/sim/examples/simulate.rs", |command| run(command.args(["--seeds=0..2", "--steps=1000"]))),
     ("trace", "tests/sim/examples/trace.rs", |command| run(command.args(["1000", "1"]))),
     ("your_integration", "tests/sim/examples/your_integration/main.rs", run),
-    ("wasm_trace", "wasm/examples/trace.rs", |command| run(command.args(["basic", "1000", "1"]))),
     ("wasm_traces", "wasm/examples/traces.rs", |command| run(command.args(["basic", "1000", "1"]))),
     ("consumer_sim", "xtask/consumer/sim/src/main.rs", run),
     ("consumer_std", "xtask/consumer/std/src/main.rs", run),
@@ -56,7 +54,10 @@ const EXAMPLES: [(&str, &str, Check); 25] = [
 
 const SCENARIO: &str = "tests/released/0.1.0/scenarios/page.txt";
 
-/// The READMEs with programs. Up to 0.1.5, the first README has the example `locks` of the server.
+/// The server's example whose state machine the tests in the READMEs use.
+const LOCKS: &str = "core/server/examples/locks.rs";
+
+/// The READMEs with programs.
 const READMES: [(&str, &str); 4] = [
     ("readme", "README.md"),
     ("core_readme", "core/README.md"),
@@ -98,174 +99,122 @@ const TUTORIALS: [(&str, &str); 2] = [
 pub(super) fn test(compiler: &Compiler) -> Result<()> {
     let mut compiler = compiler.clone();
     compiler.enable(&["sqlite", "tls"]);
-    let mut seen = HashSet::new();
-    for &release in selected() {
-        let mut programs = Programs {
-            compiler: &compiler,
-            release,
-            seen: &mut seen,
-        };
-        let sources = release.sources()?;
-        programs.examples(&sources)?;
-        programs.without_std(&sources)?;
-        programs.readmes(&sources)?;
-        programs.manual(&sources)?;
-        programs.tutorials(&sources)?;
+    let sources = NEWEST.sources()?;
+    examples(&compiler, &sources)?;
+    without_std(&compiler, &sources)?;
+    readmes(&compiler, &sources)?;
+    server_readme(&compiler, &sources)?;
+    tutorials(&compiler, &sources)
+}
+
+fn examples(compiler: &Compiler, sources: &Path) -> Result<()> {
+    for (name, path, check) in EXAMPLES {
+        let (source, today) = (sources.join(path), root().join(path));
+        match compiler.libraries.program(&today) {
+            Some(built) if code(&source)? == code(&today)? => run_checked(name, built, check)?,
+            _ => build_and_run(compiler, name, &source, Output::Program, check)?,
+        }
+    }
+    // This example has fixed ports.
+    let locks = readme::with_any_ports(&read(&sources.join(LOCKS))?)?;
+    let source = NEWEST.write("server_locks", &locks)?;
+    build_and_run(
+        compiler,
+        "server_locks",
+        &source,
+        Output::Program,
+        three_servers,
+    )
+}
+
+/// The sample `no_std` library, and the program that calls it.
+fn without_std(compiler: &Compiler, sources: &Path) -> Result<()> {
+    let package = "xtask/consumer/no_std";
+    let mut compiler = compiler.clone();
+    compiler.add(NEWEST, "consumer", package)?;
+    let main = sources.join(package).join("src/main.rs");
+    build_and_run(&compiler, "consumer_no_std", &main, Output::Program, run)
+}
+
+fn readmes(compiler: &Compiler, sources: &Path) -> Result<()> {
+    let locks = read(&sources.join(LOCKS))?;
+    for (name, path) in READMES {
+        let page = read(&sources.join(path))?;
+        for (number, block) in (1..).zip(readme::blocks(&page, "rust")) {
+            let (text, output, check): (_, _, Check) = if block.contains("check_store(") {
+                // This fragment calls the reader's own functions.
+                continue;
+            } else if block.contains("simulate::<Queue>") {
+                let text = format!("{QUEUE}#[test]\nfn queue() {{\n{block}}}\n");
+                (text, Output::Tests, one_seed)
+            } else if block.starts_with("#[test]") {
+                (format!("{locks}{block}"), Output::Tests, one_seed)
+            } else if block.contains("fn main(") {
+                (block.to_owned(), Output::Program, run)
+            } else {
+                (format!("fn main() {{\n{block}}}\n"), Output::Program, run)
+            };
+            let name = format!("{name}_{number}");
+            build_and_run(compiler, &name, &NEWEST.write(&name, &text)?, output, check)?;
+        }
     }
     Ok(())
 }
 
-/// The programs of one release.
-struct Programs<'a> {
-    compiler: &'a Compiler,
-    release: Release,
-    /// The code of every program that has run, so that duplicates are skipped.
-    seen: &'a mut HashSet<String>,
+/// The program of the server's README names other hosts, so it is only type-checked.
+fn server_readme(compiler: &Compiler, sources: &Path) -> Result<()> {
+    let page = read(&sources.join("core/server/README.md"))?;
+    let text = readme::blocks(&page, "rust").next();
+    let source = NEWEST.write("server_readme", text.context("no program")?)?;
+    let checked = compiler.build(NEWEST, "server_readme", &source, Output::Check);
+    checked.map(drop)
 }
 
-impl Programs<'_> {
-    fn examples(&mut self, sources: &Path) -> Result<()> {
-        for (name, path, check) in EXAMPLES {
-            let source = sources.join(path);
-            let today = root().join(path);
-            if !source.exists() {
-                continue;
-            }
-            let check = match (name, self.release.version) {
-                ("jobs", "0.1.4") => jobs_with_node_ids,
-                _ => check,
-            };
-            let released = code(&source)?;
-            match self.compiler.libraries.program(&today) {
-                Some(built) if released == code(&today)? => {
-                    if self.seen.insert(released) {
-                        self.run(name, built, check)?;
-                    }
+/// Writes the files of each tutorial in their order. Their binaries have fixed ports, so they are only type-checked.
+fn tutorials(compiler: &Compiler, sources: &Path) -> Result<()> {
+    for (package, page) in TUTORIALS {
+        let directory = emptied(NEWEST.directory().join(package))?;
+        fs::create_dir_all(directory.join("src/bin"))?;
+        fs::create_dir(directory.join("tests"))?;
+        let mut compiler = compiler.clone();
+        for (path, text) in titled_blocks(&read(&sources.join(page))?) {
+            let source = directory.join(path);
+            fs::write(&source, text)?;
+            let build = |output| compiler.build(NEWEST, package, &source, output);
+            match path {
+                "src/lib.rs" => {
+                    let library = build(Output::Library)?;
+                    compiler.libraries.add(package, library);
                 }
-                _ => self.test(name, &source, Output::Program, check)?,
-            }
-        }
-        Ok(())
-    }
-
-    /// The sample `no_std` library, and the program that calls it.
-    fn without_std(&mut self, sources: &Path) -> Result<()> {
-        let name = "consumer_no_std";
-        let package = "xtask/consumer/no_std";
-        let [lib, main] =
-            ["src/lib.rs", "src/main.rs"].map(|file| sources.join(package).join(file));
-        if !self.seen.insert(code(&lib)? + &code(&main)?) {
-            return Ok(());
-        }
-        let mut compiler = self.compiler.clone();
-        compiler.add(self.release, "consumer", package)?;
-        let built = compiler.build(self.release, name, &main, Output::Program)?;
-        self.run(name, &built, run)
-    }
-
-    fn readmes(&mut self, sources: &Path) -> Result<()> {
-        // Tests in the READMEs use the state machine of the program with three servers, or else of the example `locks`.
-        let locks = sources.join("core/server/examples/locks.rs");
-        let mut server = match locks.exists() {
-            true => read(&locks)?,
-            false => String::new(),
-        };
-        for (name, path) in READMES {
-            if !sources.join(path).exists() {
-                continue;
-            }
-            let page = read(&sources.join(path))?;
-            for (number, block) in (1..).zip(readme::blocks(&page, "rust")) {
-                let (text, output, check): (_, _, Check) = if block.contains("#[tokio::main]") {
-                    server = readme::with_any_ports(block)?;
-                    (server.clone(), Output::Program, three_servers)
-                } else if block.contains("cli::main") {
-                    block.clone_into(&mut server);
-                    (server.clone(), Output::Program, three_peers)
-                } else if block.contains("check_store(") {
-                    // This fragment calls the reader's own functions.
-                    continue;
-                } else if block.contains("simulate::<Queue>") {
-                    let text = format!("{QUEUE}#[test]\nfn queue() {{\n{block}}}\n");
-                    (text, Output::Tests, one_seed)
-                } else if block.starts_with("#[test]") {
-                    (format!("{server}{block}"), Output::Tests, one_seed)
-                } else if block.contains("fn main(") {
-                    (block.to_owned(), Output::Program, run)
-                } else {
-                    (format!("fn main() {{\n{block}}}\n"), Output::Program, run)
-                };
-                let name = format!("{name}_{number}");
-                self.test(&name, &self.release.write(&name, &text)?, output, check)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// The first program of the server's manual names other hosts, so it is only type-checked.
-    fn manual(&self, sources: &Path) -> Result<()> {
-        let page = match self.release.version {
-            "0.1.0" | "0.1.1" | "0.1.2" | "0.1.3" => return Ok(()),
-            "0.1.4" => "core/server/SQLITE.md",
-            _ => "core/server/README.md",
-        };
-        let page = read(&sources.join(page))?;
-        let text = readme::blocks(&page, "rust").next();
-        let source = self.release.write("manual", text.context("no program")?)?;
-        let checked = self
-            .compiler
-            .build(self.release, "manual", &source, Output::Check);
-        checked.map(drop)
-    }
-
-    /// Writes the files of each tutorial in their order. Their binaries have fixed ports, so they are only type-checked.
-    fn tutorials(&self, sources: &Path) -> Result<()> {
-        for (package, page) in TUTORIALS {
-            if !sources.join(page).exists() {
-                continue;
-            }
-            let directory = emptied(self.release.directory().join(package))?;
-            fs::create_dir_all(directory.join("src/bin"))?;
-            fs::create_dir(directory.join("tests"))?;
-            let mut compiler = self.compiler.clone();
-            for (path, text) in titled_blocks(&read(&sources.join(page))?) {
-                let source = directory.join(path);
-                fs::write(&source, text)?;
-                let build = |output| compiler.build(self.release, package, &source, output);
-                match path {
-                    "src/lib.rs" => {
-                        let library = build(Output::Library)?;
-                        compiler.libraries.add(package, library);
-                    }
-                    "src/main.rs" | "src/bin/add.rs" => drop(build(Output::Check)?),
-                    _ if path.starts_with("tests/") => {
-                        self.run(package, &build(Output::Tests)?, one_seed)?;
-                    }
-                    _ => {}
+                "src/main.rs" | "src/bin/add.rs" => drop(build(Output::Check)?),
+                _ if path.starts_with("tests/") => {
+                    run_checked(package, &build(Output::Tests)?, one_seed)?;
                 }
+                _ => {}
             }
         }
-        Ok(())
     }
+    Ok(())
+}
 
-    /// Compiles and runs a program, unless an earlier release has the same code.
-    fn test(&mut self, name: &str, source: &Path, output: Output, check: Check) -> Result<()> {
-        if !self.seen.insert(code(source)?) {
-            return Ok(());
-        }
-        let built = self.compiler.build(self.release, name, source, output)?;
-        self.run(name, &built, check)
-    }
+fn build_and_run(
+    compiler: &Compiler,
+    name: &str,
+    source: &Path,
+    output: Output,
+    check: Check,
+) -> Result<()> {
+    run_checked(name, &compiler.build(NEWEST, name, source, output)?, check)
+}
 
-    fn run(&self, name: &str, built: &Path, check: Check) -> Result<()> {
-        let directory = emptied(self.release.directory().join("run"))?;
-        check(
-            program(built)
-                .current_dir(&directory)
-                .env("TMPDIR", &directory),
-        )
-        .with_context(|| format!("`{name}` of version {} fails", self.release.version))
-    }
+fn run_checked(name: &str, built: &Path, check: Check) -> Result<()> {
+    let directory = emptied(NEWEST.directory().join("run"))?;
+    check(
+        program(built)
+            .current_dir(&directory)
+            .env("TMPDIR", &directory),
+    )
+    .with_context(|| format!("`{name}` of version {} fails", NEWEST.version))
 }
 
 /// The path and the code of each block of Rust that names its file.
@@ -280,12 +229,6 @@ fn working_directory(command: &Command) -> Result<&Path> {
 
 fn three_servers(command: &mut Command) -> Result<()> {
     readme::run(command.get_program().as_ref(), working_directory(command)?)
-}
-
-/// Three nodes of a binary with `cli::main` become a healthy cluster.
-fn three_peers(command: &mut Command) -> Result<()> {
-    let _nodes = start_peers(command, &[])?;
-    run(&mut again(command, &["wait", "--data-dir", "1"])?)
 }
 
 /// Starts three nodes in the data directories 1 to 3, and gives `command` their peer list.
@@ -329,17 +272,6 @@ fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
 /// Three nodes with SQLite take a job, and a worker gets it.
 fn jobs(command: &mut Command) -> Result<()> {
     let _nodes = start_peers(command, &["--sqlite"])?;
-    run_job(command)
-}
-
-/// The same for the example of 0.1.4. It has fixed ports, which no other test uses.
-fn jobs_with_node_ids(command: &mut Command) -> Result<()> {
-    let start = |id| Node::start(&mut again(command, &["node", id, "--sqlite"])?);
-    let _nodes = [start("1")?, start("2")?, start("3")?];
-    run_job(command)
-}
-
-fn run_job(command: &Command) -> Result<()> {
     run(&mut again(command, &["add", "sweep"])?)?;
     let done = run_and_read(&mut again(command, &["work"])?)?;
     ensure!(done.trim().ends_with(": sweep"), "the worker says {done:?}");

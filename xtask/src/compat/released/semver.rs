@@ -1,16 +1,28 @@
-//! `cargo xtask semver`: compares the API of each library with the newest release, with cargo-semver-checks.
+//! `cargo xtask semver`: compares the API of each library with the last release, with cargo-semver-checks. It accepts
+//! exactly the breaks that the changelog lists.
 //!
 //! That tool sees neither the types of arguments and fields, nor items that a crate re-exports from another. Only the
 //! released programs test those.
 
-use super::versions::NEWEST;
+use super::{breaks, sources::read, versions::NEWEST};
 use crate::{
     firmware,
     setup::{rust_tools::SEMVER_CHECKS, rustc, toolchain::Toolchain},
-    util::process::{program, run, target_dir},
+    util::{
+        console,
+        process::{program, root, shown, target_dir},
+    },
 };
-use anyhow::{Result, ensure};
-use std::process::Command;
+use anyhow::{Context, Result, bail, ensure};
+use std::{
+    collections::BTreeSet,
+    process::{Command, Stdio},
+};
+
+const CHANGELOG: &str = "core/CHANGELOG.md";
+
+/// The tool's exit code if it has finished its comparisons, and has found breaks.
+const FOUND_BREAKS: i32 = 100;
 
 /// The libraries of the main workspace that applications depend on.
 const LIBRARIES: [&str; 7] = [
@@ -51,15 +63,36 @@ pub(crate) fn check() -> Result<()> {
         command.env("RUSTFLAGS", "--cap-lints=warn");
         commands.push(command);
     }
-    let errors = commands.iter_mut().filter_map(|command| run(command).err());
-    let errors: Vec<_> = errors.map(|error| error.to_string()).collect();
+    let mut broken = BTreeSet::new();
+    for command in &mut commands {
+        broken.extend(broken_items(command)?);
+    }
+    let changelog = read(&root().join(CHANGELOG))?;
+    let listed = breaks::listed(&changelog);
+    broken.retain(|item| !breaks::is_listed(item, &listed));
     ensure!(
-        errors.is_empty(),
-        "{}\nIf an item of version {} has changed, restore it, and deprecate it instead",
-        errors.join("\n"),
-        NEWEST.version
+        broken.is_empty(),
+        "these items of version {} are broken:\n{}\nRestore each, or name it in backticks under \"Breaking\" in {CHANGELOG}, \
+         with what users gain and the upgrade step",
+        NEWEST.version,
+        Vec::from_iter(broken).join("\n")
     );
     Ok(())
+}
+
+/// Runs a comparison. The tool reports its progress on standard error, and the breaks on standard output.
+fn broken_items(command: &mut Command) -> Result<Vec<String>> {
+    let line = shown(command);
+    console::command(&line);
+    let output = command.stderr(Stdio::inherit()).output();
+    let output = output.with_context(|| format!("cannot start `{line}`"))?;
+    let report = String::from_utf8_lossy(&output.stdout);
+    print!("{report}");
+    match output.status.code() {
+        Some(0) => Ok(Vec::new()),
+        Some(FOUND_BREAKS) => breaks::in_report(&report),
+        _ => bail!("`{line}` failed ({})", output.status),
+    }
 }
 
 fn comparison(manifest: &str, packages: &[&str], features: &str, target: &str) -> Result<Command> {
@@ -69,7 +102,7 @@ fn comparison(manifest: &str, packages: &[&str], features: &str, target: &str) -
         .args(packages.iter().flat_map(|name| ["-p", name]))
         // The default baseline is on crates.io, where `raftbare` is another project.
         .args(["--baseline-rev", NEWEST.commit])
-        // No version number may allow a break: the boards are all at 0.0.0.
+        // No version number may allow a break. Only the changelog does.
         .args(["--release-type", "minor"]);
     Toolchain::for_target(target)?.configure(&mut command);
     // The tool makes a workspace for each version of each package. They share their dependencies here. In a shared

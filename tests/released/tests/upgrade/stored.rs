@@ -1,0 +1,7 @@
+//! Today's servers on the data directories that released servers have left. These tests run no released binary.
+
+pub(crate) mod databases;
+mod each_release;
+mod handshakes;
+mod key_value;
+mod old_format;
