@@ -444,7 +444,16 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.6/npm/checksum", &["bin", "txt"]))
         .chain(forms("0.1.7/npm/backup", &["json.gz"]))
         .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
+        // `wasm/js/test/deploy.test.mjs` tests these.
+        .chain(forms("0.1.6/npm/replay", &["json.gz"]))
+        .chain(forms("0.1.6/npm/save-throws", &["json.gz"]))
+        .chain(forms("0.1.6/npm/backup-and-log", &["json.gz"]))
+        .chain(forms("0.1.7/npm/save-throws", &["json.gz"]))
+        .chain(forms("0.1.7/npm/rejections", &["json.gz"]))
+        // `wasm/visualizer/test/released.test.ts` tests this file.
+        .chain(forms("0.1.0/links/page", &["txt"]))
         // `wasm/js/test/released-scenarios.test.mjs` tests these.
+        .chain(forms("0.1.8/npm/scenarios", &["json.gz"]))
         .chain(forms("0.1.9/npm/resume", &["txt", "messages.txt"]))
         // `tests/upgrade/stored.rs` tests these.
         .chain(CLUSTERS.iter().flat_map(|name| forms(name, &["txt"])))

@@ -4,10 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Rejection, Service } from "raftbare/service";
 import { World, pass } from "./members.mjs";
-import { importReleased } from "./tools.mjs";
-
-const released = await importReleased("e9ae809", "api.ts");
-const release017 = await importReleased("3f581065", "api.ts");
+import { releasedRows } from "./released.mjs";
 
 /** Returns a function that ends the open page at once, and opens a page with another machine on the same disk. */
 function user(t, disk = new Disk()) {
@@ -15,10 +12,10 @@ function user(t, disk = new Disk()) {
   let page;
   const close = () => page && ended(page.stop().catch(() => {}));
   t.after(close);
-  return async (machine, { release = { Service }, ...options } = {}) => {
+  return async (machine, options = {}) => {
     const store = disk.store();
     await close();
-    page = await ended(release.Service.start({ name: "list", store, machine, ...options }));
+    page = await ended(Service.start({ name: "list", store, machine, ...options }));
     return page;
   };
 }
@@ -97,16 +94,20 @@ test("whenever the power fails, each result and each state that a page has shown
 
 test("a state of 100 kB is stored with each write, in no more transactions than its command needs", async (t) => {
   const transactions = [];
-  for (const release of [released, { Service }]) {
+  // Of a write to the larger state, only the command is stored, so new code replays it.
+  for (const [length, expected] of [
+    [200_000, "MILK"],
+    [100_000, "milk"],
+  ]) {
     const waitMs = t.mock.fn(() => 1);
     const open = user(t, new Disk(waitMs));
-    const page = await open(list, { release });
-    await write(page, "X".repeat(100_000));
+    const page = await open(list);
+    await write(page, "X".repeat(length));
     await pass(1_000);
     waitMs.mock.resetCalls();
     await write(page, "milk");
     transactions.push(waitMs.mock.callCount());
-    assert.equal((await open(shouting)).state[1], release === released ? "MILK" : "milk");
+    assert.equal((await open(shouting)).state[1], expected);
   }
   assert.equal(transactions[1], transactions[0]);
 });
@@ -176,7 +177,7 @@ describe("`load`", () => {
       await write(await open({ ...list, ...more }), "milk");
       const faulty = { ...todos, ...more, version: faultyVersion, load: (items) => items.filter(({ text }) => text) };
       await write(await open(faulty), "eggs");
-      const page = await open(faulty, { release: released });
+      const page = await open(faulty);
       assert.deepEqual([await write(page, "rice"), page.pending], [["eggs", "rice"].map(todo), []]);
       await write(await open({ ...faulty, version: 3 }), "tea"); // This version converts nothing.
 
@@ -189,6 +190,13 @@ describe("`load`", () => {
       assert.deepEqual(state, { version: 3, saved: ["eggs", "rice", "tea"].map(todo) });
     });
   }
+
+  test("gets a backup that release 0.1.6 has kept beside its log", async (t) => {
+    const open = user(t, Disk.with(releasedRows("0.1.6", "backup-and-log")));
+    const load = (items, version, backup) => (version === 2 ? [...backup.saved, ...items] : items);
+    const page = await open({ ...list, version: 3, load });
+    assert.deepEqual([await write(page, "rice"), page.pending], [["milk", "thé", "eggs", "tea", "rice"], []]);
+  });
 
   test("gets a backup of bytes as bytes", async (t) => {
     const open = user(t);
@@ -270,10 +278,9 @@ describe("the log", () => {
     });
   }
 
-  for (const [name, release] of Object.entries({ "0.1.6": released, "0.1.7": release017 })) {
-    test(`opens after release ${name} has stopped at a \`save\` that throws`, async (t) => {
-      const open = user(t);
-      await assert.rejects(write(await open(stamps, { release }), ...Array(1_100).keys()), /cannot be saved/);
+  for (const version of ["0.1.6", "0.1.7"]) {
+    test(`opens after release ${version} has stopped at a \`save\` that throws`, async (t) => {
+      const open = user(t, Disk.with(releasedRows(version, "save-throws")));
       assert.deepEqual((await write(await open(stamps), 0)).get("last"), new Date(1_101));
       const corrected = await open({ ...stamps, save: asText });
       assert.deepEqual([corrected.state.get("last"), corrected.status.problems], [new Date(1_101), []]);
@@ -310,12 +317,16 @@ describe("the log", () => {
     assert.deepEqual((await open({ ...dates, apply: (map) => map })).state, state);
   });
 
-  test("of release 0.1.6 is replayed once more, and that release reads the result", async (t) => {
-    const open = user(t);
-    await write(await open(list, { release: released }), "milk");
-    assert.deepEqual((await open(todos)).state, [todo("milk")]);
-    await open(list);
-    assert.deepEqual(await write(await open(shouting, { release: released }), "eggs"), ["milk", "EGGS"]);
+  test("of release 0.1.6 is replayed once more", async (t) => {
+    const open = user(t, Disk.with(releasedRows("0.1.6", "replay")));
+    assert.deepEqual((await open(shouting)).state, ["MILK", "EGGS"]);
+    assert.deepEqual(await write(await open(list), "tea"), ["MILK", "EGGS", "tea"]);
+  });
+
+  test("of release 0.1.6 is replayed by a new version, and the old version can return", async (t) => {
+    const open = user(t, Disk.with(releasedRows("0.1.6", "replay")));
+    assert.deepEqual((await open(todos)).state, [todo("milk"), todo("eggs")]);
+    assert.deepEqual((await open(list)).state, ["milk", "eggs"]);
   });
 
   test("stays in a cluster, whose new members get what was saved before", async (t) => {
@@ -348,17 +359,21 @@ describe("a write does not store old rejections", () => {
   };
   const hasRejections = (disk) => new TextDecoder().decode(disk.rows.get(-1)).includes("negative");
 
-  for (const release of [undefined, release017]) {
-    test(release ? "of release 0.1.7" : "of its own page", async (t) => {
-      const disk = new Disk();
-      const open = user(t, disk);
-      const page = await open(machine, { release });
-      await ended(Promise.allSettled(Array.from({ length: 100 }, () => page.write(-1))));
-      assert.ok(hasRejections(disk));
-      await write(release ? await open(machine) : page, 1);
-      assert.ok(!hasRejections(disk));
-    });
-  }
+  test("of its own page", async (t) => {
+    const disk = new Disk();
+    const page = await user(t, disk)(machine);
+    await ended(Promise.allSettled(Array.from({ length: 100 }, () => page.write(-1))));
+    assert.ok(hasRejections(disk));
+    await write(page, 1);
+    assert.ok(!hasRejections(disk));
+  });
+
+  test("of release 0.1.7", async (t) => {
+    const disk = Disk.with(releasedRows("0.1.7", "rejections"));
+    assert.ok(hasRejections(disk));
+    assert.equal(await write(await user(t, disk)(machine), 1), 6);
+    assert.ok(!hasRejections(disk));
+  });
 
   test("so it stores less than 600 bytes of a small state", async (t) => {
     const store = new Disk().store();

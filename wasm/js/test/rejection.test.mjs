@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { Rejection, Service, memory } from "raftbare/service";
 import { World, pass } from "./members.mjs";
-import { importReleased } from "./tools.mjs";
 
 /** A text books a seat, and `{ free }` frees one. */
 const seatsWith = (Refusal) => ({
@@ -114,19 +113,6 @@ test("another exception stops the service and names `Rejection`, and the correct
   await stop([corrected]);
 });
 
-test("release 0.1.4 reads a snapshot without rejections, and stops as outdated at one with rejections", async () => {
-  const released = new (await importReleased("626cd8a", "machine.ts")).MachineState(seatsWith(Error));
-  const today = new (await import(new URL("machine.js", import.meta.resolve("raftbare/service")))).MachineState(
-    machine,
-  );
-  const { bytes } = today.encode("a");
-  today.apply(1, 0, 0, bytes);
-  released.load(today.save());
-  assert.deepEqual(released.state, ["a"]);
-  today.apply(2, 0, 0, bytes);
-  assert.throws(() => released.load(today.save()), { code: "stopped", detail: "outdated" });
-});
-
 test("an `apply` that mutates the state is told so", async () => {
   for (const apply of [(all) => all.push(1), (all) => all.pop(), (all) => all.fill(1)]) {
     const service = await alone({ machine: { initial: [0], apply } });
@@ -214,20 +200,15 @@ test("with `rejectOnError`, `load` alone converts an old snapshot", async (t) =>
   await stop([second]);
 });
 
-test("the writer's option decides for all nodes, and release 0.1.5 keeps up until it stops at an exception", async (t) => {
-  const [, warn] = ["error", "warn"].map((name) => t.mock.method(console, name, () => {}));
+test("the writer's option decides for all nodes", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
   const { services, network } = await start({ machine: lenient, nodes: [1] });
-  services.push(...(await start({ machine: todos, network, nodes: [2] })).services);
-  const options = { id: 3, firstNodes: [1, 2, 3], store: memory(), transport: network.transport(3), machine: todos };
-  const released = await ended((await importReleased("0d72769", "api.ts")).Service.start(options));
+  services.push(...(await start({ machine: todos, network, nodes: [2, 3] })).services);
   await ended(services[0].write({ add: "a" }));
-  await pass(6_000);
-  assert.deepEqual([await ended(released.read()), released.status.problems], [{ a: { done: false } }, []]);
   await assert.rejects(ended(services[0].write({ tick: "b" })), { detail: "rejected" });
-  await until(() => released.status.role === "stopped");
   assert.deepEqual(await ended(services[1].write({ tick: "a" })), { a: { done: true } });
   for (const call of warn.mock.calls) assert.match(call.arguments[0], /an exception has rejected a command/);
-  await stop([...services, released]);
+  await stop(services);
 });
 
 test("with `needsVersion`, `rejectOnError` begins when all nodes run its version", async () => {

@@ -1,25 +1,16 @@
 // The commands, checksums and backups that released versions have written, in simulated time.
 import { Disk, ended, stop } from "./simulated.mjs";
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import test from "node:test";
-import { gunzipSync } from "node:zlib";
 import { Service } from "raftbare/service";
+import { readReleased, releasedRows } from "./released.mjs";
 
-const read = (name, version = "0.1.6") =>
-  readFileSync(join(process.env.RAFTBARE_ROOT, "tests/released", version, "npm", name));
+const read = (name) => readReleased("0.1.6", name);
 const importInternal = (file) => import(new URL(file, import.meta.resolve("raftbare/service")));
-
-function diskWith(file) {
-  const disk = new Disk();
-  for (const [key, row] of JSON.parse(gunzipSync(file))) disk.rows.set(key, Uint8Array.from(row));
-  return disk;
-}
 
 /** The machine lacks `rejectOnError`, so only the prefix of a stored command can reject it. */
 function replay(convert) {
-  const disk = diskWith(read("reject-on-error.json.gz"));
+  const disk = Disk.with(releasedRows("0.1.6", "reject-on-error"));
   const machine = { initial: [], apply: (items, text) => [...items, convert(text)] };
   return ended(Service.start({ name: "list", store: disk.store(), machine }));
 }
@@ -71,7 +62,7 @@ for (const [name, decode] of [
       apply: (items, text) => [...items, text],
       load: (saved, version, backup) => (version === 2 ? [backup.saved, saved].flatMap(decode) : saved),
     };
-    const store = diskWith(read(`${name}.json.gz`, "0.1.7")).store();
+    const store = Disk.with(releasedRows("0.1.7", name)).store();
     const service = await ended(Service.start({ name: "list", store, machine }));
     assert.deepEqual(await ended(service.write("rice")), ["milk", "thé", "eggs", "rice"]);
     await stop([service]);

@@ -136,6 +136,11 @@ export class Disk {
     this.#waitMs = waitMs;
   }
 
+  /** @param {Map<number, Uint8Array>} rows */
+  static with(rows) {
+    return Object.assign(new Disk(), { rows });
+  }
+
   /** Returns the store of a new process. The last one has no power from now on. */
   store() {
     this.#life += 1;

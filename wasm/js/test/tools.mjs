@@ -1,9 +1,9 @@
 // Helpers for the tests. These run in a folder of their own, where the packed file is
 // installed, so that nothing of the source tree can help it.
 import assert from "node:assert/strict";
-import { execFile, execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, createReadStream, existsSync, mkdtempSync, readFileSync, statSync, symlinkSync } from "node:fs";
+import { createReadStream, existsSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import http from "node:http";
 import { createRequire } from "node:module";
 import net from "node:net";
@@ -35,21 +35,6 @@ export async function tool(name) {
 /** The class that a user of this Node.js connects with: the built-in one if there is one, and otherwise that of ws. */
 export async function webSocketClass() {
   return globalThis.WebSocket ?? (await tool("ws")).WebSocket;
-}
-
-/** Imports a file of a release's `service` directory, with today's WebAssembly module. */
-export async function importReleased(commit, file) {
-  const sources = mkdtempSync(join(here, "released-"));
-  const input = execFileSync("git", ["archive", `${commit}:wasm/js/src`], {
-    cwd: process.env.RAFTBARE_ROOT,
-    maxBuffer: Infinity,
-  });
-  execFileSync("tar", ["-x"], { cwd: sources, input });
-  cpSync(join(installed, "dist/wasm"), join(sources, "wasm"), { recursive: true });
-  const outfile = join(sources, "bundle.mjs");
-  const entryPoints = [join(sources, "service", file)];
-  (await tool("esbuild")).buildSync({ entryPoints, bundle: true, format: "esm", outfile });
-  return import(pathToFileURL(outfile));
 }
 
 /** Lets the programs of a test import a development dependency by its name. */

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, test } from "vitest";
 import { recordingOf } from "../src/engine/export.js";
+import { fromHash } from "../src/engine/link.js";
 import { Playback } from "../src/engine/playback.js";
 import { formatEvent, parseRecording } from "../src/engine/recording.js";
 import { playScenario } from "../src/engine/scenario.js";
@@ -41,5 +42,10 @@ describe("what released versions have saved", () => {
     const recording = [...recordingOf(run)].join("");
     expect(recording).toBe(read(`${name.replace("scenarios", "recordings")}.jsonl`));
     run.free();
+  });
+
+  test.each(released("links", /\.txt$/))("%s holds its scenario", async (name) => {
+    const scenario = read(`${name.replace("links", "scenarios")}.txt`);
+    expect(await fromHash(read(`${name}.txt`).trimEnd())).toBe(scenario);
   });
 });
