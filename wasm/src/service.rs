@@ -3,7 +3,7 @@
 //! JavaScript is the event loop: it passes in packets and requests, calls [`RawService::turn`], and executes the items
 //! that the turn returns. All times are in milliseconds since the node's start.
 //!
-//! `tests/released/javascript` runs the TypeScript of earlier releases on this module, so the exported methods keep their names.
+//! `tests/released/javascript` runs the TypeScript of the last release on this module, so the exported methods keep their names.
 //!
 //! This module may import `buffer`, but neither `node` nor `simulator`, whose features are independent of it.
 

@@ -48,27 +48,35 @@ struct Module {
 
 impl Module {
     /// A cargo command for this module. It has the same flags on every machine.
-    fn cargo(&self, subcommand: &str) -> Result<Command> {
+    fn cargo(&self, subcommand: &str, target_dir: &Path) -> Result<Command> {
         let mut command = Toolchain::for_target(TARGET)?.cargo(subcommand);
         command
             .args(["--locked", "-p", "raftbare-wasm", "--profile=wasm"])
             .args(["--no-default-features", "--features", self.features])
             .arg("--target-dir")
-            .arg(directory().join("build"))
+            .arg(target_dir)
             .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"));
         Ok(command)
     }
 
     /// Compiles the module, and returns its file. Cargo keeps each build, but links the next module to the same path.
     fn compile(&self) -> Result<PathBuf> {
-        let mut command = self.cargo("build")?;
+        let mut command = self.cargo("build", &build_directory())?;
         command.arg("--example=module");
         for setting in self.settings {
             command.args(OWN.map(|name| format!("--config=profile.wasm.package.{name}.{setting}")));
         }
         run(&mut command)?;
-        Ok(directory().join(format!("build/{TARGET}/wasm/examples/module.wasm")))
+        Ok(compiled_module(&build_directory()))
     }
+}
+
+fn build_directory() -> PathBuf {
+    directory().join("build")
+}
+
+fn compiled_module(target_dir: &Path) -> PathBuf {
+    target_dir.join(format!("{TARGET}/wasm/examples/module.wasm"))
 }
 
 const OWN: [&str; 4] = [
@@ -77,6 +85,12 @@ const OWN: [&str; 4] = [
     "raftbare-sim",
     "raftbare-wasm",
 ];
+
+const SERVICE: Module = Module {
+    name: "service",
+    settings: &[],
+    features: "service",
+};
 
 const MODULES: [Module; 4] = [
     Module {
@@ -89,11 +103,7 @@ const MODULES: [Module; 4] = [
         settings: &["debug-assertions=true", "overflow-checks=true"],
         features: "wasm-bindgen,messages",
     },
-    Module {
-        name: "service",
-        settings: &[],
-        features: "service",
-    },
+    SERVICE,
     Module {
         name: "simulator",
         // Level 3 runs a tenth faster, but is a third larger and takes much longer to compile.
@@ -197,7 +207,7 @@ fn host_traces() -> Result<String> {
 pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
     MODULES
         .iter()
-        .map(|module| module.cargo("clippy"))
+        .map(|module| module.cargo("clippy", &build_directory()))
         .collect()
 }
 
@@ -274,6 +284,21 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
         .arg(js().join("scripts/pack.mjs"))
         .arg(directory()))?;
     Ok(packed)
+}
+
+/// Compiles the module `service` of another version's tree, and writes it with its bindings into `modules`.
+///
+/// The tree needs its own `target_dir`: in today's, cargo would rebuild the standard library at each change of the tree. Today's
+/// generator writes the bindings, so both trees must lock the same version of `wasm-bindgen`.
+pub(crate) fn compile_service_of(tree: &Path, target_dir: &Path, modules: &Path) -> Result<()> {
+    run(SERVICE
+        .cargo("build", target_dir)?
+        .args(["--example=module", "--manifest-path"])
+        .arg(tree.join("Cargo.toml")))?;
+    run(program(workspace::binary("raftbare-bindgen")?)
+        .arg(compiled_module(target_dir))
+        .arg(modules)
+        .arg(SERVICE.name))
 }
 
 /// Installs the packed file beside a copy of the tests. Returns their directory, and the command that runs them.

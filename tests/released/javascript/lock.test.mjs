@@ -1,5 +1,4 @@
-// A process with the lock of a release, beside today's `folder`. `cargo xtask released-npm` runs this among the tests of
-// that release.
+// A process with the lock of the last release, beside today's `folder`. See `bundle.mjs`.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -7,20 +6,9 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { folder } from "raftbare/service/node";
-import { here, tool } from "./tools.mjs";
+import { here } from "../tools.mjs";
 
-const { build } = await tool("esbuild");
-await build({
-  entryPoints: [join(process.env.RAFTBARE_JS, "src/service/lock.ts")],
-  bundle: true,
-  format: "esm",
-  platform: "node",
-  outfile: join(here, "released-lock.mjs"),
-});
-
-// Up to version 0.1.4, `lock` takes the PID file and a description. Later versions take the directory.
-const RELEASED = `const { lock } = await import("./released-lock.mjs");
-  await (lock.length === 2 ? lock(process.argv[1] + "/lock", "it") : lock(process.argv[1]))`;
+const RELEASED = 'await (await import("./mixed/released-lock.mjs")).lock(process.argv[1])';
 const TODAY = 'await (await import("raftbare/service/node")).folder(process.argv[1]).open()';
 
 /** Starts a process that tries to lock a directory. Returns `ok` or the error, and a function that kills the process. */

@@ -1,23 +1,11 @@
-// An open tab of a release, beside a tab of today's package. `cargo xtask released-npm` runs this among the tests of that
-// release. The released tab has the released TypeScript, which is all that talks to other tabs, and today's WebAssembly.
+// An open tab of the last release, beside a tab of today's package. See `bundle.mjs`.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { describe, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
-import { Browser, discard, freeze, hide, isHost, read, show, site, write } from "./tabs.mjs";
-import { here, installed, tool } from "./tools.mjs";
+import { Browser, bundle, discard, freeze, hide, isHost, read, show, site, write } from "../tabs.mjs";
+import { until } from "../tools.mjs";
 
-const { build } = await tool("esbuild");
-const todaysModule = {
-  name: "todays-module",
-  setup: (bundler) =>
-    bundler.onResolve({ filter: /^\.\.\/wasm\// }, ({ path }) => ({ path: join(installed, "dist/service", path) })),
-};
-const api = join(process.env.RAFTBARE_JS, "src/service/api.ts");
-const SINCE_0_1_5 = { skip: !readFileSync(api, "utf8").includes("Rejection") && "this release lacks the feature" };
-const contents = `
-  import * as released from ${JSON.stringify(api)};
+const program = await bundle(`
+  import * as released from "./mixed/released-service.mjs";
   import * as today from "raftbare/service";
   function apply(items, text) {
     if (text === "tea" && items.includes(text)) throw new raftbare.Rejection("tea is listed");
@@ -28,17 +16,11 @@ const contents = `
     const edited = (items, text) => [...items, text + "?"];
     globalThis.list = await raftbare.Service.start({ name: "list", machine: { initial: [], apply: isEdited ? edited : apply } });
   };
-  globalThis.outcome = (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message }));`;
-const { outputFiles } = await build({
-  stdin: { contents, resolveDir: here },
-  bundle: true,
-  write: false,
-  plugins: [todaysModule],
-});
+  globalThis.outcome = (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message }));`);
 
 /** Opens a host and a guest. The guest has started first, so it takes over only where the test lets it. */
 async function open(t, hostAge, guestAge) {
-  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const browser = await Browser.open(t, { address: await site(t, { program }) });
   const tabs = [];
   for (const age of [guestAge, hostAge]) {
     const tab = await browser.blankTab();
@@ -55,11 +37,6 @@ async function open(t, hostAge, guestAge) {
   await host.evaluate("globalThis.maySteal = false");
   for (const tab of tabs) await read(tab);
   return [host, guest];
-}
-
-/** The releases have this function in different files. */
-async function until(condition) {
-  while (!(await condition())) await sleep(20);
 }
 
 const allowSteal = (tab) => tab.evaluate("globalThis.maySteal = true");
@@ -80,13 +57,12 @@ async function keepWriting(tab) {
 }
 
 test("a later tab takes over from a released tab for its write, and the released tab continues", async (t) => {
-  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const browser = await Browser.open(t, { address: await site(t, { program }) });
   const old = await browser.tab({ age: "released" });
   await hide(old);
   await write(old, "milk");
   const later = await browser.blankTab();
   await later.evaluate("globalThis.suffix = '!'");
-  // Up to 0.1.6, the released tab applies the command first, and the later tab replays it.
   await write(await browser.start(later, { age: "today" }), "eggs");
   await until(() => isHost(later));
   assert.deepEqual(await read(later), ["milk", "eggs!"]);
@@ -95,7 +71,7 @@ test("a later tab takes over from a released tab for its write, and the released
 });
 
 test("a released tab stores what a later tab writes in `pagehide`", { timeout: 120_000 }, async (t) => {
-  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const browser = await Browser.open(t, { address: await site(t, { program }) });
   const old = await browser.tab({ age: "released" });
   const later = await browser.tab({ age: "today" });
   await later.evaluate(() => addEventListener("pagehide", () => list.write("draft")));
@@ -103,11 +79,8 @@ test("a released tab stores what a later tab writes in `pagehide`", { timeout: 1
   await show([old], "draft");
 });
 
-test("a tab takes the node back from a released page with other code", {
-  timeout: 120_000,
-  ...SINCE_0_1_5,
-}, async (t) => {
-  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+test("a tab takes the node back from a released page with other code", { timeout: 120_000 }, async (t) => {
+  const browser = await Browser.open(t, { address: await site(t, { program }) });
   const edited = await browser.tab({ age: "today", isEdited: true });
   await hide(await browser.tab({ age: "released" }));
   await write(edited, "milk");
@@ -140,7 +113,7 @@ for (const [first, second] of [
       assert.deepEqual(await write(guest, "eggs"), ["milk", "eggs"]);
     });
 
-    test("the guest gets a rejection, and its deletion stops the host", SINCE_0_1_5, async (t) => {
+    test("the guest gets a rejection, and its deletion stops the host", async (t) => {
       const [host, guest] = await open(t, first, second);
       await write(host, "tea");
       const { detail, message } = await write(guest, "tea");

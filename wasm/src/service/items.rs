@@ -4,7 +4,7 @@
 //! items.
 //!
 //! The codes of the service have explicit numbers only because `tests/released/javascript` runs the TypeScript of
-//! earlier releases on this module. Give a new variant the next number.
+//! the last release on this module. Give a new variant the next number.
 #![allow(unreachable_pub, reason = "wasm-bindgen exports only public enums")]
 
 use alloc::vec::Vec;
