@@ -202,6 +202,35 @@ describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.equal(error.detail, "outdated");
   });
 
+  // Tabs of the releases up to 0.1.7 send these messages, and stop as outdated at a higher format.
+  const options = { startedAt: 0, page: 0, applyId: 0, applySource: "" };
+  for (const [address, message] of [
+    ["all", { type: "hello" }],
+    ["all", { type: "here", epoch: Number.MAX_SAFE_INTEGER, options, drains: true }],
+    ["host", { type: "requests", epoch: 1, requests: [] }],
+  ]) {
+    test(`a tab whose \`${message.type}\` is incomplete is told that it is outdated, and the others continue`, async (t) => {
+      const [host, guest] = await pair(t);
+      const response = await guest.evaluate(
+        ([to, sent]) =>
+          new Promise((resolve) => {
+            globalThis.inbox = new BroadcastChannel("raftbare-tabs:list:old");
+            inbox.onmessage = ({ data }) => resolve(data);
+            new BroadcastChannel(`raftbare-tabs:list:${to}`).postMessage({
+              ...sent,
+              format: 1,
+              version: 1,
+              from: "old",
+            });
+          }),
+        [address, message],
+      );
+      assert.deepEqual([response.type, response.version, response.format], ["hello", 1, 2]);
+      await write(host, "milk");
+      assert.deepEqual(await write(guest, "eggs"), ["milk", "eggs"]);
+    });
+  }
+
   test("a tab reopens lost storage, and asks for a reload if that fails", async (t) => {
     const browser = await Browser.open(t);
     const tab = await browser.tab();

@@ -85,7 +85,7 @@ export class Calls<State, Command> {
   adopt(writes: readonly Write<Command>[]): void {
     if (writes.length === 0) return;
     for (const { id } of writes) this.#shared.add(id);
-    // Their answers go to the writer. But hosts of all releases answer `discard` only when earlier writes are stored.
+    // Their answers go to the writer. But a host answers `discard` only when earlier writes are stored.
     this.begin({ type: "discard", target: "" }, writes).result.catch(() => {});
   }
 

@@ -20,24 +20,28 @@ export interface Here {
   readonly epoch: number;
   /** The epoch in which the state was last deleted. */
   readonly deletedEpoch?: number | undefined;
-  readonly options?: OptionsSummary | undefined;
-  /** Whether the host answers `drain`, which releases up to 0.1.6 do not. */
-  readonly drains?: boolean;
+  readonly options: OptionsSummary;
+  /** A guest of release 0.1.12 waits for `drained` only if this is set. */
+  readonly drains: true;
   readonly count?: Count | undefined;
 }
 
-/** Releases up to 0.1.7 send `options` only with `here`. */
-export type Message<Command> = Pick<Here, "count" | "options"> &
+/** A message of a connection. */
+interface Counted {
+  readonly epoch: number;
+  readonly count: Count;
+}
+
+export type Message<Command> = Partial<Pick<Here, "count" | "options">> &
   (
     | { readonly type: "hello" | "ping" | "bye"; readonly epoch?: number }
     | Here
     // A page was left, or its service has stopped. The other tabs see to it that these writes are stored.
-    // Releases up to 0.1.7 ignore this message.
     | { readonly type: "left"; readonly epoch: number; readonly writes: readonly Write<Command>[] }
     // A guest asks the host to drain, and the host answers that the guest may take the node.
     | { readonly type: "drain" | "drained"; readonly epoch: number }
-    | { readonly type: "requests"; readonly epoch: number; readonly requests: readonly Request<Command>[] }
-    | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> }
+    | (Counted & { readonly type: "requests"; readonly requests: readonly Request<Command>[] })
+    | (Counted & { readonly type: "frame"; readonly frame: Frame<unknown, Command> })
   );
 
 type Envelope<Command> = Message<Command> & {
@@ -45,6 +49,15 @@ type Envelope<Command> = Message<Command> & {
   readonly version: number;
   readonly from: string;
 };
+
+/**
+ * Returns whether a message of this format lacks a field that the protocol requires. A cache can serve a page that sends
+ * such messages at any time. As a host, that page could lose a write in a handover, or apply it and never confirm it.
+ */
+function isIncomplete<Command>({ type, options, count }: Message<Command>): boolean {
+  if (type === "hello" || type === "here") return options?.holdsWrites !== true;
+  return type === "requests" && count === undefined;
+}
 
 export interface TabChannelEvents<Command> {
   onMessage(from: string, message: Message<Command>): void;
@@ -59,19 +72,19 @@ export interface TabChannelEvents<Command> {
  */
 export class TabChannel<Command> {
   readonly #name: string;
-  readonly #sender: { readonly format: number; readonly version: number; readonly from: string };
+  readonly #sender: { readonly version: number; readonly from: string };
   readonly #events: TabChannelEvents<Command>;
 
   constructor(name: string, version: number, from: string, events: TabChannelEvents<Command>) {
     this.#name = name;
-    this.#sender = { format: FORMAT, version, from };
+    this.#sender = { version, from };
     this.#events = events;
   }
 
-  send(to: string, message: Message<Command>): void {
+  send(to: string, message: Message<Command>, format = FORMAT): void {
     const channel = this.#open(to);
     try {
-      channel.postMessage({ ...message, ...this.#sender });
+      channel.postMessage({ ...message, ...this.#sender, format });
     } finally {
       channel.close();
     }
@@ -84,6 +97,8 @@ export class TabChannel<Command> {
       const versionDifference = data.version - this.#sender.version || data.format - FORMAT;
       if (versionDifference > 0) this.#events.onNewer();
       else if (versionDifference < 0) this.send(data.from, { type: "hello" });
+      // A higher format stops the sender as outdated.
+      else if (isIncomplete(data)) this.send(data.from, { type: "hello" }, FORMAT + 1);
       else if (data.from !== this.#sender.from) this.#events.onMessage(data.from, data);
     };
     return () => channel.close();

@@ -1,6 +1,6 @@
 // Browsers drop messages between tabs, for example to a page in the back-forward cache. So both ends of a connection
 // count their messages, and pings compare the counts. After a loss, the guest opens a new connection and resends its
-// calls, as it does for a new host. Tabs of release 0.1.4 send no counts, and ignore them.
+// calls, as it does for a new host.
 import type { Count, Message } from "./channel.js";
 import type { Guest } from "./guest.js";
 import type { Request } from "./protocol.js";
@@ -18,7 +18,6 @@ export class HostConnection<State, Command> {
   #sent = 0;
   #received = 0;
   #unanswered = 0;
-  #isUncounted = false;
 
   constructor(guest: Guest<State, Command>, host: string, epoch: number, send: (message: Message<Command>) => void) {
     this.#guest = guest;
@@ -29,7 +28,6 @@ export class HostConnection<State, Command> {
 
   /** Opens a new connection, whose first frame has the whole view. */
   open(): void {
-    if (this.#isUncounted) this.#send({ type: "bye" });
     this.#connection += 1;
     this.#sent = 0;
     this.#received = 0;
@@ -49,15 +47,14 @@ export class HostConnection<State, Command> {
   /** Handles the response to a ping, with the result of {@link GuestConnections.compare}. */
   onAlive(count: Count | undefined): void {
     this.#unanswered = 0;
-    if (!this.#isUncounted && count?.[0] !== this.#connection) return;
-    if (count !== undefined && count[1] > this.#received) this.open();
+    if (count?.[0] !== this.#connection) return;
+    if (count[1] > this.#received) this.open();
     else if (this.#received > 0) this.#guest.setCurrent(true);
   }
 
   /** Returns whether a frame is the next one of this connection. */
-  accept(count: Count | undefined): boolean {
-    this.#isUncounted = count === undefined;
-    if (count !== undefined && (count[0] !== this.#connection || count[1] !== this.#received + 1)) return false;
+  accept([connection, messages]: Count): boolean {
+    if (connection !== this.#connection || messages !== this.#received + 1) return false;
     this.#received += 1;
     this.#unanswered = 0;
     return true;
@@ -69,9 +66,7 @@ export class GuestConnections {
   readonly #all = new Map<string, { readonly connection: number; received: number; sent: number }>();
 
   /** Returns whether requests are the next ones of their connection. Calls `onOpen` if the connection is new. */
-  accept(guest: string, count: Count | undefined, onOpen: () => void): boolean {
-    if (count === undefined) return true;
-    const [connection, messages] = count;
+  accept(guest: string, [connection, messages]: Count, onOpen: () => void): boolean {
     if (connection > (this.#all.get(guest)?.connection ?? 0)) {
       this.#all.set(guest, { connection, received: 0, sent: 0 });
       onOpen();
@@ -82,9 +77,9 @@ export class GuestConnections {
     return true;
   }
 
-  countFrame(guest: string): Count | undefined {
-    const known = this.#all.get(guest);
-    if (known === undefined) return undefined;
+  /** Counts a frame for a guest whose requests were accepted. */
+  countFrame(guest: string): Count {
+    const known = this.#all.get(guest)!;
     known.sent += 1;
     return [known.connection, known.sent];
   }

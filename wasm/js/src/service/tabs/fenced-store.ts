@@ -10,7 +10,7 @@ const FENCE = "fence";
 const NEWEST = "newest";
 /**
  * The key of the epoch in which `Service.delete` last deleted the state, so that an open tab cannot bring the state
- * back. Releases up to 0.1.4 ignore it.
+ * back.
  */
 const DELETED = "deleted";
 /** How long ended epochs are remembered. No tab stays frozen for a year. */

@@ -3,7 +3,6 @@ import { describesDefect } from "../snapshot-defect.js";
 import {
   type OptionsSummary,
   areRivals,
-  assumedHost,
   hasOtherApply,
   mustHostWrites,
   orderAfter,
@@ -44,11 +43,6 @@ export class Neighbors<State, Command> {
     return this.#open.has(tab);
   }
 
-  /** Returns whether a tab is of release 0.1.8 or later, so that it holds writes and reads cloned states. */
-  isRecent(tab: string): boolean {
-    return this.#open.get(tab)?.holdsWrites === true;
-  }
-
   add(tab: string, options: OptionsSummary): void {
     this.#open.set(tab, options);
     if (this.#hasWarnedOfRival || !this.isRival(options)) return;
@@ -81,11 +75,11 @@ export class Neighbors<State, Command> {
   /** Returns whether a tab takes the node from this tab to apply a write that it has sent. */
   hostsOwnWrites(tab: string): boolean {
     const guest = this.#open.get(tab);
-    return guest?.holdsWrites === true && (this.isRival(guest) || mustHostWrites(guest, this.#own));
+    return guest !== undefined && (this.isRival(guest) || mustHostWrites(guest, this.#own));
   }
 
   /** Returns whether this tab takes the node from a host when it writes. */
-  takesOverAtWrite(host = assumedHost(this.#own)): boolean {
+  takesOverAtWrite(host: OptionsSummary): boolean {
     return this.isRival(host) || mustHostWrites(this.#own, host);
   }
 

@@ -49,17 +49,16 @@ export function guestOf(id: string): string {
   return id.slice(0, id.indexOf(":"));
 }
 
-/** Prepares a frame for another tab. If `save` throws, a tab that `readsClones` gets a clone, where that is exact. */
+/** Prepares a frame for another tab. If `save` throws, that tab gets a clone, where that is exact. */
 export function saveFrame<State, Command>(
   frame: Frame<State, Command>,
   { save }: Machine<State, Command>,
-  readsClones: boolean,
 ): Frame<unknown, Command> {
   try {
     return save === undefined ? frame : mapStates(frame, save);
   } catch (error) {
     const checked = mapStates(frame, (state) => {
-      if (readsClones && cloneExactly(state) !== undefined) return state;
+      if (cloneExactly(state) !== undefined) return state;
       const message = `the state cannot be saved for another tab: ${reason(error)}. Close the other tabs, and reload`;
       throw new ServiceError("stopped", message, error);
     });

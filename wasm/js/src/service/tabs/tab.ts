@@ -20,8 +20,6 @@ const OUTDATED = "Another tab runs a newer version of this page. Reload this one
 const MAX_DRAIN_REQUESTS = 8;
 /** A rival is given longer than it waits for a tab that hangs. Otherwise, two rivals would restart that wait forever. */
 const RIVAL_DRAIN_REQUESTS = 16;
-/** A host that ignores `drain` gets the time of a ping to store the write. */
-const IGNORED_DRAIN_REQUESTS = 2;
 
 /** Returns the name of a state's lock, database and channels. */
 export const sharedName = (name: string): string => `raftbare-tabs:${name}`;
@@ -53,8 +51,6 @@ export class Tab<State, Command> implements HostLink {
   #hosted: Hosted<State, Command> | undefined;
   /** Defined while the newest host is in another tab. */
   #connection: HostConnection<State, Command> | undefined;
-  /** The options of the newest host in another tab, if its release sends them. */
-  #hostOptions: OptionsSummary | undefined;
   /** Whether this tab has asked the newest host for the node. */
   #wantsNode = false;
   /** Whether the page is unloading, or in the back-forward cache. */
@@ -97,9 +93,9 @@ export class Tab<State, Command> implements HostLink {
   }
 
   /** Takes the node for this tab's writes, if possible after the host has answered those of the other tabs. */
-  #requestHandover(): void {
+  #requestHandover(host: OptionsSummary): void {
     if (this.#hasLeft) return;
-    this.#wantsNode = this.#neighbors.takesOverAtWrite(this.#hostOptions);
+    this.#wantsNode = this.#neighbors.takesOverAtWrite(host);
     if (!this.#wantsNode) return;
     if (this.#drainRequestsLeft === 0) return this.#steal();
     this.#drainRequestsLeft -= 1;
@@ -162,27 +158,24 @@ export class Tab<State, Command> implements HostLink {
       case "bye":
         return this.#hosted?.host.removeGuest(from);
       case "requests":
-        if (hosted?.guests.accept(from, count, () => hosted.host.removeGuest(from)))
+        if (hosted?.guests.accept(from, message.count, () => hosted.host.removeGuest(from)))
           hosted.host.receive(from, message.requests);
         return;
       case "drain":
         return hosted?.host.handOver(from, () => whenAwake(() => this.#sendDrained(from, message.epoch)));
       case "drained":
-        // A host of release 0.1.7 has the write only in memory, and stores it unless this tab takes over. So this tab
-        // uses up its requests first, in case its page is being left.
-        if (message.epoch === this.#epoch && this.#neighbors.isRecent(from)) this.#steal();
+        if (message.epoch === this.#epoch) this.#steal();
         return;
       case "here":
         return this.#onHostAlive(from, message);
       case "frame":
-        if (message.epoch === this.#epoch && this.#connection?.accept(count)) this.#show(message.frame);
+        if (message.epoch === this.#epoch && this.#connection?.accept(message.count)) this.#show(message.frame);
     }
   }
 
   /** While it drained, the host may have found that it cannot store its state. A rival must then not take the node. */
   #sendDrained(to: string, epoch: number): void {
-    if (this.#neighbors.isRecent(to) && !this.#neighbors.hostsOwnWrites(to))
-      return this.#hosted?.host.stopWaitingFor(to);
+    if (!this.#neighbors.hostsOwnWrites(to)) return this.#hosted?.host.stopWaitingFor(to);
     this.#channel.send(to, { type: "drained", epoch });
   }
 
@@ -191,48 +184,39 @@ export class Tab<State, Command> implements HostLink {
     this.#channel.send(to, { type: "here", epoch, deletedEpoch, options: this.#neighbors.own, drains: true, count });
   }
 
-  #onHostAlive(from: string, { epoch, deletedEpoch, options, drains, count }: Here): void {
+  #onHostAlive(from: string, { epoch, deletedEpoch, options, count }: Here): void {
     if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.onAlive();
     if (epoch === 0 || epoch < this.#epoch) return;
     const deleted = deletionError(this.#epoch, deletedEpoch);
     if (deleted !== undefined) return this.#fail(deleted);
     this.#deletedEpoch = deletedEpoch ?? 0;
-    if (options !== undefined) {
-      if (this.#epoch === 0) this.#neighbors.onFirstHost(options);
-      const mayTakeOver = this.#needsHost || options.page === this.#neighbors.own.page;
-      if (mayTakeOver && this.#neighbors.supersede(from, options)) return this.#steal();
-    }
+    if (this.#epoch === 0) this.#neighbors.onFirstHost(options);
+    const mayTakeOver = this.#needsHost || options.page === this.#neighbors.own.page;
+    if (mayTakeOver && this.#neighbors.supersede(from, options)) return this.#steal();
     if (epoch === this.#epoch) {
       // A request is repeated until it has ended this host.
-      if (this.#wantsNode) this.#requestHandover();
+      if (this.#wantsNode) this.#requestHandover(options);
       return this.#connection?.onAlive(count);
     }
     this.#epoch = epoch;
-    this.#hostOptions = options;
     this.#wantsNode = false;
-    const isRival = options?.holdsWrites === true && this.#neighbors.isRival(options);
-    const maxRequests = isRival ? RIVAL_DRAIN_REQUESTS : MAX_DRAIN_REQUESTS;
-    this.#drainRequestsLeft = drains ? maxRequests : IGNORED_DRAIN_REQUESTS;
-    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#sendToHost(message));
+    this.#drainRequestsLeft = this.#neighbors.isRival(options) ? RIVAL_DRAIN_REQUESTS : MAX_DRAIN_REQUESTS;
+    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#sendToHost(options, message));
     this.#connection.open();
     // The store is fenced, even if the browser has not reported the loss of the lock.
     if (this.#hosted !== undefined) this.#holding?.abort();
   }
 
   /** A write goes to the host even if this tab will apply it, because the page can be gone before it has the node. */
-  #sendToHost(message: Message<Command>): void {
-    const host = this.#hostOptions;
+  #sendToHost(host: OptionsSummary, message: Message<Command>): void {
     if (message.type !== "requests") return this.#channel.send(HOST, message);
     // Unlike `hello`, the first message of a connection is repeated after a loss.
-    const isFirst = message.count?.[1] === 1 && !this.#hasLeft;
+    const isFirst = message.count[1] === 1 && !this.#hasLeft;
     const hasOwnWrite = message.requests.some(
       (request) => request.type === "write" && guestOf(request.id) === this.#guest.id,
     );
-    const takesOver = hasOwnWrite && !this.#wantsNode && this.#neighbors.takesOverAtWrite(host);
-    // A host of release 0.1.7 defers only the writes that follow the request.
-    if (takesOver && !host?.holdsWrites) this.#requestHandover();
     this.#channel.send(HOST, isFirst ? { ...message, options: this.#neighbors.own } : message);
-    if (takesOver && host?.holdsWrites) this.#requestHandover();
+    if (hasOwnWrite && !this.#wantsNode) this.#requestHandover(host);
   }
 
   #show(frame: Frame<unknown, Command>): void {
@@ -296,7 +280,7 @@ export class Tab<State, Command> implements HostLink {
             type: "frame",
             epoch,
             count: guests.countFrame(to),
-            frame: saveFrame(frame, machine, this.#neighbors.isRecent(to)),
+            frame: saveFrame(frame, machine),
           });
         else if (epoch === this.#epoch) guest.receive(frame);
       },

@@ -15,8 +15,8 @@ export interface OptionsSummary {
   readonly ticket: string | undefined;
   /** The address of the transport: empty if it is unknown, and `undefined` without a transport. */
   readonly address: string | undefined;
-  /** Whether the tab, as a host, stores a write without applying it. Releases up to 0.1.7 cannot. */
-  readonly holdsWrites?: boolean;
+  /** As a host, the tab stores a write without applying it. Other tabs require this field: see `channel.ts`. */
+  readonly holdsWrites: true;
 }
 
 let page: number | undefined;
@@ -71,11 +71,6 @@ export function mustHostWrites(own: OptionsSummary, host: OptionsSummary): boole
 export function areRivals(own: OptionsSummary, other: OptionsSummary): boolean {
   const hasTransport = own.address !== undefined || other.address !== undefined;
   return !hasTransport && own.page !== other.page && own.applySource !== other.applySource;
-}
-
-/** Stands for a host of release 0.1.4, which sends no options: another page that started long ago with the same ones. */
-export function assumedHost(own: OptionsSummary): OptionsSummary {
-  return { ...own, startedAt: 0, applyId: Number.NaN, holdsWrites: false };
 }
 
 /** Returns the summary of a tab that meets its first host. A start in the future shows that the clock was set back. */
