@@ -113,7 +113,6 @@ fn longest_while_catching_up(cluster: &mut Cluster) -> usize {
     longest
 }
 
-/// Members of version 0.1.0 reject longer envelopes.
 #[test]
 fn envelopes_of_default_options_keep_to_65536_bytes() {
     let mut options = options();

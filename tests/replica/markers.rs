@@ -108,7 +108,7 @@ fn a_copy_that_has_failed_is_wanted_again() {
     assert!(leader.wants_copy());
 }
 
-/// Earlier releases take a marker for a snapshot, and send it after a rollback.
+/// A marker has no state, so a follower that accepted it would lose its data.
 #[test]
 fn a_follower_rejects_a_marker_that_is_sent_to_it() {
     let mut cluster = compacted(&[b"a"]);

@@ -209,7 +209,7 @@ fn a_new_node_gets_one_snapshot_under_load() {
 }
 
 #[test]
-fn a_receiver_of_version_0_1_0_gets_a_snapshot() {
+fn a_receiver_that_drops_chunks_while_it_writes_gets_a_snapshot() {
     const LEN: usize = 3_000_000;
     let site = Site {
         sync_us: 4_000,

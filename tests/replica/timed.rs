@@ -25,7 +25,7 @@ pub(crate) struct Site {
     /// How many of a thousand envelopes arrive again, after twice the time.
     pub(crate) duplicates_per_mille: u64,
     pub(crate) sync_us: u64,
-    /// Whether the node drops snapshot chunks that arrive while its disk is busy, as replicas of version 0.1.0 do.
+    /// Whether the node drops snapshot chunks that arrive while its disk is busy.
     pub(crate) drops_chunks: bool,
 }
 

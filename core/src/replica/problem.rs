@@ -147,9 +147,9 @@ pub enum Problem {
         /// The witness that was expected.
         witness: NodeId,
     },
-    /// The cluster cannot add a witness, because a server may not support it.
+    /// The cluster cannot add a witness, because a server has not confirmed that it supports one.
     WitnessWaits {
-        /// A server that runs an older version or does not answer, or a leader without this witness.
+        /// A server that does not answer, or a leader without this witness.
         node: NodeId,
     },
     /// The database of this node is too old for the log, so the node copies that of another member.
@@ -332,7 +332,7 @@ impl fmt::Display for Problem {
             ),
             Self::WitnessWaits { node } => write!(
                 f,
-                "the witness waits for node {node}: start that node with raftbare 0.1.4 or newer, and with the same witness"
+                "the witness waits for node {node}: start that node, and give it the same witness"
             ),
             Self::FetchingDatabase { node } => write!(
                 f,

@@ -29,7 +29,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// The CRC-32 of no bytes is 0. So a marker differs from an empty state, and no receiver of any release accepts it.
+    /// The CRC-32 of no bytes is 0. So a marker differs from an empty state, and no receiver accepts it.
     const MARKER_CHECKSUM: u32 = u32::from_be_bytes(*b"MARK");
 
     /// Describes these bytes as the snapshot with which a new cluster begins, to restore a backup.

@@ -15,8 +15,7 @@ use super::items::{Items, Kind};
 #[derive(Default)]
 pub(super) struct Machine {
     items: Cell<Vec<u8>>,
-    /// The application's version, or 0 without `needsVersion`. With 0, logs and snapshots keep the format that all
-    /// releases can read.
+    /// The application's version, or 0 without `needsVersion`. With 0, the engine stores no version.
     version: u32,
     /// The version that the next write of this node needs.
     needs: Cell<u32>,

@@ -19,11 +19,11 @@ pub enum WitnessFlaw {
     EndsGrantAtItsStart,
     /// Under a grant, the leader takes any reply for the reply to its newest call.
     CountsOldReply,
-    /// Under a grant, the leader counts the witness without a reply, as release 0.1.4 does for writes.
+    /// Under a grant, the leader counts the witness without a reply.
     GrantOutlivesRecover,
     /// The witness does not store its dismissal.
     ForgetsDismissal,
-    /// `recover` makes the witness leave without naming the recovering server, as release 0.1.4 does.
+    /// `recover` makes the witness leave without naming the recovering server.
     DismissalNamesNoServer,
     /// The witness ends a grant at a delayed call with an earlier position.
     LateCallEndsGrant,

@@ -2,8 +2,8 @@
 import type { VersionedState } from "./application.js";
 
 /**
- * Releases up to 0.1.6 refuse unknown keys, except among the pending commands. So the row has the key of serial 1,
- * which no command has. They take the row for a discarded command, which never expires because it has no date.
+ * The row lies among the pending commands, at the key of serial 1, which no command has. It has the fields of a
+ * discarded command, which never expires because it has no date. Stores have this row since release 0.1.7.
  */
 export const BACKUP_KEY = -1_001;
 const DISCARDED_COMMAND = { id: "backup", serial: 1, status: "discarded" };

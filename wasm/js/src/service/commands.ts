@@ -27,8 +27,8 @@ export interface Decoded<Command> extends ErrorRule {
 }
 
 /**
- * The white space is a line feed for `rejectsOnError`, and then the binary digits of `passedAfter`. Releases up to 0.1.5
- * skip it: they apply the command alike, or stop at the exception. They would misread any further element of the array.
+ * The white space is a line feed for `rejectsOnError`, and then the binary digits of `passedAfter`. Commands that
+ * releases up to 0.1.5 have stored have no white space.
  */
 const [REJECTS_ON_ERROR, ZERO, ONE] = ["\n", " ", "\t"];
 

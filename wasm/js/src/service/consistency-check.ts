@@ -11,8 +11,7 @@ interface Point {
 }
 
 /**
- * The header is that of `wasm/src/service/packet.rs`, with the cluster ID, and a kind that the engine ignores. So
- * releases up to 0.1.5, which send no checksums, drop these packets.
+ * The header is that of `wasm/src/service/packet.rs`, with the cluster ID, and a kind that the engine ignores.
  */
 const [FORMAT, CHECKSUM] = [0x72, 20];
 const [TO, FROM, CLUSTER, KIND, INDEX, VERSION, VALUE, PACKET_BYTES] = [1, 9, 17, 25, 26, 34, 38, 42];

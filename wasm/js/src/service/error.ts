@@ -110,7 +110,7 @@ export interface Failure {
   readonly code: ServiceErrorCode;
   readonly message: string;
   readonly detail: ServiceErrorDetail | undefined;
-  /** The exception that has rejected a command. Releases up to 0.1.5 ignore this field. */
+  /** The exception that has rejected a command. */
   readonly cause?: Pick<Error, "name" | "message" | "stack">;
 }
 

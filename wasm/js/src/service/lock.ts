@@ -10,8 +10,8 @@ const held = new Set<string>();
 /**
  * Locks a data directory, and returns a function that unlocks it. Throws if another node uses the directory.
  *
- * A kernel lock provides the exclusion. The PID file names the holder, and excludes versions up to 0.1.4, which know no
- * other lock.
+ * A kernel lock provides the exclusion. The PID file names the holder, and is the only lock where the kernel offers
+ * none.
  */
 export async function lock(directory: string): Promise<Unlock> {
   if (held.has(directory)) {

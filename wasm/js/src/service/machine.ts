@@ -150,7 +150,7 @@ export class MachineState<State, Command> {
       }
       this.rejections.record(context.index, tag, rejectionMessage(error), isRejection(error) ? undefined : error);
       live.set(before);
-      // Earlier releases keep such a change, so it cannot be undone.
+      // Undoing the change would alter the state that a replay of a stored log gives.
       if (application.isMutable && lastSaved !== undefined && live.differsFrom(lastSaved))
         application.warn("a rejected command has changed the state, so throw before any change", error);
     }
@@ -205,8 +205,8 @@ export class MachineState<State, Command> {
   }
 
   /**
-   * Encodes a snapshot. Rejections, if there are any, precede the state: their flag, the highest version, their length
-   * and their table. Releases up to 0.1.4 ignore unknown flags, but that version makes them stop as outdated.
+   * Encodes a snapshot. Rejections, if there are any, precede the state: their flag, four bytes 0xff, their length
+   * and their table.
    */
   save(): Bytes {
     const [rejections, state] = [this.rejections.save(), this.#saveState()];

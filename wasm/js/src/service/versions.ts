@@ -71,7 +71,7 @@ export function checkVersions(machine: Record<string, unknown>): void {
   }
   if (typeof rejectOnError !== "boolean")
     versionUpTo(Number(version), rejectOnError, "machine.rejectOnError, unless it is a boolean,");
-  // Nodes of an earlier version can run a release that stops where the others reject.
+  // `true` would change the outcome of commands before all nodes run the version that has the option.
   if (rejectOnError === true && needsVersion !== undefined && version !== 1) {
     throw new TypeError(
       "with machine.needsVersion, machine.rejectOnError must be the version that has introduced it: " +

@@ -1,5 +1,5 @@
-// The file `lock`: the PID of the holder, a random ID, the boot ID, the start time, and a mark. Versions up to 0.1.4 have no
-// other lock, and ignore the mark.
+// The file `lock`: the PID of the holder, a random ID, the boot ID, the start time, and a mark. A holder without a kernel
+// lock writes no mark.
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

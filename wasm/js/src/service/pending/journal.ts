@@ -18,8 +18,8 @@ export interface Entry<Command> {
   readonly status: "waiting" | "done" | "discarded" | "refused" | "unknown";
   readonly failure?: Failure;
   /**
-   * The epoch of a host that has held this command back, up to which no node has sent it. A flag would not do: releases
-   * up to 0.1.7 send the command, and leave this field as it is.
+   * The epoch of a host that has held this command back, up to which no node has sent it. A flag would not do: a store
+   * can hold a command that a release up to 0.1.7 has sent without changing this field.
    */
   readonly heldIn?: number | undefined;
 }

@@ -1,6 +1,6 @@
 import type { Link } from "./routes.js";
 
-/** Pings and pongs are messages of one byte, which nodes and older relays ignore. */
+/** Pings and pongs are messages of one byte, which nodes ignore. */
 const PING = 0x70;
 const PONG = 0x71;
 
@@ -13,7 +13,7 @@ export const TICK_MS = 2_000;
  * It counts ticks instead of time, so a page that was frozen or throttled does not blame its peer.
  */
 export class Keepalive {
-  /** Whether the peer has sent a ping or a pong. Older versions of this package send neither. */
+  /** Whether the peer has sent a ping or a pong. A relay of your own need not send either. */
   isSupported = false;
   /** The number of ticks since the start. */
   age = 0;
