@@ -79,6 +79,12 @@ class Flash:
         for word in range(offset, offset + self.sector_len, self.word_len):
             self._torn.pop(word, None)
 
+    def load(self, address: int, data: bytes) -> None:
+        """Replaces the content, as a debug probe does. Precondition: no word is torn."""
+        assert not self._torn
+        offset = self.addresses.index(address)
+        self._bytes[offset : offset + len(data)] = data
+
     def weaken(self, address: int) -> None:
         """Makes a word unstable, as a torn erase of zeros does."""
         word = self.addresses.index(address)

@@ -1,6 +1,8 @@
 """The application that `cargo xtask firmware new` writes, on three boards of each kind."""
 
+import gzip
 import re
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -17,6 +19,7 @@ PINS = {"esp32-c3": (0, 1), "nrf52840-dk": (25, 42), "nucleo-g474re": (10, 9), "
 TYPICAL_BOUNCES = [1, 1, 1, 1]
 WORN_BOUNCES = [1, 1, 2, 5, 30, 1, 40, 10, 3, 35, 20, 20, 40, 1, 40, 4]
 NUCLEO_STORE = range(0x0806_0000, BANK_2.stop)
+RELEASED = Path(__file__).parents[2] / "released"
 
 
 class Lights(Bench):
@@ -170,3 +173,18 @@ def test_nucleos_keep_their_data_if_they_change_their_layout_one_at_a_time() -> 
     assert not any(map(has_written_below_the_new_store, lights.boards))
     lights.power_cycle(*lights.boards)
     lights.expect(is_on=True, seconds=10)
+
+
+def test_nucleos_open_the_stores_of_0_1_11() -> None:
+    lights = Lights(Nucleo)
+    for board in lights.boards:
+        board.power_off()
+        store = (RELEASED / f"0.1.11/nucleos/lights.{board.node_id}.bin.gz").read_bytes()
+        board.flash.load(NUCLEO_STORE.start, gzip.decompress(store))
+    lights.power_on(*lights.boards)
+    lights.wait_until_healthy()
+    lights.expect(is_on=True)
+    # The lights show only the parity of the toggles.
+    assert all(int(lights.status(board, "applied")) >= 94 for board in lights.boards)
+    lights.require(lights.boards[0], "toggle")
+    lights.expect(is_on=False)

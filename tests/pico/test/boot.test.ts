@@ -7,9 +7,8 @@ import { Cluster } from "../src/cluster.js";
 import { emulate } from "../src/emulate/command.js";
 import { FLASH_LENGTH, FLASH_START } from "../src/flash.js";
 import { image, imageFile } from "./image.js";
+import { STORE } from "./released.js";
 
-/** The offset of the store in the flash, as in `memory.x`. The store reaches to the end. */
-const STORE = 960 * 1024;
 const OUTPUT = 15;
 
 test("boards boot from the stores that 0.1.4 ran out of heap with, and keep all data", () => {

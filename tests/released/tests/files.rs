@@ -377,6 +377,7 @@ fn recordings_are_in_the_notation() {
 
 #[test]
 fn every_released_file_is_in_a_table() {
+    const THREE_BOARDS: [&str; 3] = ["1.bin.gz", "2.bin.gz", "3.bin.gz"];
     let forms = |name: &str, endings: &[&str]| {
         endings
             .iter()
@@ -465,6 +466,13 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.9/runtime/follower", &["tar.gz", "txt"]))
         .chain(forms("0.1.9/runtime/follower.request", &["bin"]))
         .chain(forms("0.1.9/runtime/follower.response", &["bin"]))
+        // `tests/pico/test/released.test.ts` tests these.
+        .chain(forms("0.1.6/picos/lights", &THREE_BOARDS))
+        .chain(forms("0.1.6/picos/settings", &THREE_BOARDS))
+        .chain(forms("0.1.6/picos/dead-member", &["1.bin.gz", "3.bin.gz"]))
+        .chain(forms("0.1.6/picos/other-cluster", &["2.bin.gz"]))
+        // `tests/chips/scenarios/test_lights.py` tests these.
+        .chain(forms("0.1.11/nucleos/lights", &THREE_BOARDS))
         // The unit tests of `embedded-example` test these files.
         .chain(forms("0.1.6/link/hellos", &["bin"]))
         .chain(forms("0.1.7/replaced/announcements", &["bin"]))

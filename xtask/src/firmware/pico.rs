@@ -16,6 +16,7 @@ use anyhow::{Context, Result, ensure};
 use std::{
     env, fs,
     path::{Path, PathBuf},
+    process::Command,
     thread::available_parallelism,
 };
 
@@ -29,9 +30,8 @@ pub(crate) fn tests() -> Result<()> {
         run_in_dev_profile()?;
     }
     let directory = firmware::pico_emulator()?;
-    run(program("node")
-        .current_dir(&directory)
-        .args(["--test", "--test-reporter=spec"])
+    run(node(&directory)
+        .arg("--test")
         .arg(format!("--test-concurrency={}", available_parallelism()?))
         .args(compiled(&directory)?)
         .env("RAFTBARE_UF2", image)
@@ -40,6 +40,15 @@ pub(crate) fn tests() -> Result<()> {
         .env("RAFTBARE_DEFMT_UF2", firmware::image("pico-defmt")?)
         .env("RAFTBARE_ERASE_UF2", erasing_image(Family::Rp2040)?)
         .envs(applications.map(variable)))
+}
+
+/// The command that runs tests in the directory of the built emulator.
+pub(crate) fn node(directory: &Path) -> Command {
+    let mut node = program("node");
+    node.current_dir(directory)
+        .arg("--test-reporter=spec")
+        .env("RAFTBARE_RELEASED_FILES", root().join("tests/released"));
+    node
 }
 
 /// Runs the README's commands for boards, the last of which checks the pins of three Picos.
