@@ -1,9 +1,10 @@
-// Clusters that begin with images of 0.1.6. `cargo xtask board-upgrade` builds those, and runs this file.
+// Clusters that begin with images of the newest release. `cargo xtask board-upgrade` builds those, and runs this file.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../src/cluster.js";
 import { image, imageFile } from "./image.js";
-import { play } from "./play.js";
+import { play, playOn } from "./play.js";
+import { bootFrom } from "./released.js";
 
 const OLD = "RAFTBARE_OLD_LIGHTS_UF2";
 const upgrade = (id: number): string => `install ${id} "${imageFile("RAFTBARE_LIGHTS_UF2")}"`;
@@ -23,13 +24,8 @@ const SWITCH_ON = `wait 1 s
   expect all GP15 high
   wait 400 ms`;
 
-test("a service is upgraded under writes, and then refuses a store without an ID under either firmware", () => {
-  const script = `repeat 3
-      cycle all
-      wait 2 s
-    end
-    swap all bench
-    ${SWITCH_ON}
+test("a service is upgraded and rolled back under writes", () => {
+  const script = `${SWITCH_ON}
     ${upgrade(1)}
     ${blink(2)}
     ${rollBack(1)}
@@ -40,45 +36,30 @@ test("a service is upgraded under writes, and then refuses a store without an ID
     ${blink(1)}
     kill 3
     ${blink(2)}
-    type 1 status
-    expect 1 "no cluster ID yet"
     start 3
     expect 3 GP15 high
     ${upgrade(3)}
     ${blink(1)}
     type all status
     expect all "* cluster ID"
-    expect all "members 1 2 3 healthy"
-
-    swap 2 bench
-    expect 1 "node 2 belongs to another cluster"
-    ${upgrade(2)}
-    expect 2 "node 1 belongs to another cluster"
-    expect 1 GP15 high for 100 ms
-    expect 2 GP15 low for 100 ms
-
-    swap 2 bench
-    ${rollBack(2)}
-    expect 2 "flash the image that made it"
-    ${upgrade(2)}
-    expect all GP15 high`;
+    expect all "members 1 2 3 healthy"`;
   play(OLD, 3, script);
 });
 
-test("a board that has died under 0.1.6 is replaced once both survivors are upgraded", () => {
-  const script = `${SWITCH_ON}
-    swap 2 drawer
-    ${upgrade(2)}
-    ${upgrade(1)}
+test("the newest release reads a store that has a commit index and no cluster ID", () => {
+  const cluster = new Cluster(image("RAFTBARE_LIGHTS_UF2"), 3, 1);
+  bootFrom(cluster, "dead-member", [1, 3]);
+  const script = `kill 2
     expect 1 GP15 high
-    type 1 replace 2
-    expect 1 "error another member is off, or runs raftbare 0.1.6"
-    ${upgrade(3)}
-    type 1 replace 2
-    expect 1 "ok node 2 is replaced"
+    wait 2 s
     kill 3
-    ${blink(2)}`;
-  play(OLD, 3, script);
+    ${rollBack(1)}
+    type 1 get stale
+    expect 1 "ok on (stale)"
+    start 3
+    expect 1 GP15 high
+    ${blink(1)}`;
+  playOn(cluster, script);
 });
 
 test("the settings firmware is upgraded under writes", () => {

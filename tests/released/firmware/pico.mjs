@@ -11,21 +11,12 @@ const load = (name) => import(pathToFileURL(join(emulator, "dist/src", name)));
 const { Cluster } = await load("cluster.js");
 const { pages } = await load("uf2.js");
 
-/** The pin of the pump, of the green light of a junction, and of the alarm of a tank. */
+/** The pin of the pump, of the green light of a junction, of the alarm of a tank, and of the LED of `lights`. */
 const OUTPUT = 15;
 /** The pin that measures the level of a tank. */
 const SENSOR = 26;
 
 const active = (cluster) => cluster.until("an output", () => cluster.boards.find((board) => board.isHigh(OUTPUT)));
-
-/** Finds the leader without a console: only its lamp is on almost all the time. */
-function leaderByLamp(cluster) {
-  return cluster.until("the lamp of a leader", () => {
-    const before = cluster.boards.map((board) => board.lampTime(cluster.now));
-    cluster.run(2000);
-    return cluster.boards.find((board, at) => board.hasPower && board.lampTime(cluster.now) - before[at] > 1.8e9);
-  });
-}
 
 const checks = {
   pico(cluster) {
@@ -56,9 +47,14 @@ const checks = {
     assert.equal(cluster.ask(board, "format yes"), "ok formatted");
     assert.match(cluster.ask(board, "status"), /^ok witness free/);
   },
-  readme(cluster) {
-    cluster.powerOff(leaderByLamp(cluster));
-    leaderByLamp(cluster);
+  lights(cluster) {
+    const lit = () => cluster.boards.filter((board) => board.isHigh(OUTPUT)).length;
+    cluster.run(1000);
+    assert.equal(cluster.ask(cluster.board(1), "toggle"), "ok toggled");
+    cluster.until("all lights to go on", () => lit() === 3);
+    cluster.powerOff(cluster.board(1));
+    assert.equal(cluster.ask(cluster.board(2), "toggle"), "ok toggled");
+    cluster.until("all lights to go off", () => lit() === 0);
   },
 };
 

@@ -67,14 +67,9 @@ pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
     for name in TUTORIALS.into_iter().filter(is_chosen) {
         let page = format!("docs/tutorials/{name}.md");
         console::command(&format!("# {page}"));
-        follow(&root(), &page, scratch.path()).with_context(|| format!("{page} does not work"))?;
+        follow(&page, scratch.path()).with_context(|| format!("{page} does not work"))?;
     }
     Ok(())
-}
-
-/// Follows a page of another source tree, such as that of a release, with this checkout.
-pub(crate) fn follow_from(tree: &Path, page: &str) -> Result<()> {
-    follow(tree, page, scratch_directory()?.path())
 }
 
 fn scratch_directory() -> Result<TempDir> {
@@ -94,9 +89,9 @@ fn share_builds(scratch: &Path) -> Result<()> {
     Ok(fs::write(scratch.join(".cargo/config.toml"), config)?)
 }
 
-fn follow(tree: &Path, page: &str, scratch: &Path) -> Result<()> {
+fn follow(page: &str, scratch: &Path) -> Result<()> {
     let ports = raftbare_ports::consecutive(script::PORTS.len() as u16);
-    let script = Script::of(&fs::read_to_string(tree.join(page))?, ports.start)?;
+    let script = Script::of(&fs::read_to_string(root().join(page))?, ports.start)?;
     let (home, outputs) = (scratch.join("home"), scratch.join("outputs"));
     fs::create_dir(&home)?;
     fs::create_dir(&outputs)?;

@@ -2,7 +2,6 @@
 //!
 //! Their sources come from git history. `tests/released/README.md` lists what is compiled and what runs.
 
-mod board_recipe;
 mod board_upgrade;
 mod breaks;
 mod compiler;
@@ -19,7 +18,6 @@ mod versions;
 
 use crate::util::workspace::cargo_build;
 use anyhow::Result;
-pub(crate) use board_recipe::test as board_recipe;
 pub(crate) use board_upgrade::test as board_upgrade;
 use compiler::Compiler;
 pub(crate) use firmware::test as boards;

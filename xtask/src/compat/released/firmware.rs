@@ -1,43 +1,56 @@
-//! The released firmware, on today's library and board packages.
+//! The firmware of the newest release, on today's library and board packages.
 
 use super::{
     compiler::{Compiler, Output},
     libraries::Libraries,
-    sources::{change, code, emptied, read},
-    versions::{RELEASES, Release},
+    sources::{change, code, emptied},
+    versions::NEWEST,
 };
 use crate::{
-    firmware::{TUTORIAL, board_build, cargo_like_boards, convert, package_targets, pico_emulator},
+    firmware::{board_build, cargo_like_boards, convert, package_targets, pico_emulator},
     npm::copy,
     setup::tools::Tool,
     util::{
         console,
         process::{program, root, run},
-        readme, workspace,
+        workspace,
     },
 };
-use anyhow::{Context, Result};
+use anyhow::Result;
 use std::{
-    collections::HashSet,
     fs,
     path::{Path, PathBuf},
 };
 
 const BOARDS: &str = "embedded-example/boards";
-/// The page with the application in releases that have no tutorial.
-const README: &str = "embedded-example/README.md";
 
-/// The packages with programs for the Pico. The Pico 2 has the same sources.
-const PICO: [&str; 4] = ["pico", "pico-pump", "pico-junction", "pico-tank"];
-/// The package for the Pico that uses no board crate, and is outside of their directory.
+/// The application of the tutorial.
+const LIGHTS: &str = "lights";
+/// The package for the Pico that uses no board crate.
 const UART: &str = "uart";
-/// The boards without an emulator, and the firmware that logs through a debug probe. Each has a package of its name.
-const CHECKED: [&str; 5] = [
-    "esp32-c3",
-    "nrf52840-dk",
-    "nucleo-g474re",
-    "nucleo-pump",
-    "pico-defmt",
+
+/// The programs for the Pico. The Pico 2 has the same sources.
+const PICO: [Firmware; 6] = [
+    Firmware::main("pico"),
+    Firmware::witness("pico"),
+    Firmware::main("pico-pump"),
+    Firmware::main("pico-junction"),
+    Firmware::main("pico-tank"),
+    Firmware::main(LIGHTS),
+];
+
+/// The programs that are only type-checked, on the libraries of the board that has the name of their package.
+const CHECKED: [Firmware; 9] = [
+    Firmware::main("esp32-c3"),
+    Firmware::witness("esp32-c3"),
+    Firmware::main("nrf52840-dk"),
+    Firmware::witness("nrf52840-dk"),
+    Firmware::main("nucleo-g474re"),
+    Firmware::witness("nucleo-g474re"),
+    Firmware::main("nucleo-pump"),
+    Firmware::main("pico-defmt"),
+    // It runs the same library code as the witness for the Pico.
+    Firmware::witness("qemu-mps2"),
 ];
 
 /// The libraries of the boards hold only bitcode, so linking generates all code of a program. These flags do that fast.
@@ -48,36 +61,30 @@ const LINK: [&str; 4] = [
     "-Clink-arg=-Tlink.x",
 ];
 
-/// The binaries of a package, in its directory `src`.
-const MAIN: &str = "main.rs";
-const WITNESS: &str = "witness.rs";
-
 const SCRIPT: &str = "tests/released/firmware/qemu.txt";
 
+/// A binary that the release and today's tree both have.
+#[derive(Clone, Copy)]
 struct Firmware {
-    release: Release,
-    /// The name of its package, or `readme` for the application in the manual.
     package: &'static str,
-    source: PathBuf,
+    is_witness: bool,
 }
 
-/// Runs each released firmware that differs from today's in its emulator.
+/// Checks each released firmware that differs from today's, and runs it if it has an emulator.
 pub(crate) fn test() -> Result<()> {
-    check_types()?;
-    for uart in in_packages(&[UART], &[MAIN])? {
+    for firmware in CHECKED {
+        build_changed(firmware.package, &[firmware], Output::Check, &[])?;
+    }
+    let uart = Firmware::main(UART);
+    if uart.has_changed()? {
         uart.build_with_own_manifest()?;
     }
-    // The witness for QEMU runs the same library code as the one for the Pico, which is tested below.
-    let witness = in_packages(&["qemu-mps2"], &[WITNESS])?;
-    build_all("qemu-mps2", &witness, Output::Check, &[])?;
-    let qemu = in_packages(&["qemu-mps2"], &[MAIN])?;
-    for built in build_all("qemu-mps2", &qemu, Output::Program, &[])? {
+    let qemu = Firmware::main("qemu-mps2");
+    for built in build_changed(qemu.package, &[qemu], Output::Program, &[])? {
         in_qemu(&built)?;
     }
-    let mut pico = in_packages(&PICO, &[MAIN, WITNESS])?;
-    pico.extend(in_pages()?);
     let flags = ["-Clink-arg=-Tlink-rp.x"];
-    let built = build_all("pico", &pico, Output::Program, &flags)?;
+    let built = build_changed("pico", &PICO, Output::Program, &flags)?;
     let images = built.iter().map(|built| convert("pico", built));
     let images = images.collect::<Result<Vec<_>>>()?;
     run(program("node")
@@ -86,93 +93,84 @@ pub(crate) fn test() -> Result<()> {
         .args(images))
 }
 
-/// Checks the types of each released firmware that no emulator runs, if it differs from today's.
-fn check_types() -> Result<()> {
-    for board in CHECKED {
-        let all = in_packages(&[board], &[MAIN, WITNESS])?;
-        build_all(board, &all, Output::Check, &[])?;
-    }
-    Ok(())
-}
-
-fn build_all(
+/// Builds the released programs that differ from today's, on the libraries of a board.
+fn build_changed(
     board: &'static str,
-    all: &[Firmware],
+    programs: &[Firmware],
     output: Output,
     flags: &[&str],
 ) -> Result<Vec<PathBuf>> {
-    if all.is_empty() {
-        console::note(&format!("{board}: the released programs are today's"));
+    let mut changed = Vec::new();
+    for firmware in programs {
+        if firmware.has_changed()? {
+            changed.push(firmware);
+        }
+    }
+    if changed.is_empty() {
         return Ok(Vec::new());
     }
     let (mut build, target) = board_build(board)?;
-    let today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?);
-    let build = |firmware: &Firmware| firmware.build(today.clone(), output, flags);
-    all.iter().map(build).collect()
-}
-
-fn directory_of(package: &str) -> String {
-    match package {
-        UART => format!("embedded-example/{UART}"),
-        _ => format!("{BOARDS}/{package}"),
-    }
-}
-
-/// The released programs of these packages, each once, without those that the packages still have.
-fn in_packages(packages: &[&'static str], files: &[&str]) -> Result<Vec<Firmware>> {
-    let mut all = Vec::new();
-    let programs = packages
-        .iter()
-        .flat_map(|&package| files.iter().map(move |file| (package, file)));
-    for (package, file) in programs {
-        let path = format!("{}/src/{file}", directory_of(package));
-        if *file == WITNESS && !root().join(&path).exists() {
-            continue;
-        }
-        let mut seen = HashSet::from([code(&root().join(&path))?]);
-        for release in RELEASES {
-            let source = release.sources()?.join(&path);
-            if source.exists() && seen.insert(code(&source)?) {
-                all.push(Firmware {
-                    release,
-                    package,
-                    source,
-                });
-            }
-        }
-    }
-    Ok(all)
-}
-
-/// The same for the application in the tutorial.
-fn in_pages() -> Result<Vec<Firmware>> {
-    let application = |tree: PathBuf| {
-        let has_tutorial = tree.join(TUTORIAL).exists();
-        let page = read(&tree.join(if has_tutorial { TUTORIAL } else { README }))?;
-        anyhow::Ok(readme::blocks(&page, "rust").next().map(str::to_owned))
+    let mut today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?);
+    let flags = LINK.iter().chain(flags);
+    today.flags.extend(flags.map(ToString::to_string));
+    let tree = NEWEST.sources()?;
+    let build = |firmware: &Firmware| {
+        let source = tree.join(firmware.source());
+        today.build(NEWEST, firmware.name(), &source, output)
     };
-    let mut seen = HashSet::from([application(root())?.context("the tutorial has no program")?]);
-    let mut all = Vec::new();
-    for release in RELEASES {
-        if let Some(text) = application(release.sources()?)?
-            && seen.insert(text.clone())
-        {
-            let source = release.write("embedded_readme", &text)?;
-            all.push(Firmware {
-                release,
-                package: "readme",
-                source,
-            });
-        }
-    }
-    Ok(all)
+    changed.into_iter().map(build).collect()
 }
 
 impl Firmware {
+    const fn main(package: &'static str) -> Self {
+        Self {
+            package,
+            is_witness: false,
+        }
+    }
+
+    const fn witness(package: &'static str) -> Self {
+        Self {
+            package,
+            is_witness: true,
+        }
+    }
+
+    /// The name of its image, by which `pico.mjs` selects a test.
+    fn name(self) -> &'static str {
+        if self.is_witness {
+            "witness"
+        } else {
+            self.package
+        }
+    }
+
+    fn directory(self) -> String {
+        match self.package {
+            LIGHTS | UART => format!("embedded-example/{}", self.package),
+            package => format!("{BOARDS}/{package}"),
+        }
+    }
+
+    fn source(self) -> String {
+        let file = if self.is_witness { "witness" } else { "main" };
+        format!("{}/src/{file}.rs", self.directory())
+    }
+
+    /// Returns whether the released code differs from today's, which the other steps test. Fails if either tree lacks it.
+    fn has_changed(self) -> Result<bool> {
+        let source = self.source();
+        let has_changed = code(&NEWEST.sources()?.join(&source))? != code(&root().join(&source))?;
+        if !has_changed {
+            console::note(&format!("{source}: the released program is today's"));
+        }
+        Ok(has_changed)
+    }
+
     /// Builds a copy of a standalone package for the Pico. No board package has its dependencies and their features.
-    fn build_with_own_manifest(&self) -> Result<()> {
-        let released = self.release.sources()?.join(directory_of(self.package));
-        let package = emptied(self.release.directory().join(self.package))?;
+    fn build_with_own_manifest(self) -> Result<()> {
+        let released = NEWEST.sources()?.join(self.directory());
+        let package = emptied(NEWEST.directory().join(self.package))?;
         copy(&released, &package)?;
         let lock = root().join(BOARDS).join("Cargo.lock");
         fs::copy(lock, package.join("Cargo.lock"))?;
@@ -183,27 +181,6 @@ impl Firmware {
         change(&manifest, "name = \"", "name = \"released-")?;
         let mut cargo = cargo_like_boards(package_targets()["pico"])?;
         run(cargo.arg("--manifest-path").arg(manifest))
-    }
-
-    fn build(&self, mut compiler: Compiler, output: Output, flags: &[&str]) -> Result<PathBuf> {
-        // `serve` has had a second parameter since 0.1.1, and no signature fits both calls. So a firmware of 0.1.0 keeps
-        // its USB console.
-        if read(&self.source)?.contains("board_usb::serve(driver)") {
-            compiler.add(self.release, "board_usb", &format!("{BOARDS}/usb"))?;
-        }
-        // A program that uses no board library brings its own memory map.
-        let package = self.release.sources()?.join(directory_of(self.package));
-        if package.join("memory.x").exists() && !package.join("src/lib.rs").exists() {
-            compiler.flags.push(format!("-L{}", package.display()));
-        }
-        let flags = LINK.iter().chain(flags);
-        compiler.flags.extend(flags.map(ToString::to_string));
-        let name = if self.source.ends_with(WITNESS) {
-            "witness"
-        } else {
-            self.package
-        };
-        compiler.build(self.release, name, &self.source, output)
     }
 }
 

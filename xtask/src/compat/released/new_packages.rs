@@ -1,8 +1,8 @@
-//! The packages that the released `cargo xtask firmware new` writes, on today's libraries.
+//! The packages that `cargo xtask firmware new` of the newest release writes, on today's libraries.
 
 use super::{
     sources::{change, emptied, read},
-    versions::{Release, selected},
+    versions::NEWEST,
 };
 use crate::{
     firmware::{NEW_CHOICES, build_new, chips, convert},
@@ -10,9 +10,6 @@ use crate::{
 };
 use anyhow::{Context, Result};
 use std::{env, fs, path::Path};
-
-/// The file that only releases with the command have.
-const COMMAND: &str = "xtask/src/firmware/new.rs";
 
 /// Lets `released.elf` in a directory fill the stores of a cluster, and `upgraded.elf` open them.
 type Upgrade = fn(&Path) -> Result<()>;
@@ -32,17 +29,8 @@ expect all GP15 low
 ";
 
 pub(crate) fn test() -> Result<()> {
-    for &release in selected() {
-        if release.sources()?.join(COMMAND).exists() {
-            test_release(release)?;
-        }
-    }
-    Ok(())
-}
-
-fn test_release(release: Release) -> Result<()> {
-    let tree = release.sources()?;
-    let scratch = emptied(release.directory().join("new-packages"))?;
+    let tree = NEWEST.sources()?;
+    let scratch = emptied(NEWEST.directory().join("new-packages"))?;
     for choice in NEW_CHOICES {
         let package = scratch.join(choice);
         run(cargo()
