@@ -129,9 +129,7 @@ impl Console {
     pub(crate) fn say_cluster_id(&self, id: Option<u32>) {
         match id {
             Some(id) => self.say(format_args!("* cluster ID {id}")),
-            None => self.say(format_args!(
-                "* no cluster ID yet: that takes all members, with raftbare 0.1.7 or later"
-            )),
+            None => self.say(format_args!("* no cluster ID yet: that takes all members")),
         }
     }
 

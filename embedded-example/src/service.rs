@@ -232,8 +232,7 @@ impl<M: StateMachine> Service<M> {
     /// the data out of the last surviving board. **Drive no output from it:** other boards can have a newer state.
     ///
     /// After a restart without a quorum, the state can lack the last second before the power failed, or the last minute if
-    /// the cluster wrote more often than once a minute. Without a [cluster ID](Members::cluster_id), it is that of the last
-    /// snapshot.
+    /// the cluster wrote more often than once a minute.
     pub async fn read_stale<T: Send + 'static>(
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,

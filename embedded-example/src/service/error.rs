@@ -138,7 +138,7 @@ pub enum Refused {
     Answers,
     /// The new board has the data of another cluster, or of a removed node, or cannot use its store.
     NotBlank,
-    /// The cluster has no [ID](super::Members::cluster_id) yet, and another member is off or runs 0.1.6 or earlier.
+    /// The cluster has no [ID](super::Members::cluster_id) yet, and another member is off.
     NotUpgraded,
     /// 15 blank boards have joined under this node ID. An attempt during which the blank board restarts can count too.
     TooManyReplacements,
@@ -151,7 +151,7 @@ impl fmt::Display for Refused {
             Self::Silent => "the new node does not answer: check its power, wires, node ID, firmware and console",
             Self::Answers => "that member still answers: it is replaced already, or the node ID is wrong. To replace it anyway, first type `remove NODE`. After `ok`, swap it for a blank board, and try again",
             Self::NotBlank => "that board has other data, perhaps the last copy: read it. Only if you do not need it, type `format yes` at its own console, and restart it",
-            Self::NotUpgraded => "another member is off, or runs raftbare 0.1.6 or earlier: start, upgrade or remove it first",
+            Self::NotUpgraded => "another member is off: start or remove it first",
             Self::TooManyReplacements => "this node ID was replaced 15 times: remove it, and add a new node ID",
             Self::Impossible => "the cluster would have no majority, or more than seven nodes",
         })

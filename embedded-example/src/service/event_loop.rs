@@ -362,14 +362,11 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let replica = self.engine.replica();
         let has_leader = replica.node().leader_id().is_some();
         let identity = self.gate.unsaved().or_else(|| {
-            // A store without a cluster ID stays readable for 0.1.6.
-            let stored = Some(self.gate.identity()).filter(|identity| identity.cluster.is_some());
             // Unlike the node's commit index, the applied index covers only entries that are in this flash: the driver's
             // storage is asynchronous, so a snapshot counts only once it is stored.
-            stored.filter(|_| {
-                self.commit_mark
-                    .advance(replica.applied().get(), has_leader, now_ms)
-            })
+            let applied = replica.applied().get();
+            let is_due = self.commit_mark.advance(applied, has_leader, now_ms);
+            is_due.then(|| self.gate.identity())
         })?;
         Some(Metadata {
             identity,

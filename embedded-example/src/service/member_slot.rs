@@ -32,8 +32,8 @@ const UNINVITED: u64 = 1;
 
 /// Returns the ID of the record which says that the replacement of a member has begun.
 ///
-/// Its address is 0, which no board has. So a leader of any release writes the record when it is asked to remove this ID,
-/// and nothing else changes. The record exists since release 0.1.8, and older releases ignore it.
+/// Its address is 0, which no board has. So a leader writes the record when it is asked to remove this ID, and nothing
+/// else changes.
 pub(super) fn replacement_mark(member: NodeId) -> u64 {
     member.get() << u8::BITS
 }
@@ -63,8 +63,8 @@ pub(super) struct MemberSlot {
     pub(super) sighting: Option<Sighting>,
     /// The identity of the node whose view this is.
     pub(super) observer: Identity,
-    /// Whether all other members have just shown that their firmware knows cluster IDs.
-    pub(super) are_others_upgraded: bool,
+    /// Whether all other members have just been heard. The agreement on a cluster ID needs each of them.
+    pub(super) are_others_running: bool,
 }
 
 impl MemberSlot {
@@ -102,7 +102,7 @@ impl MemberSlot {
         match self.sighting {
             _ if self.state == Some(MemberState::Removed) => Err(Refused::NumberUsed),
             Some(Sighting::Stranger) => Err(Refused::NotBlank),
-            // Without a cluster ID, a blank board formats its store by the bootstrap rule, as in all releases.
+            // Without a cluster ID, a blank board formats its store by the bootstrap rule.
             _ if self.observer.cluster.is_none() => Ok(self.resume()),
             Some(Sighting::Blank { .. }) if self.is_voter => Err(Refused::NumberUsed),
             _ if self.is_voter => Ok(self.resume()),
@@ -115,7 +115,7 @@ impl MemberSlot {
         let generation = generation(self.id);
         let is_heard = self.sighting == Some(Sighting::Peer { generation });
         match self.sighting {
-            _ if !self.observer.is_final && !self.are_others_upgraded => Err(Refused::NotUpgraded),
+            _ if !self.observer.is_final && !self.are_others_running => Err(Refused::NotUpgraded),
             _ if is_heard && self.state == Some(MemberState::Joining) => Ok(self.resume()),
             Some(Sighting::Stranger) => Err(Refused::NotBlank),
             _ if self.is_voter && (is_heard || !self.is_absent) => Err(Refused::Answers),

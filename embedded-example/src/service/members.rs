@@ -9,12 +9,10 @@ use crate::link::NodeSet;
 #[non_exhaustive]
 pub struct Members {
     /// The random ID of the cluster, once all members have stored it. From then on, boards with other data are refused.
-    /// Until then, a board that restarts without a quorum has only the state of its last snapshot.
     pub cluster_id: Option<u32>,
     /// The voters. Empty at a node that is new, removed or stopped.
     pub voters: NodeSet,
-    /// The voters that do not respond to the leader, or have no state. `None` without a leader, or if the leader runs 0.1.6
-    /// or earlier.
+    /// The voters that do not respond to the leader, or have no state. `None` without a leader, or before its first report.
     pub absent: Option<NodeSet>,
     /// The boards that are blank or have not finished joining, even if they are off by now. They wait for
     /// [`add_node`](super::Service::add_node) or [`replace_node`](super::Service::replace_node).

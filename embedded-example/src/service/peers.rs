@@ -29,8 +29,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         match self.gate.receive(Some(node), from, payload) {
             Received::Announced(_, Subject::Removed { generation }) => self.on_removed(generation),
             Received::Message(id, message) => {
-                // Release 0.1.6 learns that it has removed itself only from the response to its request.
-                if self.notify_if_removed(id) && self.gate.identity().is_final {
+                if self.notify_if_removed(id) {
                     return;
                 }
                 self.detector.on_message(from, now_ms());
@@ -110,9 +109,9 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             .or_else(|| recorded.rfind(|&id| address(id) == board))
             .unwrap_or(raft_id(board, 0));
         let record = membership.get(id.get());
-        let mut upgraded = self.gate.sightings.peers();
-        upgraded.insert(address(node.id()));
-        upgraded.insert(board);
+        let mut running = self.gate.sightings.peers();
+        running.insert(address(node.id()));
+        running.insert(board);
         MemberSlot {
             id,
             state: record.map(|record| record.standing),
@@ -122,7 +121,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             is_absent: self.absent.is_some_and(|absent| absent.contains(board)),
             sighting: self.gate.sightings.get(board),
             observer: self.gate.identity(),
-            are_others_upgraded: NodeSet::of_config(config).without(upgraded).is_empty(),
+            are_others_running: NodeSet::of_config(config).without(running).is_empty(),
         }
     }
 

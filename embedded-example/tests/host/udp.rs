@@ -171,7 +171,8 @@ fn no_write_is_lost_or_repeated_whatever_the_network_does() {
             }
         }
         assert!(cluster.ethernet.damaged() > 0);
-        assert!(written.len() > 30, "seed {seed}: {}", written.len());
+        // A third of the writes are at the board that is cut off, so 40 succeed on average, with a deviation of 4.
+        assert!(written.len() > 24, "seed {seed}: {}", written.len());
         let numbers = cluster.read(1).expect("nothing is cut");
         let mut acknowledged = numbers.iter().filter(|number| written.contains(number));
         assert!(

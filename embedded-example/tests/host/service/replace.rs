@@ -228,6 +228,26 @@ fn a_board_that_waits_while_the_cluster_gets_its_id_can_be_added() {
 }
 
 #[test]
+fn without_a_cluster_id_a_replacement_needs_all_other_members() {
+    let mut cluster: Cluster = Cluster::new(5, 15);
+    (1..=5).for_each(|id| cluster.attach(id));
+    while cluster.services[0].status().leader.is_none() {
+        cluster.boards.run(1);
+    }
+    [4, 5]
+        .into_iter()
+        .for_each(|id| cluster.boards.power_off(id));
+    assert_eq!(cluster.write(1, 20), Ok(1));
+    cluster.swap(5, None);
+    cluster.boards.run(3_000);
+    cluster.assert_says(1, "replace 5", "error another member is off");
+    cluster.attach(4);
+    cluster.boards.run(3_000);
+    cluster.assert_says(1, "replace 5", "ok node 5 is replaced");
+    assert_healthy(&mut cluster, "1 2 3 4 5", &[20]);
+}
+
+#[test]
 fn an_unfinished_replacement_is_not_healthy_until_it_is_given_up() {
     for ms in (50..500).step_by(50) {
         let mut cluster = Cluster::with_consoles(3, 12);

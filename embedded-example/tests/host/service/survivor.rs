@@ -25,6 +25,29 @@ fn the_last_survivor_has_its_committed_state_after_a_restart() {
 }
 
 #[test]
+fn a_survivor_without_a_cluster_id_keeps_its_commit_index() {
+    let mut cluster: Cluster = Cluster::new(3, 3);
+    (1..=3).for_each(|id| cluster.power_on(id));
+    while cluster.services[0].status().leader.is_none() {
+        cluster.boards.run(1);
+    }
+    // The agreement on a cluster ID needs all members.
+    cluster.boards.power_off(3);
+    for number in 0..5 {
+        cluster.write(1, number).unwrap();
+    }
+    cluster.boards.run(1_500);
+    assert_eq!(cluster.services[0].status().members.cluster_id, None);
+    (1..=2).for_each(|id| cluster.boards.power_off(id));
+    for survivor in [1, 2] {
+        cluster.power_on(survivor);
+        let read = cluster.services[survivor - 1].read_stale(|numbers| numbers.0.clone());
+        assert_eq!(cluster.wait(read), Ok(Vec::from_iter(0..5)));
+        cluster.boards.power_off(survivor);
+    }
+}
+
+#[test]
 fn a_busy_leader_that_loses_its_quorum_keeps_all_commits_and_shows_no_other_entry() {
     let mut cluster = Cluster::started(3, 2);
     for number in 1..40 {
