@@ -197,7 +197,7 @@ impl<'a, N: Network> Gate<'a, N> {
             self.sightings.record(from, Sighting::Stranger);
             return false;
         };
-        // A message without a cluster ID can come from any release.
+        // A bare message does not say whether its sender is blank. Only an announcement does.
         if sender.cluster.is_some() {
             let generation = sender.generation;
             self.sightings.record(from, Sighting::Peer { generation });

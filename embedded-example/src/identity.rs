@@ -2,7 +2,7 @@
 //!
 //! The node ID that users see is an *address*: it names a place in the wiring, and outlives the board there. Raft must
 //! never see one ID for two stores, so its ID is the address plus 16 times the *generation* of the store. Initial nodes
-//! have generation 0, as have all nodes of the settings firmware and of releases up to 0.1.6.
+//! have generation 0, as have all nodes of the settings firmware, and all stores that releases up to 0.1.6 have written.
 //!
 //! Imports no other module of this crate.
 

@@ -9,7 +9,7 @@
 //! Each write is read back, and a sector that fails is skipped in this lap. The first write after a boot opens a new
 //! sector, so that nothing is ever appended after a torn item.
 //!
-//! A store of version 0.1.3 or earlier is converted when it is opened. These versions cannot open it afterwards.
+//! A store of version 0.1.3 or earlier is converted when it is opened.
 //!
 //! This module imports only `identity`.
 
@@ -165,7 +165,7 @@ impl<F: NorFlash> Store<F> {
     }
 
     /// Opens the store, and reads the data of the replica. Writes only to convert the store of an earlier version.
-    /// To run a node on this data, call [`settle`](Self::settle) next.
+    /// To run a node on this data, call [`settle`](Self::settle) next. The limits have no effect.
     pub async fn open<P: Payload>(
         &mut self,
         id: NodeId,

@@ -17,7 +17,7 @@ use std::rc::Rc;
 use embassy_futures::join::join;
 use embassy_time::Instant;
 use junction::{Junction, Light};
-use raftbare_embedded::node::Board;
+use raftbare_embedded::Board;
 use raftbare_embedded::service::{Config, Service};
 use support::boards::{Boards, Parts};
 

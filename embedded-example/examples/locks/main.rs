@@ -20,7 +20,7 @@ use std::rc::Rc;
 use embassy_futures::join::join;
 use embassy_time::Instant;
 use locks::Locks;
-use raftbare_embedded::node::Board;
+use raftbare_embedded::Board;
 use raftbare_embedded::service::{Config, Service};
 use support::boards::{Boards, Parts};
 

@@ -1,10 +1,10 @@
-//! How a cluster gets its ID: right after its first election, or when its last member is upgraded from 0.1.6.
+//! How a cluster gets its ID: as soon as it has a leader, and all members are running.
 //!
 //! A leader takes two steps. For each, *all* members must have its configuration, and must announce its term and its
 //! cluster ID.
 //!
-//! 1. All announce that they have no ID, so none runs a release that cannot read stamps. The leader stores a random,
-//!    *provisional* ID, which the others copy. If two leaders have done so, the higher ID wins.
+//! 1. All announce that they have no ID. The leader stores a random, *provisional* ID, which the others copy. If two
+//!    leaders have done so, the higher ID wins.
 //! 2. All announce that they have stored that ID. The leader makes the ID *final*, and so does each node with that ID
 //!    that hears of it.
 //!
@@ -26,7 +26,7 @@ use super::Gate;
 use crate::identity::{Identity, random};
 use crate::link::{Network, NodeSet};
 
-/// The interval at which a leader asks again. Earlier responses do not count: a board can have other firmware by now.
+/// The interval at which a leader asks again. Earlier responses do not count: a board can have been swapped since.
 const ROUND_MS: u64 = 500;
 
 impl<N: Network> Gate<'_, N> {

@@ -2,11 +2,11 @@
 //!
 //! | Bytes | What |
 //! |---|---|
-//! | 1 | 0x48. Releases up to 0.1.6 drop the message |
+//! | 1 | 0x48 |
 //! | 1 | the variant of the [`Subject`], from 0, plus 0x80 for a request |
 //! | 4 | the value of the subject, little-endian |
 //! | 5 | the [`Identity`] |
-//! | 0 or 1 | flags, if any is set: 1 if the store of the sender is damaged. Release 0.1.7 ignores this byte |
+//! | 0 or 1 | flags, if any is set: 1 if the store of the sender is damaged |
 
 use crate::identity::Identity;
 use crate::link::{MAX_PAYLOAD, NodeSet};

@@ -11,7 +11,7 @@ const LIFE: u8 = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sighting {
-    /// A board that this node admits, and whose firmware knows cluster IDs.
+    /// A board that this node admits.
     Peer { generation: u8 },
     /// A board without data.
     Blank { nonce: u32 },

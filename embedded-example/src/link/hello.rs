@@ -8,13 +8,10 @@
 //!
 //! Hellos make an idle link differ from a dead link. The random nonce tells a loopback from a second board with the same
 //! ID. A hello takes 17 bytes on the wire, and changes no routes.
-//!
-//! Releases up to 0.1.5 send no hellos. The wiring check notices such a neighbour only while it takes part in a cluster, and
-//! does not check its node ID for a duplicate.
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 
-/// The destination of a hello. No node has this address, so releases up to 0.1.5 drop the frame before they route or count it.
+/// The destination of a hello. No node has this address.
 const EVERYBODY: u8 = 0xff;
 
 /// Stands for the neighbour in the hellos of a board that has not listened for long enough.

@@ -27,7 +27,7 @@ impl Stamp {
         receiver_generation: 0,
     };
 
-    /// Returns the payload for a message, if it fits. Without a cluster ID, that is the bare message, which all releases read.
+    /// Returns the payload for a message, if it fits. Without a cluster ID, that is the bare message.
     pub(crate) fn prepend_to(self, message: &[u8]) -> Option<heapless::Vec<u8, MAX_PAYLOAD>> {
         let mut payload = heapless::Vec::new();
         if self.sender.cluster.is_some() {

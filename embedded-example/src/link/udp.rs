@@ -18,11 +18,10 @@ use super::network::Network;
 /// ```
 /// use embassy_net::{Ipv4Address, Stack};
 /// use embedded_storage_async::nor_flash::NorFlash;
-/// use raftbare_embedded::StateMachine;
 /// use raftbare_embedded::link::{Udp, UdpBuffers};
-/// use raftbare_embedded::node::Board;
 /// use raftbare_embedded::service::{Config, Service};
 /// use raftbare_embedded::store::Store;
+/// use raftbare_embedded::{Board, StateMachine};
 ///
 /// /// The same on all boards.
 /// const NODES: [(u8, Ipv4Address); 3] = [

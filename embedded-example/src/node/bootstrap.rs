@@ -202,7 +202,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     fn unheard_voters(&self) -> NodeSet {
         let own = self.config.address();
         let link = self.handler.link;
-        // Releases up to 0.1.5 send no labels.
+        // A label comes only once a second, so other frames of a voter can arrive first.
         let is_unheard =
             |&id: &u8| id != own && link.label_of(id).is_none() && link.way_to(id).is_none();
         self.voters().iter().filter(is_unheard).collect()

@@ -42,7 +42,7 @@ impl Owner {
         content: 0xff,
     };
 
-    /// Releases up to 0.1.6 would take a metadata item for a torn write, and drop it. This bit makes them refuse the store.
+    /// Protects the metadata item from firmware up to 0.1.6, which would drop it as a torn write, but refuses this bit.
     const HAS_METADATA: u8 = 2;
 
     pub(super) fn with_metadata(self) -> Self {

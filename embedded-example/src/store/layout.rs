@@ -3,8 +3,8 @@
 /// The sectors of a store: `1 + 2 * log_sectors + 2 * snapshot_sectors`. Log and snapshots share all of them, so they
 /// must be adjacent and of equal size.
 ///
-/// Keep `start` and `sector_len` in later firmware. You can raise the sector counts once version 0.1.4 has opened the
-/// store.
+/// Keep `start` and `sector_len` in later firmware. You can raise the sector counts, but not before a store of version 0.1.3
+/// or earlier has been converted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Layout {

@@ -39,7 +39,7 @@ impl<F: NorFlash> Store<F> {
         })
     }
 
-    /// Replaces the metadata atomically. Releases up to 0.1.6 cannot open the store afterwards.
+    /// Replaces the metadata atomically.
     pub(crate) async fn save_metadata(&mut self, metadata: Metadata) -> Result<(), StoreError> {
         self.check_open()?;
         let owner = self.ring.head.owner.with_metadata();

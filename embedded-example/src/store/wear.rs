@@ -12,13 +12,13 @@ impl Layout {
     /// [spread](super::Store::spread_over) over more sectors, the result grows in proportion.
     ///
     /// `entry_len` is the length of an encoded entry, some 9 bytes more than its payload. `snapshot_after` and
-    /// `snapshot_len` say how often a snapshot is taken, and how long it is. `kept` has no effect.
+    /// `snapshot_len` say how often a snapshot is taken, and how long it is.
     ///
     /// ```
     /// use raftbare_embedded::store::Layout;
     ///
     /// let layout = Layout { start: 0, sector_len: 4096, log_sectors: 4, snapshot_sectors: 2 };
-    /// let entries = layout.lifetime_entries(100_000, 41, 0, 80, 1000);
+    /// let entries = layout.lifetime_entries(100_000, 41, 80, 1000);
     /// let years = entries / (365 * 24 * 60); // one a minute
     /// assert!((130..150).contains(&years));
     /// ```
@@ -27,11 +27,9 @@ impl Layout {
         &self,
         endurance: u32,
         entry_len: u32,
-        kept: u32,
         snapshot_after: u32,
         snapshot_len: u32,
     ) -> u64 {
-        let _ = kept;
         let overhead = Item::new(Kind::Record, u32::MAX.into(), &[]).len(1);
         let item = (overhead + entry_len).next_multiple_of(4);
         let snapshot =

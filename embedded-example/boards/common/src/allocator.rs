@@ -1,7 +1,7 @@
 //! The global allocator, and [`Heap`], its memory.
 
 use core::alloc::{GlobalAlloc, Layout};
-use core::arch::global_asm;
+use core::hint::black_box;
 use core::mem::MaybeUninit;
 use core::ops::Range;
 
@@ -42,22 +42,20 @@ unsafe impl GlobalAlloc for Allocator {
     }
 }
 
-// Without `stack.x`, the weak symbols are 0.
-global_asm!(
-    ".weak _spare_heap_start, _spare_heap_end",
-    ".global board_spare_heap",
-    ".pushsection .rodata.board_spare_heap, \"a\"",
-    ".balign 4",
-    "board_spare_heap: .word _stack_start, _spare_heap_start, _spare_heap_end",
-    ".popsection",
-);
-
 /// Returns the addresses that `stack.x` has left free for the spare heap. There are none if `memory.x` places the stack itself.
 fn spare_memory() -> Range<usize> {
     unsafe extern "C" {
-        safe static board_spare_heap: [usize; 3];
+        static _stack_start: u8;
+        static _spare_heap_start: u8;
+        static _spare_heap_end: u8;
     }
-    let [stack_start, start, end] = board_spare_heap;
+    let symbols = [
+        &raw const _stack_start,
+        &raw const _spare_heap_start,
+        &raw const _spare_heap_end,
+    ];
+    // The compiler may assume that different statics have different addresses, which these symbols need not have.
+    let [stack_start, start, end] = black_box(symbols).map(<*const u8>::addr);
     start..if stack_start == start { end } else { start }
 }
 

@@ -19,8 +19,8 @@
 //! INCLUDE stack.x
 //! ```
 //!
-//! `stack.x` puts the stack below the statics, so that an overflow leaves RAM and faults. The reason for a restart is then
-//! kept at the end of `RAM`, so leave out the part that a boot loader uses for its own stack.
+//! Both scripts are required. `stack.x` puts the stack below the statics, so that an overflow leaves RAM and faults. The
+//! reason for a restart is then kept at the end of `RAM`, so leave out the part that a boot loader uses for its own stack.
 //!
 //! | Setting before the `INCLUDE` | Effect |
 //! |---|---|

@@ -31,11 +31,10 @@ use esp_hal::timer::timg::{MwdtStage, TimerGroup, Wdt};
 use esp_hal::uart::{self, Uart, UartRx, UartTx};
 use esp_hal::usb::usb_serial_jtag::UsbSerialJtag;
 use esp_storage::FlashStorage;
-use raftbare_embedded::Note;
 use raftbare_embedded::link::Bus;
-use raftbare_embedded::node::Board;
 use raftbare_embedded::store::{Layout, Store};
 use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
+use raftbare_embedded::{Board, Note};
 
 pub use free::FreePeripherals;
 pub use heap::Heap;

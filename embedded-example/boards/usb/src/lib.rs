@@ -33,9 +33,6 @@ pub struct UsbRx;
 #[doc(alias("output", "writer"))]
 pub struct UsbTx;
 
-/// The earlier names.
-pub use {UsbRx as Typed, UsbTx as Said};
-
 impl ErrorType for UsbRx {
     type Error = Infallible;
 }

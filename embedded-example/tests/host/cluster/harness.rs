@@ -2,7 +2,8 @@
 
 use embassy_time::Instant;
 use raftbare::NodeId;
-use raftbare_embedded::node::{Board, Config, Timing, run};
+use raftbare_embedded::Board;
+use raftbare_embedded::node::{Config, Timing, run};
 
 use crate::support::boards::{Boards, Parts};
 use crate::support::wire::Wire;

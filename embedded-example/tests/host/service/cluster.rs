@@ -4,9 +4,8 @@ use std::future::Future;
 use std::pin::pin;
 use std::task::{Context as TaskContext, Poll, Waker};
 
-use raftbare_embedded::StateMachine;
-use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Error, Service, View};
+use raftbare_embedded::{Board, StateMachine};
 
 use crate::support::boards::Boards;
 use crate::support::numbers::Numbers;

@@ -15,7 +15,7 @@ use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
 use embassy_sync::pipe::Pipe;
 use embassy_sync::signal::Signal;
 use qemu_small::{Flash, Limits, Machine, Program, Wire, heap_free};
-use raftbare_embedded::node::Board;
+use raftbare_embedded::Board;
 use raftbare_embedded::service::{Config, Error, Service};
 use raftbare_embedded::store::{Layout, Store};
 use semihosting::process;
