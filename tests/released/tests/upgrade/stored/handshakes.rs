@@ -1,13 +1,15 @@
 //! A node of a release before 0.1.5 still runs beside upgraded nodes. The tests send the bytes of its handshakes.
 
 use std::fs;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
-use raftbare_kit::Process;
 use raftbare_kit::wait::{self, until_some};
 use raftbare_released::files::directory;
 use raftbare_server::internal::frames::{read_frame, write_frame};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinHandle;
 
 use super::databases::{APART, APART_SUM};
 use super::key_value::Stored;
@@ -35,29 +37,43 @@ async fn expect_refusal(address: &str, request: &str) {
     expect_end(stream).await;
 }
 
-/// Accepts the connections of upgraded nodes as the old node does. They must hang up before they send a Raft message.
-async fn expect_no_messages(address: &str, response: &str) {
-    let listener = TcpListener::bind(address).await.unwrap();
-    for _ in 0..6 {
-        let (mut stream, _) = listener.accept().await.unwrap();
-        // The leader of key-value servers also asks for the status, as a client.
-        if read_frame(&mut stream, MAX_FRAME)
-            .await
-            .is_ok_and(|hello| hello != [0])
-        {
-            let _ = write_frame(&mut stream, &frame(response), MAX_FRAME).await;
-            expect_end(stream).await;
-        }
+/// Accepts the connections of upgraded nodes as an old node does.
+struct OldNode {
+    task: JoinHandle<()>,
+    hangups: Arc<AtomicUsize>,
+}
+
+impl OldNode {
+    async fn listen(address: &str, response: &str) -> Self {
+        let (listener, response) = (TcpListener::bind(address).await.unwrap(), frame(response));
+        let hangups = Arc::new(AtomicUsize::new(0));
+        let count = hangups.clone();
+        let task = tokio::spawn(async move {
+            while let Ok((mut stream, _)) = listener.accept().await {
+                // The leader of key-value servers also asks for the status, as a client.
+                let hello = read_frame(&mut stream, MAX_FRAME).await;
+                if hello.is_ok_and(|hello| hello != [0]) {
+                    let _ = write_frame(&mut stream, &response, MAX_FRAME).await;
+                    expect_end(stream).await;
+                    count.fetch_add(1, SeqCst);
+                }
+            }
+        });
+        Self { task, hangups }
+    }
+
+    /// Expects that each node has hung up before it has sent a Raft message. Frees the address.
+    async fn expect_no_messages(self) {
+        let has_ended = || self.hangups.load(SeqCst) >= 6 || self.task.is_finished();
+        wait::until("the nodes have dialled", has_ended).await;
+        self.task.abort();
+        assert!(self.task.await.unwrap_err().is_cancelled());
     }
 }
 
 async fn expect_end(mut stream: TcpStream) {
     let next = tokio::time::timeout(wait::TIMEOUT, stream.read_u8()).await;
     assert!(next.expect("the connection ends").is_err());
-}
-
-fn expect_reason(node: &mut Process) {
-    node.wait_for_log(REASON);
 }
 
 #[tokio::test]
@@ -68,22 +84,24 @@ async fn a_key_value_server_of_0_1_3_is_refused_until_it_is_upgraded() {
     cluster.start(&[2, 3]);
     cluster.write(3).await;
     expect_refusal(&addresses[&2], "0.1.3/handshakes/key-value.request").await;
-    expect_reason(&mut cluster.processes[2]);
-    expect_no_messages(&addresses[&1], "0.1.3/handshakes/key-value.response").await;
+    cluster.processes[2].wait_for_log(REASON);
+    let old = OldNode::listen(&addresses[&1], "0.1.3/handshakes/key-value.response").await;
+    old.expect_no_messages().await;
 
     cluster.start(&[1]);
     cluster.expect_all_writes().await;
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the servers' binaries: run `cargo xtask released`"]
 async fn a_database_server_of_0_1_4_is_refused_until_it_is_upgraded() {
     let mut cluster = Cluster::with_sqlite().with_files(APART, APART_SUM);
     let [mut second, third] = [2, 3].map(|id| cluster.start_initial(Today, id, 3));
     cluster.expect_progress([&mut second]);
     expect_refusal(cluster.address(2), "0.1.4/handshakes/node.request").await;
-    expect_no_messages(cluster.address(1), "0.1.4/handshakes/node.response").await;
+    let old = OldNode::listen(cluster.address(1), "0.1.4/handshakes/node.response").await;
     cluster.expect_ctl(Today, "status --dir 2", 4, REASON);
+    old.expect_no_messages().await;
 
     let first = cluster.start_initial(Today, 1, 3);
     cluster.expect_no_divergence(&mut [first, second, third]);
@@ -113,5 +131,5 @@ async fn a_witness_refuses_a_server_of_0_1_4() {
     cluster.expect_progress(&mut nodes);
     let mut witness = cluster.witness_program(Today, 1);
     expect_refusal(cluster.address(3), "0.1.4/handshakes/witness.request").await;
-    expect_reason(&mut witness);
+    witness.wait_for_log(REASON);
 }
