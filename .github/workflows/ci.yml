@@ -62,7 +62,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # `semver` compares with the commit of the newest release.
+          # `semver` compares with the commit of the last release.
           fetch-depth: 0
       # It downloads Lean, cargo-semver-checks and the oldest compilers.
       - uses: mamba-org/setup-micromamba@v3

@@ -22,7 +22,7 @@ use steps::{ALIASES, Step, called};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Run everything, as before a release: the marked steps, all inputs of the slowest tests, and all earlier releases
+    /// Run everything, as before a release: the marked steps, all inputs of the slowest tests, and the firmware of the last release
     #[arg(long)]
     long: bool,
     /// Fail if this machine cannot run a step or a part of it, instead of skipping that

@@ -1,4 +1,4 @@
-// Clusters that begin with images of the newest release. `cargo xtask board-upgrade` builds those, and runs this file.
+// Clusters that begin with images of the last release. `cargo xtask board-upgrade` builds those, and runs this file.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../src/cluster.js";
@@ -46,7 +46,7 @@ test("a service is upgraded and rolled back under writes", () => {
   play(OLD, 3, script);
 });
 
-test("the newest release reads a store that has a commit index and no cluster ID", () => {
+test("the last release reads a store that has a commit index and no cluster ID", () => {
   const cluster = new Cluster(image("RAFTBARE_LIGHTS_UF2"), 3, 1);
   bootFrom(cluster, "dead-member", [1, 3]);
   const script = `kill 2

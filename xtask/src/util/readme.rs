@@ -10,7 +10,7 @@ use std::{
     process::{Child, ChildStdout, Command, Stdio},
 };
 
-/// The base port of the example `locks`, which the READMEs of earlier releases show. Node 1 listens on the next port.
+/// The base port of the example `locks`. Node 1 listens on the next port.
 const PORT: &str = "7100";
 /// The environment variable that replaces [`PORT`], so that the compiled example can use any free ports.
 const VARIABLE: &str = "RAFTBARE_PORT";

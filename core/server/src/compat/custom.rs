@@ -106,25 +106,11 @@ pub fn has_last_copy(id: u64, data_dir: &Path) -> bool {
 }
 
 async fn finish_recovery(id: u64, recovery: Recovery, witnesses: Witnesses) -> Result<(), Stop> {
-    match (recovery.unregistered, &recovery.last_copy) {
-        (None, _) => {}
-        // A node with the marker cannot start, so it can never learn that address.
-        (Some(other), Some(_)) => warn!(
-            "this store has no address for node {other}, so nothing checks that server: start this node only if the other \
-             servers are stopped, and none of them was recovered"
-        ),
-        (Some(other), None) => {
-            let text = format!(
-                "node {id} cannot be recovered: its store has no address for node {other}, so nothing can check that server. \
-                 If a majority can run, start this node instead. Otherwise, make sure that the other servers stay off, create \
-                 the empty file `node-{id}.last-copy` in the data directory, and repeat this"
-            );
-            return Err(Stop::usage(text).with_kind(StopKind::WrongData));
-        }
-    }
     recovery.check_membership(None).await?;
     let has_witnesses = matches!(witnesses, Witnesses::Dismiss(_));
     recovery.check_quorum_lost(has_witnesses).await?;
+    // This comes after the checks, so that nobody creates the marker for a recovery that they refuse.
+    check_all_registered(id, &recovery)?;
     if let Witnesses::Dismiss(configured) = witnesses {
         let parse = |(id, text): (u64, String)| Ok((id, WitnessEndpoint::parse(&text)?));
         let endpoints: Result<_, String> = configured.into_iter().map(parse).collect();
@@ -132,6 +118,27 @@ async fn finish_recovery(id: u64, recovery: Recovery, witnesses: Witnesses) -> R
         recovery.dismiss_witnesses(&endpoints, None, remedy).await?;
     }
     recovery.finish()
+}
+
+/// Fails if a member has no address at which to check it, unless the node has the marker of a last copy.
+fn check_all_registered(id: u64, recovery: &Recovery) -> Result<(), Stop> {
+    let Some(other) = recovery.unregistered else {
+        return Ok(());
+    };
+    // A node with the marker cannot start, so it can never learn that address.
+    if recovery.last_copy.is_some() {
+        warn!(
+            "this store has no address for node {other}, so nothing checks that server: start this node only if the other \
+             servers are stopped, and none of them was recovered"
+        );
+        return Ok(());
+    }
+    let text = format!(
+        "node {id} cannot be recovered: its store has no address for node {other}, so nothing can check that server. If a \
+         majority can run, start this node instead. Otherwise, make sure that the other servers stay off, create the empty \
+         file `node-{id}.last-copy` in the data directory, and repeat this. If you then do not recover, delete that file again"
+    );
+    Err(Stop::usage(text).with_kind(StopKind::WrongData))
 }
 
 /// Validates a witness endpoint in the form that [`Builder::witness`] takes.

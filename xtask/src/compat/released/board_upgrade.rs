@@ -1,4 +1,4 @@
-//! Clusters of emulated Picos with images of the newest release and of today.
+//! Clusters of emulated Picos with images of the last release and of today.
 
 use super::{sources::read, versions::NEWEST};
 use crate::{

@@ -2,7 +2,7 @@
 //!
 //! In a package of their own, cargo would choose other features for the dependencies, and compile these again.
 
-use super::{libraries::Libraries, sources::code, versions::Release};
+use super::{libraries::Libraries, sources::code, versions::NEWEST};
 use crate::{
     setup::rustc::{self, linker},
     util::{checksums::sha256, process::run},
@@ -35,7 +35,7 @@ pub(super) enum Output {
 pub(super) struct Compiler {
     pub(super) libraries: Libraries,
     pub(super) flags: Vec<String>,
-    /// The name of the directory for the results, inside that of a release.
+    /// The name of the directory for the results, inside that of the release.
     pub(super) variant: &'static str,
 }
 
@@ -70,29 +70,23 @@ impl Compiler {
     }
 
     /// Compiles a released library. Later sources get it instead of today's library of that name.
-    pub(super) fn add(&mut self, release: Release, name: &str, package: &str) -> Result<()> {
-        let source = release.sources()?.join(package).join("src/lib.rs");
+    pub(super) fn add(&mut self, name: &str, package: &str) -> Result<()> {
+        let source = NEWEST.sources()?.join(package).join("src/lib.rs");
         self.libraries.files.remove(name);
-        let file = self.build(release, name, &source, Output::Library)?;
+        let file = self.build(name, &source, Output::Library)?;
         self.libraries.add(name, file);
         Ok(())
     }
 
     /// Compiles a source, unless its code, its libraries and the flags are unchanged. Returns the result.
-    pub(super) fn build(
-        &self,
-        release: Release,
-        name: &str,
-        source: &Path,
-        output: Output,
-    ) -> Result<PathBuf> {
+    pub(super) fn build(&self, name: &str, source: &Path, output: Output) -> Result<PathBuf> {
         let (flag, file) = match output {
             Output::Check => ("--emit=metadata", format!("{name}.rmeta")),
             Output::Library => ("--crate-type=lib", format!("lib{name}.rlib")),
             Output::Program => ("--crate-type=bin", format!("{name}{EXE_SUFFIX}")),
             Output::Tests => ("--test", format!("{name}{EXE_SUFFIX}")),
         };
-        let directory = release.directory().join(self.variant);
+        let directory = NEWEST.directory().join(self.variant);
         fs::create_dir_all(&directory)?;
         let stamp = directory.join(format!("{file}.done"));
         let file = directory.join(file);
@@ -108,7 +102,7 @@ impl Compiler {
             .env("CARGO_CRATE_NAME", &crate_name)
             .env("CARGO_MANIFEST_DIR", "")
             .env("CARGO_PKG_NAME", name)
-            .env("CARGO_PKG_VERSION", release.version);
+            .env("CARGO_PKG_VERSION", NEWEST.version);
         let mut times = Vec::new();
         for (_, library) in self.libraries_of(&code) {
             times.push(fs::metadata(library)?.modified()?);
@@ -116,7 +110,7 @@ impl Compiler {
         let inputs = sha256(format!("{rustc:?}{times:?}{code}").as_bytes());
         if !file.exists() || !fs::read_to_string(&stamp).is_ok_and(|done| done == inputs) {
             fs::write(&stamp, "")?;
-            let failed = || format!("`{name}` of version {} does not compile", release.version);
+            let failed = || format!("`{name}` of version {} does not compile", NEWEST.version);
             run(&mut rustc).with_context(failed)?;
             fs::write(stamp, inputs)?;
         }

@@ -1,4 +1,4 @@
-//! The firmware of the newest release, on today's library and board packages.
+//! The firmware of the last release, on today's library and board packages.
 
 use super::{
     compiler::{Compiler, Output},
@@ -116,7 +116,7 @@ fn build_changed(
     let tree = NEWEST.sources()?;
     let build = |firmware: &Firmware| {
         let source = tree.join(firmware.source());
-        today.build(NEWEST, firmware.name(), &source, output)
+        today.build(firmware.name(), &source, output)
     };
     changed.into_iter().map(build).collect()
 }

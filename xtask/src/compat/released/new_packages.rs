@@ -1,4 +1,4 @@
-//! The packages that `cargo xtask firmware new` of the newest release writes, on today's libraries.
+//! The packages that `cargo xtask firmware new` of the last release writes, on today's libraries.
 
 use super::{
     sources::{change, emptied, read},

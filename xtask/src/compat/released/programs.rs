@@ -131,7 +131,7 @@ fn examples(compiler: &Compiler, sources: &Path) -> Result<()> {
 fn without_std(compiler: &Compiler, sources: &Path) -> Result<()> {
     let package = "xtask/consumer/no_std";
     let mut compiler = compiler.clone();
-    compiler.add(NEWEST, "consumer", package)?;
+    compiler.add("consumer", package)?;
     let main = sources.join(package).join("src/main.rs");
     build_and_run(&compiler, "consumer_no_std", &main, Output::Program, run)
 }
@@ -166,7 +166,7 @@ fn server_readme(compiler: &Compiler, sources: &Path) -> Result<()> {
     let page = read(&sources.join("core/server/README.md"))?;
     let text = readme::blocks(&page, "rust").next();
     let source = NEWEST.write("server_readme", text.context("no program")?)?;
-    let checked = compiler.build(NEWEST, "server_readme", &source, Output::Check);
+    let checked = compiler.build("server_readme", &source, Output::Check);
     checked.map(drop)
 }
 
@@ -180,7 +180,7 @@ fn tutorials(compiler: &Compiler, sources: &Path) -> Result<()> {
         for (path, text) in titled_blocks(&read(&sources.join(page))?) {
             let source = directory.join(path);
             fs::write(&source, text)?;
-            let build = |output| compiler.build(NEWEST, package, &source, output);
+            let build = |output| compiler.build(package, &source, output);
             match path {
                 "src/lib.rs" => {
                     let library = build(Output::Library)?;
@@ -204,7 +204,7 @@ fn build_and_run(
     output: Output,
     check: Check,
 ) -> Result<()> {
-    run_checked(name, &compiler.build(NEWEST, name, source, output)?, check)
+    run_checked(name, &compiler.build(name, source, output)?, check)
 }
 
 fn run_checked(name: &str, built: &Path, check: Check) -> Result<()> {

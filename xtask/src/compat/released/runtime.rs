@@ -49,7 +49,7 @@ fn build(compiler: &Compiler, directory: &Path, base_port: u16) -> Result<PathBu
     }
     let main = directory.join("src/main.rs");
     change(&main, BASE_PORT, &base_port.to_string())?;
-    compiler.build(NEWEST, "todays_runtime", &main, Output::Program)
+    compiler.build("todays_runtime", &main, Output::Program)
 }
 
 /// The released store names its owner, so node 2 must not start on a copy.

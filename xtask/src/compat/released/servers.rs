@@ -47,7 +47,7 @@ pub(super) fn build(today: &Compiler) -> Result<Vec<(String, PathBuf)>> {
             false => NEWEST.sources()?,
         };
         let file = name.to_lowercase();
-        let built = released.build(NEWEST, &file, &tree.join(source), Output::Program)?;
+        let built = released.build(&file, &tree.join(source), Output::Program)?;
         programs.push((format!("RAFTBARE_{name}_RELEASED"), built));
     }
     Ok(programs)
@@ -71,7 +71,7 @@ fn with_released_libraries(today: &Compiler) -> Result<Compiler> {
     files.retain(|name, _| !name.starts_with("raftbare"));
     compiler.enable(&["ctl", "log", "recording", "sqlite"]);
     for (name, package) in LIBRARIES {
-        compiler.add(NEWEST, name, package)?;
+        compiler.add(name, package)?;
     }
     Ok(compiler)
 }

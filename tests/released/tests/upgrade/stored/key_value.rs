@@ -33,16 +33,20 @@ impl DerefMut for Stored {
 }
 
 impl Stored {
+    pub(super) fn empty(nodes: Nodes) -> Self {
+        Self {
+            nodes,
+            text: String::new(),
+            acknowledged: 0,
+        }
+    }
+
     /// Copies the stores, and gives new addresses to nodes 1 to `count`. Starts no process.
     pub(super) fn unpack(name: &str, count: u64) -> Self {
-        let nodes = Nodes::stopped(count);
+        let mut stored = Self::empty(Nodes::stopped(count));
         let files = directory().join(format!("{name}.store"));
-        unpack_directory(&files, nodes.processes.dir()).unwrap();
-        let mut stored = Self {
-            nodes,
-            text: read(&files.with_extension("txt")).unwrap(),
-            acknowledged: 0,
-        };
+        unpack_directory(&files, stored.processes.dir()).unwrap();
+        stored.text = read(&files.with_extension("txt")).unwrap();
         stored.acknowledged = stored.number("acknowledged writes");
         stored
     }

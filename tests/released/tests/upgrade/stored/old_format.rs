@@ -8,6 +8,7 @@ use raftbare_kv::client::survey;
 
 use super::key_value::Stored;
 use crate::clients::RetriedWrite;
+use crate::nodes::Nodes;
 use crate::versions::Version::Today;
 
 /// More than the nodes' `--snapshot-after`.
@@ -186,6 +187,28 @@ async fn recover_does_not_take_an_unregistered_member_for_stopped() {
     recover_with_marker(&cluster, 1, "2,3");
     cluster.start(&[1]);
     cluster.expect_all_writes().await;
+}
+
+/// A marker that the operator creates in vain would keep the node from starting, and claim that it has the last copy.
+#[tokio::test]
+#[ignore = "needs the servers' binaries: run `cargo xtask released`"]
+async fn recover_advises_no_marker_while_the_registered_members_have_a_quorum() {
+    let mut nodes = Nodes::stopped(5);
+    (1..=4).for_each(|id| nodes.start_node(id, Today));
+    let mut cluster = Stored::empty(nodes);
+    for id in 1..=4 {
+        until_registered(&cluster, id).await;
+    }
+    cluster.write(1).await;
+    cluster.expect_applied(1).await;
+    cluster.processes[1].kill();
+    cluster.write(1).await;
+    let refused = cluster.recover("1", "2,3,4,5");
+    let error = String::from_utf8_lossy(&refused.stderr);
+    assert!(
+        error.contains("still has a quorum") && !error.contains("last-copy"),
+        "{error}"
+    );
 }
 
 /// Follows the advice of `recover`, which cannot check the other servers.

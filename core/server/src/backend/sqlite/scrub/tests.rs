@@ -247,13 +247,17 @@ fn the_check_follows_a_changed_schema() {
     assert_eq!(compare(&mut nodes, 1, ""), "g\",g\"_content,t");
 }
 
+/// Nodes that have stopped at different positions in format 1 have different checksums, which nothing advances.
 #[test]
-fn before_the_upgrade_the_stored_state_has_the_format_of_0_1_4() {
-    let mut node = Node::new(&format!(
-        "CREATE TABLE gifts AS {} SELECT i FROM n",
-        numbers(2000)
-    ));
-    let value = node.apply("", false).unwrap().total.value;
-    let old = Some((value, 1u64, "gifts", vec![Value::Integer(960)]));
-    assert_eq!(node.stored(), postcard::to_allocvec(&old).unwrap());
+fn the_stored_checksums_of_format_1_are_dropped_in_format_2() {
+    let mut nodes = pair("CREATE TABLE gifts (name)", ["", ""]);
+    for (value, node) in (1_u32..).zip(&mut nodes) {
+        let old = Some((value, 1_u64, "gifts", vec![Value::Integer(960)]));
+        let old = postcard::to_allocvec(&old).unwrap();
+        node.scrub = Scrub::decode(&old).unwrap();
+        assert_eq!(node.apply("", false), None);
+        assert_eq!(node.stored(), old);
+    }
+    let [one, two] = nodes.map(|mut node| node.apply("", true).unwrap());
+    assert_eq!(one, two);
 }
