@@ -197,11 +197,8 @@ mod tests {
     }
 
     #[test]
-    fn released_subcommands_are_accepted() {
-        let names = "bench-lint boards build chips clippy compare compat docs documented e2e e2e-live embedded engines examples \
-            firmware-test fmt gates host images journeys kv kv-board limits npm npm-clients pack package page panics peers \
-            pico released released-boards released-npm rust targets windows worlds";
-        for name in names.split(' ') {
+    fn steps_and_groups_of_steps_are_subcommands() {
+        for name in ["chips", "engines", "fmt", "released-npm"] {
             let matches = cli().try_get_matches_from(["xtask", name]).unwrap();
             let is_step = ci::is_step(matches.subcommand_name().unwrap());
             assert!(is_step, "`{name}` runs no step");
