@@ -94,6 +94,18 @@ mod tests {
         bytes
     }
 
+    /// A replay can reach the end of the old format before the transport has learned an address.
+    #[test]
+    fn the_addresses_of_added_nodes_outlast_the_old_format() {
+        let mut machine = Machine::default();
+        let (id, address) = (4, "there:1".to_owned());
+        machine
+            .old
+            .apply_command(1, Command::Address { id, address });
+        machine.hand_over();
+        assert_eq!(machine.old.addresses()[&4], "there:1");
+    }
+
     #[test]
     fn the_first_membership_entry_ends_the_old_format() {
         let mut state = Replicated::default();
