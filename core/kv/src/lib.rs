@@ -28,4 +28,4 @@ mod util;
 pub mod v1;
 
 pub use lab::processes::free_ports;
-pub use util::failure::Failure;
+pub use util::failure;
