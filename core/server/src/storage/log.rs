@@ -20,6 +20,7 @@ mod segments;
 mod snapshot_file;
 
 pub use error::{Cause, StoreError};
+#[cfg(any(test, feature = "sqlite"))]
 pub(crate) use files::DiskDirectory;
 pub use files::{Directory, StoreFile};
 pub use log_store::LogStore;
