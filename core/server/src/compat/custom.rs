@@ -78,7 +78,7 @@ impl Custom {
     }
 }
 
-/// What [`recover`] does about the cluster's witnesses.
+/// What [`recover_in`] does about the cluster's witnesses.
 #[derive(Debug)]
 pub enum Witnesses {
     /// The witnesses must be dismissed first. The optional node ID and endpoint override the membership for one witness.
