@@ -100,11 +100,17 @@ async fn a_database_server_of_0_1_4_is_refused_until_it_is_upgraded() {
     cluster.expect_progress([&mut second]);
     expect_refusal(cluster.address(2), "0.1.4/handshakes/node.request").await;
     let old = OldNode::listen(cluster.address(1), "0.1.4/handshakes/node.response").await;
-    cluster.expect_ctl(Today, "status --dir 2", 4, REASON);
     old.expect_no_messages().await;
 
     let first = cluster.start_initial(Today, 1, 3);
-    cluster.expect_no_divergence(&mut [first, second, third]);
+    let mut nodes = [first, second, third];
+    cluster.expect_no_divergence(&mut nodes);
+
+    // The status asks at the address in the membership, which is this test's only since node 1 has run.
+    nodes[0].kill();
+    let old = OldNode::listen(cluster.address(1), "0.1.4/handshakes/node.response").await;
+    cluster.expect_ctl(Today, "status --dir 2", 4, REASON);
+    old.expect_no_messages().await;
 }
 
 #[tokio::test]
