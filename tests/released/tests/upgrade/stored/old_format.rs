@@ -110,10 +110,19 @@ async fn an_uncommitted_end_of_the_old_format_is_replaced() {
     assert!(ids[0].is_some() && ids == [ids[0]; 3], "{ids:?}");
 }
 
+const ADDED: &str = "0.1.12/old-format/added";
+
 /// Only the old state has the address of node 4, which was added in the old format.
+///
+/// The cases run in turn. Both copies of the cluster dial that address, and its node cannot tell them apart.
 #[tokio::test]
 #[ignore = "needs the servers' binaries: run `cargo xtask released`"]
-async fn an_added_member_that_is_down_at_the_upgrade_returns_by_itself() {
+async fn an_added_member_that_is_down_at_the_upgrade_returns() {
+    returns_by_itself().await;
+    is_added_again().await;
+}
+
+async fn returns_by_itself() {
     let mut cluster = Stored::unpack(ADDED, 3);
     cluster.start(&[1, 2, 3]);
     cluster.write(1).await;
@@ -123,12 +132,8 @@ async fn an_added_member_that_is_down_at_the_upgrade_returns_by_itself() {
     cluster.expect_all_writes().await;
 }
 
-const ADDED: &str = "0.1.12/old-format/added";
-
 /// A snapshot in the new format has dropped that address.
-#[tokio::test]
-#[ignore = "needs the servers' binaries: run `cargo xtask released`"]
-async fn an_added_member_that_is_down_for_long_is_added_again() {
+async fn is_added_again() {
     let mut cluster = Stored::unpack(ADDED, 3);
     for _ in 0..2 {
         cluster.kill_all();
