@@ -9,7 +9,7 @@
 //! Disks, network and clock are simulated, and the crate `fastrand` draws the timeouts.
 //!
 //! ```
-//! use raftbare::replica::{Batch, Change, Output, Problem, Replica, ReplicaOptions, Snapshot, Stored};
+//! use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Stored};
 //! use raftbare::{LogIndex, NodeId, Role};
 //! use std::collections::BTreeMap;
 //!
@@ -88,9 +88,6 @@
 //!     }
 //!
 //!     fn store_and_execute(&mut self, network: &mut Network) -> Result<()> {
-//!         if self.replica.problems().any(|problem| problem == Problem::LeaderLacksCommits) {
-//!             return Err("this disk may have the last copy of acknowledged writes".into());
-//!         }
 //!         while let Some(batch) = self.replica.next_batch() {
 //!             if let Err(error) = self.disk.save(&batch) {
 //!                 self.replica.storage_failed(batch);
@@ -235,7 +232,7 @@
 //! | run [the timer](crate::guide::timer) | [`handle_timeout`](Replica::handle_timeout), [`failed_elections`](Replica::failed_elections) |
 //! | store, and get the [`Output`]s | [`next_batch`](Replica::next_batch), then [`persisted`](Replica::persisted) or [`storage_failed`](Replica::storage_failed) |
 //! | compact the log | [`wants_snapshot`](Replica::wants_snapshot), [`begin_snapshot`](Replica::begin_snapshot), then [`finish_snapshot`](Replica::finish_snapshot) or [`abandon_snapshot`](Replica::abandon_snapshot) |
-//! | find the leader, log what is wrong, and stop at [`Problem::LeaderLacksCommits`] | [`node`](Replica::node), [`problems`](Replica::problems) |
+//! | find the leader, and log what is wrong | [`node`](Replica::node), [`problems`](Replica::problems) |
 //!
 //! The rest is optional:
 //!
@@ -345,7 +342,6 @@
 //!   Let only one process open a store at a time.
 //! - A lost store looks like a new one, so create a store only on an explicit command. Never reuse the node ID of a node whose
 //!   store is lost: [remove](Replica::remove_member) that node, and [add](Replica::add_member) a new one.
-//! - At [`Problem::LeaderLacksCommits`], stop before the next batch, and do not restart the node. Its store may be the last copy.
 //! - Call [`create_cluster`](Replica::create_cluster) only for a new cluster, and never at a node that joins.
 //!
 //! **Batches and outputs**
@@ -405,6 +401,8 @@ mod inputs;
 
 mod store;
 
+mod last_copy;
+
 mod propose;
 
 mod read;
@@ -443,6 +441,7 @@ mod window;
 pub use batch::{Batch, Change, Record, Value};
 pub use chunks::{ChunkToSend, ChunkToStore};
 pub use envelope::Envelope;
+pub use last_copy::SEAL;
 pub use options::ReplicaOptions;
 pub use outputs::{Output, Outputs};
 pub use payloads::Payload;
@@ -490,6 +489,8 @@ pub struct Replica<P> {
     /// The liveness of the other members, while this node leads.
     contacts: Contacts,
     exclusion: Exclusion,
+    /// Whether the store has the [seal](last_copy).
+    has_stored_seal: bool,
     /// See [`failed_elections`](Self::failed_elections).
     failed_elections: u8,
     /// The reply to the latest chunk, or a notice. Sent with the next batch.

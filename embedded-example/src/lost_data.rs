@@ -9,7 +9,7 @@ pub(crate) const EXCLUDED: &str = "has lost data and is excluded: remove it at a
                                    erase its store with `format yes`, and let it join as a new node";
 
 pub(crate) const LAST_COPY: &str = "the leader lacks writes that this node has committed. This flash may have the only copy: \
-                                    disconnect this board before the leader overwrites it";
+                                    read its data, then replace this board";
 
 pub(crate) fn is_excluded<P: Payload>(replica: &Replica<P>) -> bool {
     has(replica, Problem::LostData)

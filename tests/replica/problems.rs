@@ -151,7 +151,7 @@ fn excluded_members_report_lost_data_until_they_are_added_again() {
 }
 
 #[test]
-fn a_last_copy_is_reported_beside_other_problems_until_it_is_overwritten() {
+fn a_last_copy_outlasts_restarts_and_the_snapshots_of_the_others() {
     let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     let older = cluster.member(2).store.clone();
     cluster.isolated.insert(3);
@@ -165,12 +165,11 @@ fn a_last_copy_is_reported_beside_other_problems_until_it_is_overwritten() {
     cluster.elect(3);
     cluster.isolated.clear();
     cluster.fire_timer(3);
-    assert_eq!(problems(&mut cluster, 1), [Problem::LeaderLacksCommits]);
-
-    cluster.isolated.insert(1);
-    cluster.fire_timer(1);
     let both = [Problem::LeaderLacksCommits, Problem::NoLeader];
     assert_eq!(problems(&mut cluster, 1), both);
+    let log = cluster.replica(1).node().log().clone();
+    cluster.crash(1);
+    cluster.fire_timer(1);
 
     (0..3).for_each(|_| _ = cluster.propose(3, b"later"));
     cluster.settle();
@@ -178,9 +177,8 @@ fn a_last_copy_is_reported_beside_other_problems_until_it_is_overwritten() {
     assert!(cluster.snapshot(3) && cluster.snapshot(2));
     cluster.isolated.clear();
     cluster.fire_timer(3);
-    cluster.elect(2);
-    cluster.assert_equal_states();
-    assert_eq!(problems(&mut cluster, 1), []);
+    assert_eq!(problems(&mut cluster, 1), both);
+    assert_eq!(cluster.replica(1).node().log(), &log);
 }
 
 #[test]
@@ -280,7 +278,7 @@ fn each_problem_says_what_to_do() {
         ),
         (Problem::SnapshotDamaged, "checksum: let another node lead"),
         (Problem::LostData, "is excluded: remove it"),
-        (Problem::LeaderLacksCommits, "stop it, and keep its store"),
+        (Problem::LeaderLacksCommits, "recover it, or replace it"),
         (Problem::BeingRemoved, "keep it running until"),
         (Problem::Unreachable { node: id(3) }, "to node 3: check"),
         (Problem::RefusedBy { node: id(3) }, "node 3 refuses"),

@@ -13,6 +13,27 @@ impl Node {
         follows
     }
 
+    /// §5.2: replaces the vote of this follower, and forgets its leader.
+    #[cold]
+    pub(crate) fn vote_without_leader(&mut self, id: NodeId) {
+        self.set_voted_for(id);
+        self.end_contact();
+    }
+
+    /// §5.2: forgets that a leader has contradicted this node, and moves to the next term, in which its vote is free.
+    pub(crate) fn leave_contradiction(&mut self) {
+        self.contradicted_commit = None;
+        if let Some(term) = self.current_term.checked_next() {
+            self.become_follower(term);
+        }
+    }
+
+    /// §5.2: handles the timeout of a follower that must not campaign.
+    pub(crate) fn sit_out_timeout(&mut self) {
+        self.actions.set_election_timeout = true;
+        self.end_contact();
+    }
+
     /// thesis §6.2: records for how many timeouts of this leader each follower has given no sign of life.
     pub(crate) fn record_silences(&mut self, silence_of: impl Fn(NodeId) -> u32) {
         if let RoleState::Leader(leader) = &mut self.role {

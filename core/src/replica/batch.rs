@@ -79,7 +79,8 @@ impl<P> Batch<P> {
         self.rare.as_ref()?.state.as_ref()
     }
 
-    /// The term and the vote, if one of them has changed (figure 2).
+    /// The term and the vote, if one of them has changed (figure 2). Store all 64 bits of the vote, which can be the
+    /// [`SEAL`](super::SEAL).
     #[must_use]
     pub fn hard_state(&self) -> Option<(Term, Option<NodeId>)> {
         let rare = self.rare.as_ref()?;

@@ -72,8 +72,9 @@ pub enum Problem {
     LostData,
     /// A leader and this node have committed different entries at one index, so other nodes have lost data.
     ///
-    /// **Stop this node before its next batch, and keep its store,** which may have the only copy of acknowledged writes. Do not
-    /// restart it: a restart, or the leader's next snapshot, overwrites them. The problem ends when the commit index rises.
+    /// This node may have the only copy of acknowledged writes. So it takes no more part in its cluster, even after a restart.
+    /// To keep its writes, [`recover`](super::Replica::recover) it. To keep the leader's, replace it. If that leader
+    /// did not belong in this cluster, remove the cause, and [`unseal`](super::Replica::unseal) this node.
     LeaderLacksCommits,
     /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
     WitnessInUse {
@@ -271,7 +272,7 @@ impl fmt::Display for Problem {
                 "this node has lost data and is excluded: remove it, then add it with an empty store and a new node ID",
             ),
             Self::LeaderLacksCommits => f.write_str(
-                "the leader lacks committed entries, and this node may have the only copy: stop it, and keep its store",
+                "the leader lacks committed entries, and this node may have the only copy: recover it, or replace it",
             ),
             Self::Unreachable { node } => write!(
                 f,

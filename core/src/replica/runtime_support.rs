@@ -60,7 +60,7 @@ impl<P: Payload> Replica<P> {
     /// data: the replica drops its log when the snapshot is complete.
     #[must_use]
     pub fn snapshot_in(&self, envelope: &[u8]) -> Option<(NodeId, Snapshot)> {
-        chunk_in(envelope, &self.output.options.envelope_limits())
+        chunk_in(envelope, &self.output.options.envelope_limits()).filter(|_| !self.is_sealed())
     }
 
     /// Returns the bytes that the log entries after this index take in memory, as

@@ -8,6 +8,7 @@ use super::batch::{Outbox, Stall, Store};
 use super::contacts::Contacts;
 use super::exclusion::Exclusion;
 use super::flow::Flows;
+use super::last_copy::SEAL;
 use super::options::ReplicaOptions;
 use super::outputs::OutputState;
 use super::payloads::{Payload, PayloadLog};
@@ -72,6 +73,7 @@ impl<P: Payload> Replica<P> {
         node.make_timer_periodic();
         let start = node.log().snapshot_position().index;
         Self {
+            has_stored_seal: node.voted_for() == Some(SEAL),
             node,
             snapshot_checksum: snapshot.as_ref().map_or(0, Snapshot::checksum),
             payloads: PayloadLog::new(start),

@@ -2,6 +2,7 @@
 
 use super::Replica;
 use super::batch::{Batch, Rare, RareParts, Store};
+use super::last_copy::SEAL;
 use super::outputs::{Outputs, Phase};
 use super::payloads::Payload;
 use super::send_snapshot::may_continue_transfers;
@@ -94,8 +95,13 @@ impl<P: Payload> Replica<P> {
             self.report_stored(&mut batch);
             self.spare_payloads = batch.payloads;
             self.spare_payloads.clear();
-            if let Some(reply) = batch.rare.and_then(|rare| rare.chunk_reply) {
-                self.output.outbox.chunk_reply = Some(reply);
+            if let Some(rare) = batch.rare {
+                if let Some(state) = &rare.state {
+                    self.has_stored_seal = state.voted_for == Some(SEAL);
+                }
+                if let Some(reply) = rare.chunk_reply {
+                    self.output.outbox.chunk_reply = Some(reply);
+                }
             }
             self.release();
         }

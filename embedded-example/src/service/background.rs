@@ -26,7 +26,8 @@ pub enum BackgroundError {
     /// arrived. The member catches up when the writes slow down.
     MemberOutpaced(u8),
     /// The leader lacks writes that this node has committed, as after the rollback of another board's flash. This flash may have
-    /// the only copy of them, until the leader's next snapshot overwrites it.
+    /// the only copy of them, so the node takes no more part in its cluster until [`unseal`](Service::unseal).
+    /// `read_stale` still works.
     LeaderLacksCommits,
 }
 
@@ -66,7 +67,10 @@ impl fmt::Display for BackgroundError {
                 f.write_str(JSON_ATTRIBUTES)
             }
             Self::MemberOutpaced(id) => write!(f, "node {id} cannot catch up: write less for a while"),
-            Self::LeaderLacksCommits => f.write_str(crate::lost_data::LAST_COPY),
+            Self::LeaderLacksCommits => {
+                f.write_str(crate::lost_data::LAST_COPY)?;
+                f.write_str(". Or disconnect the leader, and type `unseal yes`")
+            }
             Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),
         }
     }

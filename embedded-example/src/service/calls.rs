@@ -30,6 +30,8 @@ pub(super) enum Call<M> {
     Change(Change),
     /// Read the [`MemberSlot`](super::member_slot::MemberSlot) with this node ID, and ask the boards for fresh sightings.
     ReadSlot(u8),
+    /// Take part in the cluster again.
+    Unseal,
     /// A linearizable read.
     Read(Box<Read<M>>),
     /// A stale read of the local state.

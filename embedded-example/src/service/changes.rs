@@ -58,6 +58,12 @@ impl<M: StateMachine> Service<M> {
         }
     }
 
+    /// Lets this board take part again after [`LeaderLacksCommits`](super::BackgroundError::LeaderLacksCommits). First
+    /// disconnect the board with the wrong flash: as a leader, it can overwrite the writes of this board.
+    pub async fn unseal(&self) -> Result<(), Error> {
+        self.call(Call::Unseal).await.map(drop)
+    }
+
     async fn clear_slot(&self, id: u8) -> Result<(), Error> {
         for removal in self.slot(id).await?.steps_to_remove() {
             self.change(removal, Instant::now()).await?;

@@ -39,6 +39,10 @@ impl<M: StateMachine> Service<M> {
             ("format", _) => console.answer(format_args!(
                 "error this store may be the last copy: {ERASE}"
             )),
+            ("unseal", "yes") => match self.unseal().await {
+                Ok(()) => console.answer(format_args!("ok unsealed")),
+                Err(error) => console.answer(format_args!("error {error}")),
+            },
             ("echo", state @ ("on" | "off")) => {
                 console.set_echo(state == "on");
                 console.answer(format_args!("ok echo"));

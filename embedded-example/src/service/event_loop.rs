@@ -207,6 +207,10 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 let result = read(self.engine.machine());
                 return calls.complete(call, Ok(Response::Read(result)));
             }
+            Call::Unseal => {
+                self.engine.replica_mut().unseal();
+                return calls.complete(call, Ok(Response::Written(Vec::new())));
+            }
             _ if self.is_removed => return calls.complete(call, Err(Error::Removed)),
             Call::ReadSlot(id) => {
                 return calls.complete(call, Ok(Response::Read(Box::new(self.probe_slot(id)))));

@@ -60,6 +60,8 @@ const EXCEPTIONS: &[&str] = &[
     "bootstrap_on_disk",
     // It may lose committed entries, which the checker must report. The operator of the test `engine` calls it.
     "recover",
+    // These disks lose no data, so no replica is sealed.
+    "unseal",
 ];
 
 fn world(seed: u64) -> Simulation<VariedServer<Vec<u8>>> {
