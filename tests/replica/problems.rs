@@ -1,7 +1,7 @@
 //! The problems that a replica reports to its operator, and tickets that nobody waits for.
 
 use raftbare::LogIndex;
-use raftbare::replica::{Problem, Refusal, Replica, ReplicaOptions, Ticket};
+use raftbare::replica::{Problem, Refusal, Replica, ReplicaOptions, SEAL, Ticket};
 use raftbare_tests::values::{id, joint, with_non_voters};
 
 use crate::cluster::{Cluster, options};
@@ -148,6 +148,20 @@ fn excluded_members_report_lost_data_until_they_are_added_again() {
     cluster.replica(1).add_member(id(5)).expect("it leads");
     (0..3).for_each(|_| cluster.fire_timer(1));
     assert_eq!(problems(&mut cluster, 5), []);
+}
+
+#[test]
+fn a_node_with_a_cluster_of_its_own_keeps_its_log_when_it_is_added() {
+    let mut cluster = Cluster::<Vec<u8>>::bootstrapped(1, &options());
+    cluster.add(2);
+    cluster.replica(2).create_cluster(&[id(2)]);
+    let log = cluster.replica(2).node().log().clone();
+    cluster.replica(1).add_member(id(2)).unwrap();
+    cluster.run(1);
+    cluster.deliver();
+    assert!(!cluster.replica(2).node().role().is_leader());
+    assert_eq!(cluster.replica(2).node().voted_for(), Some(SEAL));
+    assert_eq!(cluster.replica(2).node().log(), &log);
 }
 
 #[test]

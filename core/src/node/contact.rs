@@ -13,9 +13,11 @@ impl Node {
         follows
     }
 
-    /// §5.2: replaces the vote of this follower, and forgets its leader.
+    /// §5.2: becomes a follower without a leader, and replaces its vote.
     #[cold]
     pub(crate) fn vote_without_leader(&mut self, id: NodeId) {
+        self.resign();
+        self.become_follower(self.current_term);
         self.set_voted_for(id);
         self.end_contact();
     }

@@ -3,7 +3,7 @@
 //! Only `Replica` calls these functions, so a program that uses a `Node` alone does not contain them.
 
 use super::{Node, RoleState};
-use crate::{LogPosition, MessageSeqNo, NodeId};
+use crate::{LogPosition, MessageHeader, MessageSeqNo, NodeId};
 
 impl Node {
     /// §6: returns whether this node is the leader, but not a member of the final configuration in force. It steps down
@@ -29,6 +29,17 @@ impl Node {
         };
         let mut configs = self.log.configs_from(self.log.snapshot_position().index);
         !stays && configs.any(|config| config.contains(self.id))
+    }
+
+    /// §5.2, §6: returns whether the leader that has made this call proves that there are two clusters.
+    ///
+    /// A node that has elected itself as the only voter is part of every majority from that term on. So a node that it has
+    /// not added can lead such a term only in another cluster, or after this node has lost data.
+    pub(crate) fn is_rival(&self, call: MessageHeader) -> bool {
+        self.voted_for == Some(self.id)
+            && call.term >= self.current_term
+            && !self.config().contains(call.from)
+            && self.is_only_voter()
     }
 
     /// Returns the highest sequence number that this follower has answered. `None` if it has not answered any call, or if

@@ -110,7 +110,7 @@ impl Node {
         self.timeouts_sat_out < self.options.campaign_delay && !self.is_only_voter()
     }
 
-    fn is_only_voter(&self) -> bool {
+    pub(super) fn is_only_voter(&self) -> bool {
         is_majority(self.config(), &|id| id == self.id)
     }
 }

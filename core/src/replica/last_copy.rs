@@ -42,12 +42,9 @@ impl<P: Payload> Replica<P> {
         self.node.voted_for() == Some(SEAL)
     }
 
-    /// Call this after each call of a leader, before any other input.
-    pub(super) fn seal_if_contradicted(&mut self) {
-        if self.node.is_contradicted() {
-            self.node.vote_without_leader(SEAL);
-            self.incoming = None;
-        }
+    pub(super) fn seal(&mut self) {
+        self.node.vote_without_leader(SEAL);
+        self.incoming = None;
     }
 
     /// A runtime may exit at the report, so the report waits until the store has the seal.

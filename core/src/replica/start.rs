@@ -113,7 +113,8 @@ impl<P: Payload> Replica<P> {
     /// entries, a snapshot or a configuration.
     ///
     /// Call this at one node of a new cluster, and just start the other voters. **Never call it at a node that joins.** That node
-    /// would start a second cluster, and if you add it later, its state can differ from the others' without a report.
+    /// would start a second cluster. If it is the only voter there, adding it fails, and it reports
+    /// [`LeaderLacksCommits`](super::Problem::LeaderLacksCommits). Otherwise its state can differ from the others' without a report.
     ///
     /// **The state must be empty:** a member that you add later can get just the log, and would lack all other data. To begin with
     /// data, use [`bootstrap`](Self::bootstrap).
