@@ -449,7 +449,7 @@ pub use problem::{Problem, Trouble};
 pub use runtime_support::QuorumCheck;
 pub use snapshot::{NewSnapshot, Snapshot};
 pub use stored::{STATE_KEY, Stored, StoredError};
-pub use tickets::{ReadTicket, Refusal, Refused, Ticket};
+pub use tickets::{ChangeOutcome, ReadTicket, Refusal, Refused, Ticket};
 
 use batch::{Stall, Store};
 use chunks::Incoming;

@@ -152,7 +152,7 @@ fn a_new_member_that_never_answers_is_removed_again() {
     cluster.fire_timer(1);
     assert_eq!(
         cluster.take_events(1),
-        ["config 1/103 {1,2,3} for its client"]
+        ["config 1/103 {1,2,3} for its client, abandoned"]
     );
     // A second attempt before the next heartbeat gets as much time.
     add(&mut cluster, 4);
@@ -219,7 +219,7 @@ fn remove_member_cancels_a_pending_addition() {
     cluster.settle();
     let events = [
         "config 1/3 {1,2,3}+{4}",
-        "config 1/4 {1,2,3} for its client",
+        "config 1/4 {1,2,3} for its client, abandoned",
     ];
     assert_eq!(cluster.take_events(1), events);
 }

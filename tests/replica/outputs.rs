@@ -1,7 +1,7 @@
 //! Takes and persists batches, executes the outputs, and checks them against the cluster's history.
 
 use raftbare::LogEntry;
-use raftbare::replica::{Output, Payload};
+use raftbare::replica::{ChangeOutcome, Output, Payload};
 
 use crate::checks::decode_state;
 use crate::cluster::{Cluster, Packet};
@@ -125,14 +125,14 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
                 Output::ConfigCommitted {
                     position,
                     config,
-                    ticket,
+                    outcome,
                 } => {
                     assert!(member.store.holds(position) && member.applied < position.index);
                     member.applied = position.index;
-                    let suffix = if ticket.is_some() {
-                        " for its client"
-                    } else {
-                        ""
+                    let suffix = match outcome {
+                        Some(ChangeOutcome::Done(_)) => " for its client",
+                        Some(ChangeOutcome::Abandoned(_)) => " for its client, abandoned",
+                        None => "",
                     };
                     format!("config {position} {config}{suffix}")
                 }

@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Stored, Ticket};
+use raftbare::replica::{
+    Batch, Change, ChangeOutcome, Output, Replica, ReplicaOptions, Stored, Ticket,
+};
 use raftbare::{ClusterConfig, LogIndex, LogPosition, Message, Role};
 use raftbare_sim::random::Random;
 use raftbare_tests::values::{id, ids};
@@ -81,7 +83,12 @@ impl History {
                 self.commands.entry(node).or_default().push(payload.clone());
                 (ticket, Outcome::Applied)
             }
-            Output::ConfigCommitted { config, ticket, .. } => (ticket, Outcome::Config(config)),
+            Output::ConfigCommitted {
+                config, outcome, ..
+            } => (
+                outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it),
+                Outcome::Config(config),
+            ),
             Output::Unknown(ticket) => (Some(ticket), Outcome::Unknown),
             Output::Rejected(ticket) => (Some(ticket), Outcome::Rejected),
             other => panic!("{other:?}"),

@@ -229,11 +229,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 replica::Output::ConfigCommitted {
                     position,
                     config,
-                    ticket,
+                    outcome,
                 } => emit(Event::ConfigCommitted {
                     position,
                     config,
-                    ticket,
+                    outcome,
                 }),
                 replica::Output::Rejected(ticket) => emit(Event::Rejected(ticket)),
                 replica::Output::Unknown(ticket) => emit(Event::Unknown(ticket)),

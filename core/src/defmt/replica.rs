@@ -34,8 +34,8 @@ impl<P: Payload> Format for Output<'_, P> {
             Self::ConfigCommitted {
                 position,
                 config,
-                ticket,
-            } => write!(f, "ConfigCommitted {} {}, {}", position, config, ticket),
+                outcome,
+            } => write!(f, "ConfigCommitted {} {}, {}", position, config, outcome),
             Self::Rejected(ticket) => write!(f, "Rejected {}", ticket),
             Self::Unknown(ticket) => write!(f, "Unknown {}", ticket),
             Self::ReadReady(ticket) => write!(f, "ReadReady {}", ticket),

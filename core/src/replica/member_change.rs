@@ -1,6 +1,6 @@
 //! [`MemberChange`]: the progress of adding or removing one member (§6, thesis §4.2).
 
-use super::tickets::Ticket;
+use super::tickets::{ChangeOutcome, Ticket};
 use crate::{ClusterConfig, LogIndex, LogPosition, NodeId};
 
 /// The effect of a change on its member.
@@ -21,6 +21,8 @@ pub(crate) struct MemberChange {
     ticket: Ticket,
     /// Whether a client waits for the ticket.
     is_awaited: bool,
+    /// Whether an addition has turned into a removal.
+    is_abandoned: bool,
     step: Step,
 }
 
@@ -52,6 +54,7 @@ impl MemberChange {
             member,
             ticket: Ticket(position),
             is_awaited: true,
+            is_abandoned: false,
             step: Step::Finish(position.index),
         }
     }
@@ -105,6 +108,7 @@ impl MemberChange {
 
     /// Records that the last configuration of this change is proposed at this position, or the joint one before it.
     pub(crate) fn finish(&mut self, kind: Kind, position: LogPosition) {
+        self.is_abandoned = kind != self.kind;
         self.kind = kind;
         self.step = Step::Finish(position.index);
     }
@@ -126,5 +130,13 @@ impl MemberChange {
     /// Returns the ticket if a client waits for it.
     pub(crate) fn into_ticket(self) -> Option<Ticket> {
         self.is_awaited.then_some(self.ticket)
+    }
+
+    /// Returns the outcome of this finished change, if a client waits for it.
+    pub(crate) fn into_outcome(self) -> Option<ChangeOutcome> {
+        match self.is_abandoned {
+            true => self.into_ticket().map(ChangeOutcome::Abandoned),
+            false => self.into_ticket().map(ChangeOutcome::Done),
+        }
     }
 }

@@ -19,10 +19,9 @@ impl<P: Payload> Replica<P> {
     /// as soon as it answers. Until the leader reaches it, the new node reports [`Problem::NoLeader`](super::Problem::NoLeader).
     ///
     /// When the final configuration is committed, you get
-    /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. **You get that output for a failed
-    /// addition too, so check that its `config` contains the node.** If the node does not answer for
+    /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. If the node does not answer for
     /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, the leader removes it
-    /// again. With [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), the leader waits ten times as long during the transfer of a
+    /// again, and the outcome is [`Abandoned`](super::ChangeOutcome::Abandoned). With [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), the leader waits ten times as long during the transfer of a
     /// snapshot, and as long as the budget lasts while the node may be loading it.
     /// If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
     /// ask the new leader for the same change, and it continues from there.
@@ -38,24 +37,6 @@ impl<P: Payload> Replica<P> {
     /// let ticket = replica.add_member(NodeId::new(2))?;
     /// assert!(replica.node().config().non_voters.contains(&NodeId::new(2)));
     /// assert_eq!(replica.add_member(NodeId::new(2)), Ok(ticket));
-    ///
-    /// // Node 2 never answers, so the ticket comes back with a configuration that lacks it.
-    /// let mut is_added = None;
-    /// for _heartbeat in 0..1_000 {
-    ///     replica.handle_timeout();
-    ///     while let Some(batch) = replica.next_batch() {
-    ///         // ... store the batch ...
-    ///         for output in replica.persisted(batch) {
-    ///             if let Output::ConfigCommitted { config, ticket: Some(ended), .. } = &output
-    ///                 && *ended == ticket
-    ///             {
-    ///                 is_added = Some(config.voters.contains(&NodeId::new(2)));
-    ///             }
-    ///             // ... execute the other outputs ...
-    ///         }
-    ///     }
-    /// }
-    /// assert_eq!(is_added, Some(false));
     /// # Ok::<(), raftbare::replica::Refusal>(())
     /// ```
     pub fn add_member(&mut self, id: NodeId) -> Result<Ticket, Refusal> {

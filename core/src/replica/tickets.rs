@@ -27,6 +27,17 @@ impl Ticket {
     }
 }
 
+/// How a change of the configuration has ended, in [`Output::ConfigCommitted`](super::Output::ConfigCommitted).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum ChangeOutcome {
+    /// The change is complete.
+    Done(Ticket),
+    /// The new node of [`add_member`](super::Replica::add_member) is removed again, because it has not answered, or
+    /// because [`remove_member`](super::Replica::remove_member) was called for it.
+    Abandoned(Ticket),
+}
+
 /// Identifies a read. Its outcome is returned once, as [`ReadReady`](super::Output::ReadReady) or
 /// [`ReadLost`](super::Output::ReadLost). Unique until the replica is restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use raftbare::replica::Ticket;
+use raftbare::replica::{ChangeOutcome, Ticket};
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 use raftbare_service::driver::Event;
 
@@ -36,8 +36,8 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
             Event::ConfigCommitted {
                 position,
                 config,
-                ticket,
-            } => self.on_config_committed(position, &config, ticket),
+                outcome,
+            } => self.on_config_committed(position, &config, outcome),
             Event::Rejected(ticket) => {
                 let text = format_args!("another leader has taken over: try again there");
                 self.fail(ticket, text);
@@ -132,12 +132,13 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         &mut self,
         position: LogPosition,
         config: &ClusterConfig,
-        ticket: Option<Ticket>,
+        outcome: Option<ChangeOutcome>,
     ) {
         self.console.say(format_args!("* {position} {config}"));
         if config.is_joint_consensus() {
             return;
         }
+        let ticket = outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it);
         let awaited = self.pending.take(|awaited| match awaited {
             Awaited::Add(proposal, _) => Some(*proposal) == ticket,
             Awaited::Remove(proposal) => proposal.position().index < position.index,

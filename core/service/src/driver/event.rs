@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use raftbare::replica::{Envelope, ReadTicket, Ticket};
+use raftbare::replica::{ChangeOutcome, Envelope, ReadTicket, Ticket};
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 
 use super::fault::Fault;
@@ -67,8 +67,8 @@ pub enum Event<'a, S: ReplicatedState, P> {
         position: LogPosition,
         /// The committed configuration.
         config: ClusterConfig,
-        /// The ticket, if this node proposed the change.
-        ticket: Option<Ticket>,
+        /// The outcome, if this node proposed the change.
+        outcome: Option<ChangeOutcome>,
     },
     /// See [`raftbare::replica::Output::Rejected`].
     Rejected(Ticket),

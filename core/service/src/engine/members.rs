@@ -313,15 +313,9 @@ impl ChangeExecutor {
         })
     }
 
-    /// Handles the end of a configuration change. `is_member` tests the committed configuration.
-    pub(super) fn on_config_committed(
-        &mut self,
-        ticket: Ticket,
-        is_member: impl FnOnce(NodeId) -> bool,
-    ) {
-        if let Some((_, id)) = self.adding.take_if(|(addition, _)| *addition == ticket)
-            && !is_member(NodeId::new(id))
-        {
+    /// Handles the end of an addition that has failed.
+    pub(super) fn on_abandoned(&mut self, ticket: Ticket) {
+        if let Some((_, id)) = self.adding.take_if(|(addition, _)| *addition == ticket) {
             self.unreachable_node = Some(id);
         }
     }

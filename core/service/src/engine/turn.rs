@@ -8,7 +8,7 @@
 use alloc::vec::Vec;
 
 use raftbare::NodeId;
-use raftbare::replica::Payload;
+use raftbare::replica::{ChangeOutcome, Payload};
 
 use super::admission::{self, Admission};
 use super::error::{Error, RequestId};
@@ -328,9 +328,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                     clock.set(state.time_ms(), now_ms);
                 }
             }
-            Event::ConfigCommitted { config, ticket, .. } => {
-                if let Some(ticket) = ticket {
-                    change_executor.on_config_committed(ticket, |id| config.contains(id));
+            Event::ConfigCommitted { outcome, .. } => {
+                if let Some(ChangeOutcome::Abandoned(ticket)) = outcome {
+                    change_executor.on_abandoned(ticket);
                 }
             }
             Event::Rejected(ticket) | Event::Unknown(ticket) => {

@@ -1,7 +1,7 @@
 //! Checks the outputs of the replica by themselves.
 
 use raftbare::codec::{self, Limits};
-use raftbare::replica::{Output, ReadTicket, ReplicaOptions, Ticket};
+use raftbare::replica::{ChangeOutcome, Output, ReadTicket, ReplicaOptions, Ticket};
 use raftbare::{LogIndex, LogPosition, Message};
 
 use super::store::Store;
@@ -59,8 +59,11 @@ impl Told {
                 Self::Applied(position, ticket)
             }
             Output::ConfigCommitted {
-                position, ticket, ..
-            } => Self::Applied(position, ticket),
+                position, outcome, ..
+            } => Self::Applied(
+                position,
+                outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it),
+            ),
             Output::Rejected(ticket) | Output::Unknown(ticket) => Self::End(ticket),
             Output::ReadReady(ticket) | Output::ReadLost(ticket) => Self::ReadEnd(ticket),
         }

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use raftbare::replica::{ChunkToSend, Output, ReadTicket, Snapshot, Ticket};
+use raftbare::replica::{ChangeOutcome, ChunkToSend, Output, ReadTicket, Snapshot, Ticket};
 use raftbare::{LogIndex, LogPosition, Message, NodeId};
 
 use super::Command;
@@ -46,8 +46,11 @@ impl OwnedOutput {
                 ticket,
             } => Self::Apply(position, P::read(payload.as_ref()), ticket),
             Output::ConfigCommitted {
-                position, ticket, ..
-            } => Self::Config(position, ticket),
+                position, outcome, ..
+            } => Self::Config(
+                position,
+                outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it),
+            ),
             Output::Rejected(ticket) => Self::Rejected(ticket),
             Output::Unknown(ticket) => Self::Unknown(ticket),
             Output::ReadReady(ticket) => Self::ReadReady(ticket),
