@@ -17,7 +17,7 @@ pub(super) const MAX_SESSIONS: usize = 32;
 pub struct Config {
     pub(super) id: u8,
     pub(super) seed: u64,
-    /// The initial cluster, with one bit per node ID. `None` if the list was empty or had an invalid ID.
+    /// The initial cluster, with one bit per node ID. `None` if the list is missing or empty, or has an invalid ID.
     first_nodes: Option<u16>,
     heartbeat_ms: u64,
     election_ms: u64,
@@ -31,13 +31,13 @@ impl Config {
     /// The seed is the source of the cluster ID, and tells one blank board from another. Without a noise source, mix in the
     /// serial number of the chip.
     ///
-    /// Without [`first_nodes`](Self::first_nodes), this node is a cluster of its own.
+    /// Without [`first_nodes`](Self::first_nodes), the node [stops](Stop::FirstNodes).
     #[must_use]
     pub const fn new(id: u8, seed: u64) -> Self {
         Self {
             id,
             seed,
-            first_nodes: bit(id),
+            first_nodes: None,
             heartbeat_ms: 100,
             election_ms: 500,
             stale_ms: STALE_MS as u32,

@@ -407,7 +407,7 @@ fn the_status_and_the_console_name_a_missing_heap_limit() {
         let mut cluster = Cluster::<Shelf>::new(1, 1);
         let (service, output) = (cluster.services[0], Wire::default());
         cluster.boards.power_on(1, |parts| {
-            let config = Config::new(parts.id, parts.seed);
+            let config = Config::new(parts.id, parts.seed).first_nodes(&[1]);
             let node = service.run(config, parts.ports, parts.store, board);
             let console = service.console(Wire::default(), output.clone());
             Box::pin(async { join(node, console).await.0 })

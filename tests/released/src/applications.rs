@@ -42,7 +42,7 @@ pub fn run<T>(
     let flash = Flash::holding(image);
     let service = Service::new();
     let store = Store::new(flash.clone(), LAYOUT);
-    let node = service.run_on(Config::new(1, 7), &Nobody, store, Bare);
+    let node = service.run_on(Config::new(1, 7).first_nodes(&[1]), &Nobody, store, Bare);
     let result = simulate(node, work(&service))?;
     Ok((result, flash.bytes()))
 }

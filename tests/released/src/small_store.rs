@@ -36,7 +36,7 @@ impl StateMachine for Bytes {
 fn append(flash: &Flash, seed: u64, count: u32) -> Result<(usize, u64)> {
     let service = Service::<Bytes>::new();
     let store = Store::new(flash.clone(), LAYOUT);
-    let node = service.run_on(Config::new(1, seed), &Nobody, store, Bare);
+    let node = service.run_on(Config::new(1, seed).first_nodes(&[1]), &Nobody, store, Bare);
     simulate(node, async { Ok(service.write(count).await?) })
 }
 

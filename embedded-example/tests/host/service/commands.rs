@@ -19,7 +19,8 @@ fn an_application_adds_commands_with_responses_of_any_length() {
         _ => None,
     };
     cluster.boards.power_on(1, |parts| {
-        let node = service.run(Config::new(1, parts.seed), parts.ports, parts.store, Bare);
+        let config = Config::new(1, parts.seed).first_nodes(&[1]);
+        let node = service.run(config, parts.ports, parts.store, Bare);
         let console = service.console_with(input, output, "put 7 | dump", execute);
         Box::pin(async { join(node, console).await.0 })
     });
