@@ -74,7 +74,7 @@ impl<F: NorFlash> Store<F> {
 
     /// Spreads the wear over these addresses, too: twice as many sectors last twice as long. Their content is lost.
     ///
-    /// A later firmware can make the range longer, but must not make it shorter.
+    /// The range of a later firmware must contain this one.
     ///
     /// # Panics
     ///

@@ -105,6 +105,9 @@ impl<F: NorFlash> Ring<F> {
             }
         }
         self.phase = Phase::Closed;
+        if self.is_moved().await? {
+            return Err(OpenError::OtherLayout);
+        }
         match self.has_later_item().await? || self.has_later_sector().await? {
             true => Err(OpenError::Damaged),
             false => Ok(()),

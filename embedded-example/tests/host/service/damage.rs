@@ -42,7 +42,7 @@ fn a_board_is_healthy_exactly_if_it_would_start_again() {
     for (address, is_healthy, image) in verdicts {
         cluster.swap(1, Some(image));
         // A boot takes damage in the last item for a torn write, but only until another item follows.
-        let starts = cluster.read(1) == numbers && end - address >= 12;
+        let starts = cluster.read(1) == numbers && end - address >= 20;
         assert_eq!(is_healthy, starts, "at {address}");
     }
 }
