@@ -1,6 +1,6 @@
 //! A pump that runs on one board at a time. The boards write only when one of them comes or goes.
 
-use alloc::string::String;
+use alloc::vec::Vec;
 
 use embassy_futures::join::join;
 use embassy_time::{Duration, Instant, with_deadline};
@@ -23,8 +23,9 @@ pub(crate) struct Pump(pub(crate) Presence);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
-    /// Version 0 renewed a lease every second. An old log can still contain this command.
-    Lease(String, String, u64),
+    /// Version 0 renewed a lease every second. An old log can still contain this command. Its two strings are read as bytes,
+    /// because the `Debug` of `String` takes 4 kB of flash.
+    Lease(Vec<u8>, Vec<u8>, u64),
     Roll(Roll),
 }
 
