@@ -1,13 +1,14 @@
-//! A replicated counter: three nodes with UDP and a durable store each. If you run it again, it continues to count.
+//! A replicated counter: three nodes with UDP and a durable store each. Run it with `--new` the first time, and without that
+//! flag to continue counting.
 //!
 //! It has no snapshots and no clients. `docs/tutorials/runtime.md` adds snapshots, and the checks that separate processes
-//! need: it refuses a lost store, another node's store, and datagrams for another node or cluster.
+//! need: it refuses another node's store, and datagrams for another node or cluster.
 
 use std::hash::{BuildHasher, RandomState};
 use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
-use raftbare::replica::{Batch, Change, Output, Problem, Replica, ReplicaOptions, Stored};
+use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Start, Stored};
 use raftbare::{NodeId, Role};
 use redb::{Database, ReadableTable, TableDefinition};
 
@@ -16,35 +17,33 @@ const TABLE: TableDefinition<u64, Vec<u8>> = TableDefinition::new("log");
 const NO_SNAPSHOTS: &str = "this example cannot store, send or load snapshots";
 
 fn main() {
+    let start = match std::env::args().any(|argument| argument == "--new") {
+        true => Start::First,
+        false => Start::Later,
+    };
     let sockets = [1, 2, 3].map(|_| UdpSocket::bind("127.0.0.1:0").expect("a free port"));
     let peers = sockets
         .each_ref()
         .map(|socket| socket.local_addr().unwrap());
-    let run = |(id, socket)| std::thread::spawn(move || run(id, &socket, &peers).unwrap());
+    let run = |(id, socket)| std::thread::spawn(move || run(id, start, &socket, &peers).unwrap());
     let nodes: Vec<_> = (1..).zip(sockets).map(run).collect();
     nodes.into_iter().for_each(|node| node.join().unwrap());
 }
 
-fn run(id: u64, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
+fn run(id: u64, start: Start, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
     socket.set_read_timeout(Some(Duration::from_millis(1)))?;
     let database = Database::create(std::env::temp_dir().join(format!("counter-{id}.redb")))?;
     let mut options = ReplicaOptions::default();
     options.max_call_entries = 512; // A full call fits into a datagram, which macOS limits to 9,216 bytes.
-    let mut replica = Replica::<[u8; 8]>::restart(NodeId::new(id), options, load(&database)?)?;
-    if id == 1 {
-        replica.create_cluster(&[1, 2, 3].map(NodeId::new)); // Does nothing the second time.
+    let mut replica = Replica::restart(NodeId::new(id), options, load(&database)?, start)
+        .map_err(|error| format!("{error}. A first start is one with --new"))?;
+    if start == Start::First && id == 1 {
+        replica.create_cluster(&[1, 2, 3].map(NodeId::new));
     }
-    let start = Instant::now();
+    let began = Instant::now();
     let mut deadline = Instant::now();
     let mut count = 0;
-    while start.elapsed() < Duration::from_secs(3) {
-        // After another node has lost data, the next batch, or a restart, could overwrite the last copy.
-        if let Some(problem) = replica
-            .problems()
-            .find(|&problem| problem == Problem::LeaderLacksCommits)
-        {
-            return Err(problem.to_string().into());
-        }
+    while began.elapsed() < Duration::from_secs(3) {
         while let Some(batch) = replica.next_batch() {
             if let Err(error) = save(&database, &batch) {
                 replica.storage_failed(batch);
@@ -73,7 +72,7 @@ fn run(id: u64, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
         let mut datagram = [0; 1 << 16];
         if let Ok(len) = socket.recv(&mut datagram) {
             let _ = replica.receive(&datagram[..len]); // Ignores datagrams that are not envelopes.
-        } else if start.elapsed() < Duration::from_secs(2) {
+        } else if began.elapsed() < Duration::from_secs(2) {
             let _ = replica.propose(1_u64.to_le_bytes()); // Refused where this node does not lead.
         }
     }

@@ -9,7 +9,7 @@
 //! Disks, network and clock are simulated, and the crate `fastrand` draws the timeouts.
 //!
 //! ```
-//! use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Stored};
+//! use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Snapshot, Start, Stored};
 //! use raftbare::{LogIndex, NodeId, Role};
 //! use std::collections::BTreeMap;
 //!
@@ -21,7 +21,8 @@
 //!
 //! fn main() -> Result<()> {
 //!     let ids = [1, 2, 3].map(NodeId::new);
-//!     let mut servers = vec![Server::open(Disk::new(ids[0]))?, Server::open(Disk::new(ids[1]))?];
+//!     let new_server = |id| Server::open(Disk::new(id), Start::First);
+//!     let mut servers = vec![new_server(ids[0])?, new_server(ids[1])?];
 //!     // Once in the life of a cluster, at one node. All other nodes just start.
 //!     // The state must be empty: to begin with data, see `Replica::bootstrap`.
 //!     servers[0].replica.create_cluster(&ids);
@@ -35,14 +36,17 @@
 //! #   assert!(servers[0].replica.snapshot().is_some());
 //!
 //!     // The leader has compacted its log, so it sends node 3 a snapshot.
-//!     servers.push(Server::open(Disk::new(ids[2]))?);
+//!     servers.push(new_server(ids[2])?);
 //!     run(&mut servers)?;
 //!     assert!(servers.iter().all(|server| server.count == 20));
 //!
 //!     // Node 3 crashes, and only its disk survives.
-//!     servers[2] = Server::open(servers[2].disk.clone())?;
+//!     servers[2] = Server::open(servers[2].disk.clone(), Start::Later)?;
 //!     run(&mut servers)?;
 //!     assert_eq!(servers[2].count, 20);
+//!
+//!     // Without its disk, it would have forgotten its votes, so it does not start.
+//!     assert!(Server::open(Disk::new(ids[2]), Start::Later).is_err());
 //!     Ok(())
 //! }
 //!
@@ -77,12 +81,12 @@
 //! }
 //!
 //! impl Server {
-//!     fn open(disk: Disk) -> Result<Self> {
+//!     fn open(disk: Disk, start: Start) -> Result<Self> {
 //!         let mut options = ReplicaOptions::default();
 //!         // Far below the defaults, so that this example needs a snapshot.
 //!         options.snapshot_after = 10;
 //!         options.keep_bytes = 0;
-//!         let replica = Replica::restart(disk.owner, options, disk.load()?)?;
+//!         let replica = Replica::restart(disk.owner, options, disk.load()?, start)?;
 //!         let random = fastrand::Rng::with_seed(disk.owner.get());
 //!         Ok(Self { replica, disk, count: 0, now: 0, deadline: u64::MAX, random })
 //!     }
@@ -227,7 +231,7 @@
 //!
 //! | To | Call |
 //! |---|---|
-//! | start a node | [`restart`](Replica::restart), with an empty store for a new node; [`create_cluster`](Replica::create_cluster) once for a new cluster |
+//! | start a node | [`restart`](Replica::restart), with [`Start::First`] for a new node; [`create_cluster`](Replica::create_cluster) once for a new cluster |
 //! | pass on inputs | [`receive`](Replica::receive), [`propose`](Replica::propose) |
 //! | run [the timer](crate::guide::timer) | [`handle_timeout`](Replica::handle_timeout), [`failed_elections`](Replica::failed_elections) |
 //! | store, and get the [`Output`]s | [`next_batch`](Replica::next_batch), then [`persisted`](Replica::persisted) or [`storage_failed`](Replica::storage_failed) |
@@ -243,6 +247,7 @@
 //! | membership changes | [`add_member`](Replica::add_member), [`remove_member`](Replica::remove_member), [`propose_config`](Replica::propose_config) |
 //! | leadership transfer | [`transfer_leadership`](Replica::transfer_leadership), [`abort_transfer`](Replica::abort_transfer) |
 //! | a start without a store, with imported data, or after quorum loss | [`start`](Replica::start), [`bootstrap`](Replica::bootstrap), [`recover`](Replica::recover) |
+//! | a node that keeps the last copy of a write | [`Problem::LeaderLacksCommits`], [`unseal`](Replica::unseal) |
 //! | a store on another thread | [`outputs`](Replica::outputs) |
 //! | a state on disk | [`state_index`](Replica::state_index), [`compact_log`](Replica::compact_log), [`wants_copy`](Replica::wants_copy), [`bootstrap_on_disk`](Replica::bootstrap_on_disk) |
 //! | very slow links | [`handle_partial_envelope`](Replica::handle_partial_envelope) |
@@ -340,8 +345,8 @@
 //!   TLS on untrusted networks.
 //! - A store belongs to one node ID. Batches do not contain that ID, so store it yourself, and refuse to start under another ID.
 //!   Let only one process open a store at a time.
-//! - A lost store looks like a new one, so create a store only on an explicit command. Never reuse the node ID of a node whose
-//!   store is lost: [remove](Replica::remove_member) that node, and [add](Replica::add_member) a new one.
+//! - Pass [`Start::First`] only on an explicit command, and never with a node ID that was used before. If a store is lost,
+//!   [remove](Replica::remove_member) its node, and [add](Replica::add_member) a new one.
 //! - Call [`create_cluster`](Replica::create_cluster) only for a new cluster, and never at a node that joins.
 //!
 //! **Batches and outputs**
@@ -373,6 +378,7 @@
 //! | Subject | Methods of `Replica` | Their values |
 //! |---|---|---|
 //! | start, restart, recovery | `start.rs`, `bootstrap.rs` | `options.rs`, `stored.rs` |
+//! | the last copy | `last_copy.rs` | |
 //! | envelopes and timeouts | `inputs.rs` | `envelope.rs`, `contacts.rs`, `exclusion.rs` |
 //! | commands, transfers of leadership | `propose.rs` | `payloads.rs`, `tickets.rs` |
 //! | linearizable reads | `read.rs` | `tickets.rs` |
@@ -448,7 +454,7 @@ pub use payloads::Payload;
 pub use problem::{Problem, Trouble};
 pub use runtime_support::QuorumCheck;
 pub use snapshot::{NewSnapshot, Snapshot};
-pub use stored::{STATE_KEY, Stored, StoredError};
+pub use stored::{STATE_KEY, Start, Stored, StoredError};
 pub use tickets::{ChangeOutcome, ReadTicket, Refusal, Refused, Ticket};
 
 use batch::{Stall, Store};

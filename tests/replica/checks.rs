@@ -43,7 +43,7 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
     fn check_retained(&self, replica: &Replica<P>) {
         let start = replica.node().log_start().index;
         let snapshot = replica.node().log().snapshot_position().index;
-        assert!(start <= snapshot && snapshot <= replica.applied());
+        assert!(start <= snapshot && snapshot <= replica.delivered_index());
         let retained = snapshot.get() - start.get();
         let mut cost = usize::try_from(retained).expect("few") * size_of::<(Term, Option<P>)>();
         for (&index, position) in self.committed.range(..=snapshot) {

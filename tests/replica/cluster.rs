@@ -234,7 +234,8 @@ impl<P: Payload + std::fmt::Debug> Cluster<P> {
         let options = self.options.clone();
         let member = self.member(node);
         let stored = member.store.stored(member.applied);
-        let restarted = Replica::restart(id(node), options, stored);
+        let start = stored.fitting_start();
+        let restarted = Replica::restart(id(node), options, stored, start);
         member.replica = restarted.expect("the store is consistent");
         member.pending_batch = None;
         member.waiting.clear();

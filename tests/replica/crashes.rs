@@ -19,7 +19,7 @@ fn a_restart_skips_records_covered_by_the_snapshot_and_refuses_a_gap() {
         assert_eq!(replica.node().log().last_position(), at(2, 5));
         assert_eq!(replica.payload(at(2, 5)), Some(&b"c".to_vec()));
         assert_eq!(replica.payload(at(1, 3)), None);
-        assert_eq!(replica.applied(), index(3));
+        assert_eq!(replica.delivered_index(), index(3));
     }
     let gap = restarted(&valid_records()[4..], |stored| {
         stored.snapshot = Some(snapshot(at(1, 3)));
@@ -113,7 +113,8 @@ pub(crate) fn crash_after_each_change(cluster: &Cluster, node: u64) -> usize {
     let mut store = member.store.clone();
     let restart = |store: &Store| {
         let stored = store.stored::<Vec<u8>>(index(0));
-        Replica::restart(id(node), options(), stored).expect("the store is consistent")
+        let start = stored.fitting_start();
+        Replica::restart(id(node), options(), stored, start).expect("the store is consistent")
     };
     for change in batch.changes() {
         store.apply_change(&change);

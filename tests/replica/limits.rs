@@ -2,7 +2,7 @@
 
 use allocation_counter::measure;
 use raftbare::codec;
-use raftbare::replica::{Refusal, ReplicaOptions, Stored, StoredError};
+use raftbare::replica::{Refusal, ReplicaOptions, Start, Stored, StoredError};
 use raftbare::{ClusterConfig, LogEntry, LogPosition, NodeId};
 use raftbare_tests::values::{at, entries, id, term, with_non_voters};
 
@@ -194,7 +194,7 @@ fn a_store_is_read_beyond_the_default_limits() {
     for (key, row) in (1..).zip(&rows) {
         stored.load(key, row).expect("it was written like this");
     }
-    let replica = raftbare::replica::Replica::restart(id(1), options(), stored);
+    let replica = raftbare::replica::Replica::restart(id(1), options(), stored, Start::Later);
     let replica = replica.expect("the store is consistent");
     assert_eq!(*replica.node().config(), config);
     assert_eq!(replica.payload(at(1, 3)).map(Vec::len), Some(1 << 20));

@@ -15,8 +15,10 @@ mod codec;
 mod counts;
 mod crashes;
 mod cuts;
+mod first_start;
 mod kept;
 mod large_states;
+mod last_copy;
 mod leaving;
 mod limits;
 mod lossy;
@@ -24,6 +26,7 @@ mod markers;
 mod members;
 mod members_under_load;
 mod narrow;
+mod only_voter;
 mod order;
 mod outputs; // the harness: executes and checks outputs
 mod payloads;
@@ -34,6 +37,7 @@ mod reads;
 mod recovery;
 mod restarts;
 mod sending;
+mod site; // the harness: servers that an operator can mistreat
 mod snapshots;
 mod stable;
 mod state_index;

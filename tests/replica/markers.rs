@@ -1,7 +1,7 @@
 //! A state on disk: `compact_log` leaves a marker, and the state is copied when a follower needs it.
 
 use raftbare::LogIndex;
-use raftbare::replica::{NewSnapshot, Problem, Replica, Snapshot, StoredError};
+use raftbare::replica::{NewSnapshot, Problem, Replica, Snapshot, Start, StoredError};
 use raftbare_tests::values::{id, ids};
 
 use crate::cluster::{Cluster, options};
@@ -134,7 +134,7 @@ fn a_state_behind_its_marker_does_not_start() {
     let needed = cluster.replica(1).applied();
     for applied in (0..needed.get()).map(LogIndex::new) {
         let stored = cluster.member(1).store.stored::<Vec<u8>>(applied);
-        let error = Replica::restart(id(1), options(), stored).unwrap_err();
+        let error = Replica::restart(id(1), options(), stored, Start::Later).unwrap_err();
         assert_eq!(error, StoredError::StateBehind { applied, needed });
     }
 }

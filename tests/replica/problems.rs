@@ -1,7 +1,7 @@
 //! The problems that a replica reports to its operator, and tickets that nobody waits for.
 
 use raftbare::LogIndex;
-use raftbare::replica::{Problem, Refusal, Replica, ReplicaOptions, SEAL, Ticket};
+use raftbare::replica::{Problem, Refusal, Replica, ReplicaOptions, SEAL, Start, Ticket};
 use raftbare_tests::values::{id, joint, with_non_voters};
 
 use crate::cluster::{Cluster, options};
@@ -97,7 +97,7 @@ fn nodes_that_stay_report_a_lost_leader_during_a_removal() {
 fn a_new_node_whose_log_does_not_list_it_yet_reports_no_removal() {
     let mut cluster = Cluster::<Vec<u8>>::bootstrapped(3, &options());
     let log_of_the_others = cluster.member(2).store.stored(LogIndex::ZERO);
-    let new = Replica::<Vec<u8>>::restart(id(4), options(), log_of_the_others);
+    let new = Replica::<Vec<u8>>::restart(id(4), options(), log_of_the_others, Start::Later);
     assert!(new.expect("it fits").problems().eq([Problem::NoLeader]));
 }
 
@@ -292,7 +292,7 @@ fn each_problem_says_what_to_do() {
         ),
         (Problem::SnapshotDamaged, "checksum: let another node lead"),
         (Problem::LostData, "is excluded: remove it"),
-        (Problem::LeaderLacksCommits, "recover it, or replace it"),
+        (Problem::LeaderLacksCommits, "keep its store, and recover"),
         (Problem::BeingRemoved, "keep it running until"),
         (Problem::Unreachable { node: id(3) }, "to node 3: check"),
         (Problem::RefusedBy { node: id(3) }, "node 3 refuses"),

@@ -1,6 +1,6 @@
 //! Recovery from quorum loss: one surviving node becomes the only member.
 
-use raftbare::replica::{Replica, ReplicaOptions, Stored, StoredError};
+use raftbare::replica::{Replica, ReplicaOptions, Start, Stored, StoredError};
 use raftbare_tests::values::{at, config, id, ids, index, with_non_voters};
 
 use crate::cluster::{Cluster, options};
@@ -141,7 +141,7 @@ fn the_last_position_is_that_of_the_log_after_a_restart() {
             stored.push(record).expect("it fits");
         }
         let last = stored.last_position();
-        let replica = Replica::restart(id(1), options(), stored).expect("it fits");
+        let replica = Replica::restart(id(1), options(), stored, Start::Later).expect("it fits");
         assert_eq!(replica.node().log().last_position(), last);
     }
 }

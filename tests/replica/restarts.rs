@@ -1,7 +1,7 @@
 //! A restart checks what is stored, and says what is wrong.
 
 use raftbare::codec::{self, DecodeProblem, Limits};
-use raftbare::replica::{Replica, Snapshot, Stored, StoredError};
+use raftbare::replica::{Replica, Snapshot, Start, Stored, StoredError};
 use raftbare::{LogEntry, LogPosition};
 use raftbare_tests::values::{at, commands, config, entries, id, index, term};
 
@@ -58,7 +58,7 @@ pub(crate) fn restarted(
     for record in records {
         stored.push(record)?;
     }
-    Replica::restart(id(1), options(), stored)
+    Replica::restart(id(1), options(), stored, Start::Later)
 }
 
 fn error(records: &[Vec<u8>]) -> StoredError {
@@ -76,14 +76,6 @@ fn a_consistent_store_restores_term_vote_and_log() {
     );
     assert_eq!(replica.payload(at(1, 3)), Some(&b"b".to_vec()));
     assert_eq!(replica.payload(at(2, 5)), Some(&b"c".to_vec()));
-}
-
-#[test]
-fn an_empty_store_is_a_new_node() {
-    let replica =
-        Replica::<Vec<u8>>::restart(id(1), options(), Stored::default()).expect("nothing is wrong");
-    assert_eq!(replica.node().log().last_position(), LogPosition::ZERO);
-    assert_eq!(replica.node().current_term(), term(0));
 }
 
 #[test]
@@ -181,7 +173,7 @@ fn records_whose_snapshot_was_taken_away_are_refused() {
         found: at(1, 3),
     };
     assert_eq!(
-        Replica::restart(id(1), options(), stored).err(),
+        Replica::restart(id(1), options(), stored, Start::Later).err(),
         Some(expected)
     );
 }
@@ -195,14 +187,14 @@ fn a_store_without_records_whose_snapshot_was_taken_away_is_refused() {
     let store = &cluster.member(1).store;
     assert!(store.records.is_empty());
     let mut stored = store.stored::<Vec<u8>>(index(0));
-    assert!(Replica::restart(id(1), options(), stored.clone()).is_ok());
+    assert!(Replica::restart(id(1), options(), stored.clone(), Start::Later).is_ok());
     stored.snapshot.take();
     let expected = StoredError::Gap {
         expected: at(0, 0),
         found: at(1, 3),
     };
     assert_eq!(
-        Replica::restart(id(1), options(), stored).err(),
+        Replica::restart(id(1), options(), stored, Start::Later).err(),
         Some(expected)
     );
 }

@@ -1,7 +1,7 @@
 //! Snapshots, taken and sent.
 
 use raftbare::Message;
-use raftbare::replica::{Replica, ReplicaOptions};
+use raftbare::replica::{Replica, ReplicaOptions, Start};
 use raftbare_tests::values::{id, index, joint};
 
 use crate::checks::encode_state;
@@ -245,10 +245,14 @@ fn after_a_restart_the_state_is_loaded_if_and_only_if_it_is_older() {
     for (applied, loads) in [(0, true), (21, true), (22, false)] {
         let mut cluster = behind();
         let store = cluster.member(1).store.clone();
-        let mut replica =
-            Replica::<Vec<u8>>::restart(id(1), options(), store.stored(index(applied)))
-                .expect("it fits");
-        assert_eq!(replica.applied(), index(22));
+        let mut replica = Replica::<Vec<u8>>::restart(
+            id(1),
+            options(),
+            store.stored(index(applied)),
+            Start::Later,
+        )
+        .expect("it fits");
+        assert_eq!(replica.applied(), index(applied));
         let batch = replica.next_batch().expect("a timer");
         let outputs: Vec<_> = replica
             .persisted(batch)

@@ -1,7 +1,7 @@
 //! The index that is stored with a state counts a snapshot only from its `LoadSnapshot` on.
 
 use raftbare::LogIndex;
-use raftbare::replica::Replica;
+use raftbare::replica::{Replica, Start};
 use raftbare_tests::values::{id, index};
 
 use crate::cluster::{Cluster, options};
@@ -27,13 +27,14 @@ fn before_the_load() -> Cluster {
 fn restart_with_state_index(cluster: &mut Cluster) {
     let member = cluster.member(3);
     member.applied = member.replica.state_index();
+    assert_eq!(member.replica.applied(), member.applied);
     cluster.restart(3);
 }
 
 /// The state index and the applied index of node 3.
 fn indexes(cluster: &mut Cluster) -> (u64, u64) {
     let replica = cluster.replica(3);
-    (replica.state_index().get(), replica.applied().get())
+    (replica.state_index().get(), replica.delivered_index().get())
 }
 
 #[test]
@@ -91,7 +92,7 @@ fn a_second_snapshot_before_the_load_leaves_the_state_index_alone() {
         let batch = receiver.next_batch().expect("the load is pending");
         drop(receiver.persisted(batch));
     }
-    assert_eq!(receiver.applied(), index(23));
+    assert_eq!(receiver.delivered_index(), index(23));
     assert_eq!(receiver.state_index(), index(2));
 }
 
@@ -114,7 +115,8 @@ fn an_index_that_is_read_during_a_write_restores_no_uncommitted_entry() {
 
     // The power fails before the batch is stored.
     let stored = cluster.member(3).store.stored::<Vec<u8>>(LogIndex::ZERO);
-    let mut replica = Replica::restart(id(3), options(), stored).expect("it is consistent");
+    let mut replica =
+        Replica::restart(id(3), options(), stored, Start::Later).expect("it is consistent");
     replica.restore_commit_index(stored_index);
     assert_eq!(replica.node().log().last_position().index, index(4));
     assert_eq!(replica.node().commit_index(), index(3));

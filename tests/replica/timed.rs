@@ -85,10 +85,7 @@ impl History {
             }
             Output::ConfigCommitted {
                 config, outcome, ..
-            } => (
-                outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it),
-                Outcome::Config(config),
-            ),
+            } => (outcome.map(ChangeOutcome::ticket), Outcome::Config(config)),
             Output::Unknown(ticket) => (Some(ticket), Outcome::Unknown),
             Output::Rejected(ticket) => (Some(ticket), Outcome::Rejected),
             other => panic!("{other:?}"),
@@ -269,7 +266,8 @@ impl Timed {
         for (&key, row) in &member.rows {
             stored.load(key, row).expect("the rows are intact");
         }
-        let replica = Replica::restart(id(node), options.clone(), stored);
+        let start = stored.fitting_start();
+        let replica = Replica::restart(id(node), options.clone(), stored, start);
         member.replica = Some(replica.expect("the store is consistent"));
     }
 

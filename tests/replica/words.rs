@@ -2,7 +2,7 @@
 
 use raftbare::LogIndex;
 use raftbare::codec::{DecodeError, DecodeProblem, NoRoom};
-use raftbare::replica::{Refusal, Refused, Replica, ReplicaOptions, Stored, StoredError};
+use raftbare::replica::{Refusal, Refused, Replica, ReplicaOptions, Start, Stored, StoredError};
 use raftbare_tests::values::{at, id, ids, term};
 
 use crate::cluster::{Cluster, options};
@@ -150,7 +150,9 @@ fn tickets_and_snapshots_display_their_position_or_number() {
 #[test]
 fn the_small_options_run_a_cluster_of_seven() {
     let small = ReplicaOptions::small();
-    assert!(Replica::<Vec<u8>>::restart(id(9), small.clone(), Stored::default()).is_ok());
+    assert!(
+        Replica::<Vec<u8>>::restart(id(9), small.clone(), Stored::default(), Start::First).is_ok()
+    );
     let mut cluster = Cluster::<Vec<u8>>::bootstrapped(7, &small);
     for round in 0..200_u8 {
         cluster.propose(1, &[round; 128]);

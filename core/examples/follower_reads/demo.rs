@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftbare::NodeId;
-use raftbare::replica::ReplicaOptions;
+use raftbare::replica::{ReplicaOptions, Start};
 
 use super::recipe::{FollowerReads, Outgoing, ReadMessage};
 use crate::simulation::Result;
@@ -29,9 +29,14 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) fn start(id: NodeId, boot: u64, table: BTreeMap<u64, Vec<u8>>) -> Result<Self> {
+    pub(super) fn start(
+        id: NodeId,
+        boot: u64,
+        table: BTreeMap<u64, Vec<u8>>,
+        start: Start,
+    ) -> Result<Self> {
         Ok(Self {
-            counter: Counter::start(id, ReplicaOptions::default(), table)?,
+            counter: Counter::start(id, ReplicaOptions::default(), table, start)?,
             reads: FollowerReads::new(boot),
             answers: Vec::new(),
         })
@@ -71,7 +76,7 @@ impl Process for Server {
 
 pub(crate) fn run() -> Result<()> {
     let [leader, _, follower] = VOTERS;
-    let mut cluster = Cluster::new(1, |id| Server::start(id, 0, BTreeMap::new()))?;
+    let mut cluster = Cluster::new(1, |id| Server::start(id, 0, BTreeMap::new(), Start::First))?;
     cluster.run(200)?;
 
     cluster.faults = Faults::isolating(follower);

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use raftbare::replica::Start;
+
 use super::demo::{self, Message, Query, Server};
 use crate::seeds;
 use crate::simulation::Result;
@@ -16,7 +18,11 @@ fn the_demo_runs() -> Result<()> {
 fn every_read_is_answered_and_none_is_stale() -> Result<()> {
     let mut answered = 0;
     for seed in seeds(40) {
-        let mut cluster = Cluster::new(seed, |id| Server::start(id, 0, BTreeMap::new()))?;
+        let mut cluster = Cluster::new(seed, |id| {
+            Server::start(id, 0, BTreeMap::new(), Start::First)
+        })?;
+        // Each node stores its first start.
+        cluster.step()?;
         let mut waiting = BTreeMap::from(VOTERS.map(|id| (id, 0)));
         let mut seen = 0;
         for boot in 1..=40 {
@@ -24,7 +30,9 @@ fn every_read_is_answered_and_none_is_stale() -> Result<()> {
             if cluster.random.bool() {
                 let id = cluster.random_node();
                 let table = cluster.crash(id).counter.table;
-                cluster.nodes.insert(id, Server::start(id, boot, table)?);
+                cluster
+                    .nodes
+                    .insert(id, Server::start(id, boot, table, Start::Later)?);
                 waiting.insert(id, 0);
             }
             let ms = cluster.random.u64(100..1_500);
@@ -58,7 +66,7 @@ fn every_read_is_answered_and_none_is_stale() -> Result<()> {
 
 #[test]
 fn a_full_queue_refuses_reads_and_needs_one_request() -> Result<()> {
-    let mut cluster = Cluster::new(0, |id| Server::start(id, 0, BTreeMap::new()))?;
+    let mut cluster = Cluster::new(0, |id| Server::start(id, 0, BTreeMap::new(), Start::First))?;
     cluster.run(200)?;
     let reads = &mut cluster.node(VOTERS[1]).reads;
     let queued = (0..5_000).filter(|_| reads.read(Query { at_least: 0 }).is_ok());

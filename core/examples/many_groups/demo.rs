@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftbare::NodeId;
+use raftbare::replica::Start;
 
 use super::group::Frame;
 use super::journal::{GroupId, Journal};
@@ -21,8 +22,8 @@ impl Hosts {
     pub(super) fn start(seed: u64, groups: usize) -> Result<Self> {
         let mut disks = BTreeMap::<NodeId, Disk>::new();
         let cluster = Cluster::new(seed, |id| {
-            let journal = Journal::create(disks.entry(id).or_default().boot()?)?;
-            Host::open(id, &VOTERS, groups, journal)
+            let journal = Journal::open(disks.entry(id).or_default().boot()?)?;
+            Host::open(id, &VOTERS, groups, journal, Start::First)
         })?;
         Ok(Self {
             cluster,
@@ -34,7 +35,7 @@ impl Hosts {
     /// Starts a host from what it has synced, whether or not it is running.
     pub(super) fn restart(&mut self, id: NodeId) -> Result<()> {
         let journal = Journal::open(self.disks.entry(id).or_default().boot()?)?;
-        let host = Host::open(id, &VOTERS, self.groups, journal)?;
+        let host = Host::open(id, &VOTERS, self.groups, journal, Start::Later)?;
         self.cluster.nodes.insert(id, host);
         Ok(())
     }

@@ -2,8 +2,8 @@
 
 use std::mem;
 
-use raftbare::replica::{Batch, NewSnapshot, Output, Replica, ReplicaOptions};
-use raftbare::{LogPosition, Message, NodeId};
+use raftbare::replica::{Batch, NewSnapshot, Output, Replica, ReplicaOptions, Start};
+use raftbare::{Message, NodeId};
 
 use super::journal::{Command, GroupId, Journal, Write};
 use crate::simulation::Result;
@@ -43,6 +43,7 @@ impl Group {
         host: NodeId,
         voters: &[NodeId],
         journal: &Journal,
+        start: Start,
     ) -> Result<Self> {
         // These limits hold for each group, so the defaults would add up to far too much.
         let mut options = ReplicaOptions::default();
@@ -51,13 +52,13 @@ impl Group {
         options.keep_bytes = 64 << 10;
         let stored = journal.replay(id)?;
         let mut staged = Vec::new();
-        let replica = if stored.last_position() == LogPosition::ZERO {
+        let replica = if start == Start::First {
             staged.extend(0_u64.to_le_bytes());
             let mut first = NewSnapshot::for_new_cluster(voters);
             first.write(&staged);
             Replica::bootstrap(host, options, stored, first)?
         } else {
-            Replica::restart(host, options, stored)?
+            Replica::restart(host, options, stored, start)?
         };
         Ok(Self {
             id,

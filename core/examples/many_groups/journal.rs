@@ -25,19 +25,7 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// Opens the store of a host that has run before. Without its store, it would forget its votes and acknowledgements.
     pub(crate) fn open(database: Database) -> Result<Self> {
-        if database.begin_read()?.list_tables()?.next().is_none() {
-            return Err(
-                "the log is missing: mount its volume, or replace this host under a new node ID"
-                    .into(),
-            );
-        }
-        Ok(Self { database })
-    }
-
-    /// Creates the store of a new host. Call this only when an operator says so, never because the store is missing.
-    pub(crate) fn create(database: Database) -> Result<Self> {
         let transaction = database.begin_write()?;
         transaction.open_table(RECORDS)?;
         transaction.open_table(SNAPSHOTS)?;

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use raftbare::NodeId;
-use raftbare::replica::{Problem, Refused, Ticket};
+use raftbare::replica::{Refused, Start, Ticket};
 
 use super::detector::Detector;
 use super::group::{Frame, Group};
@@ -36,8 +36,9 @@ impl Host {
         hosts: &[NodeId],
         count: usize,
         journal: Journal,
+        start: Start,
     ) -> Result<Self> {
-        let groups = (0..count).map(|group| Group::open(group, id, hosts, &journal));
+        let groups = (0..count).map(|group| Group::open(group, id, hosts, &journal, start));
         Ok(Self {
             groups: groups.collect::<Result<_>>()?,
             awake: (0..count).collect(),
@@ -86,13 +87,6 @@ impl Host {
 
     /// Stores the batches of all groups with one sync, and only then executes their outputs.
     fn flush(&mut self, io: &mut Io<Frame>) -> Result<()> {
-        // After another host has lost data, the next batch, or a restart, could overwrite the last copy.
-        for &id in &self.awake {
-            let is_last_copy = |problem: &Problem| *problem == Problem::LeaderLacksCommits;
-            if let Some(problem) = self.groups[id].replica.problems().find(is_last_copy) {
-                return Err(format!("group {id}: {problem}").into());
-            }
-        }
         loop {
             let awake = self.awake.iter();
             let writes = Vec::from_iter(awake.filter_map(|&id| self.groups[id].next_write()));

@@ -19,7 +19,7 @@ fn largest_replica(hosts: Hosts) -> usize {
 }
 
 #[test]
-fn a_host_with_the_last_copy_of_a_group_stops() -> Result<()> {
+fn a_host_with_the_last_copy_of_a_group_keeps_it() -> Result<()> {
     let clusters = [Hosts::start(0, 1)?.cluster, Hosts::start(1, 1)?.cluster];
     assert_keeps_last_copy(clusters, |host| &mut host.groups[0].replica, b"x")
 }
@@ -100,6 +100,8 @@ fn groups_keep_their_writes_and_sleep_again_after_random_faults() -> Result<()> 
     const GROUPS: usize = 6;
     for seed in seeds(5) {
         let mut hosts = Hosts::start(seed, GROUPS)?;
+        // Each node stores its first start.
+        hosts.cluster.step()?;
         let mut accepted = [0; GROUPS];
         let mut applied = [0; GROUPS];
         for _ in 0..5 {
@@ -147,6 +149,6 @@ fn a_host_that_has_lost_its_journal_does_not_start() -> Result<()> {
     let mut hosts = Hosts::start(0, 1)?;
     hosts.disks.remove(&VOTERS[0]);
     let error = hosts.restart(VOTERS[0]).unwrap_err();
-    assert!(error.to_string().contains("the log is missing"));
+    assert!(error.to_string().contains("the store is empty"));
     Ok(())
 }

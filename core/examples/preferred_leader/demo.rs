@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftbare::NodeId;
-use raftbare::replica::ReplicaOptions;
+use raftbare::replica::{ReplicaOptions, Start};
 
 use super::recipe::PreferredLeader;
 use crate::simulation::Result;
@@ -20,9 +20,9 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) fn start(id: NodeId, disk: BTreeMap<u64, Vec<u8>>) -> Result<Self> {
+    pub(super) fn start(id: NodeId, disk: BTreeMap<u64, Vec<u8>>, start: Start) -> Result<Self> {
         Ok(Self {
-            counter: Counter::start(id, ReplicaOptions::default(), disk)?,
+            counter: Counter::start(id, ReplicaOptions::default(), disk, start)?,
             policy: PreferredLeader::new(PREFERRED),
             transfers: 0,
         })
@@ -57,7 +57,7 @@ pub(super) fn transfers(cluster: &Cluster<Server>) -> u32 {
 }
 
 pub(crate) fn run() -> Result<()> {
-    let mut cluster = Cluster::new(1, |id| Server::start(id, BTreeMap::new()))?;
+    let mut cluster = Cluster::new(1, |id| Server::start(id, BTreeMap::new(), Start::First))?;
     let ms = cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
     println!("Node 1 creates the cluster. Node {PREFERRED} is preferred, and leads after {ms} ms.");
     cluster.run(120_000)?;
@@ -69,7 +69,7 @@ pub(crate) fn run() -> Result<()> {
 
     cluster
         .nodes
-        .insert(PREFERRED, Server::start(PREFERRED, disk)?);
+        .insert(PREFERRED, Server::start(PREFERRED, disk, Start::Later)?);
     let ms = cluster.run_until(|cluster| write(cluster) == Some(PREFERRED))?;
     println!("Node {PREFERRED} restarts, and leads again after {ms} ms.");
     println!("That took {} transfers in all.", transfers(&cluster));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftbare::replica::ReplicaOptions;
+use raftbare::replica::{ReplicaOptions, Start};
 
 use super::demo::{self, PREFERRED, Server, transfers, write};
 use crate::seeds;
@@ -12,10 +12,11 @@ use crate::simulation::counter::Counter;
 
 /// Starts a cluster. `configure` changes the options of the preferred node.
 fn start(seed: u64, configure: fn(&mut ReplicaOptions)) -> Result<Cluster<Server>> {
-    let mut cluster = Cluster::new(seed, |id| Server::start(id, BTreeMap::new()))?;
+    let mut cluster = Cluster::new(seed, |id| Server::start(id, BTreeMap::new(), Start::First))?;
     let mut options = ReplicaOptions::default();
     configure(&mut options);
-    cluster.node(PREFERRED).counter = Counter::start(PREFERRED, options, BTreeMap::new())?;
+    cluster.node(PREFERRED).counter =
+        Counter::start(PREFERRED, options, BTreeMap::new(), Start::First)?;
     Ok(cluster)
 }
 
@@ -28,13 +29,17 @@ fn the_demo_runs() -> Result<()> {
 fn the_preferred_node_leads_after_faults_and_stays() -> Result<()> {
     for seed in seeds(10) {
         let mut cluster = start(seed, |_| {})?;
+        // Each node stores its first start.
+        cluster.step()?;
         for _ in 0..10 {
             cluster.randomize_faults();
             let ms = cluster.random.u64(100..4_000);
             cluster.run_with(ms, |cluster| _ = write(cluster))?;
             let id = cluster.random_node();
             let table = cluster.crash(id).counter.table;
-            cluster.nodes.insert(id, Server::start(id, table)?);
+            cluster
+                .nodes
+                .insert(id, Server::start(id, table, Start::Later)?);
         }
         cluster.faults = Faults::default();
         cluster.run(2_000)?;
@@ -79,7 +84,7 @@ fn failed_transfers_back_off_until_the_node_has_led_for_a_while() -> Result<()> 
     let table = cluster.crash(PREFERRED).counter.table;
     cluster
         .nodes
-        .insert(PREFERRED, Server::start(PREFERRED, table)?);
+        .insert(PREFERRED, Server::start(PREFERRED, table, Start::Later)?);
     cluster.run(140_000)?;
     let replica = &mut cluster.node(PREFERRED).counter.replica;
     replica.transfer_leadership(VOTERS[0])?;

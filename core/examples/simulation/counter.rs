@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftbare::NodeId;
-use raftbare::replica::{Change, Output, ReadTicket, Replica, ReplicaOptions, Stored};
+use raftbare::replica::{Change, Output, ReadTicket, Replica, ReplicaOptions, Start, Stored};
 
 use super::Result;
 use super::cluster::VOTERS;
@@ -27,14 +27,15 @@ impl Counter {
         id: NodeId,
         options: ReplicaOptions,
         table: BTreeMap<u64, Vec<u8>>,
+        start: Start,
     ) -> Result<Self> {
         let mut stored = Stored::default();
         for (&key, value) in &table {
             stored.load(key, value)?;
         }
-        let mut replica = Replica::restart(id, options, stored)?;
-        if id == VOTERS[0] {
-            replica.create_cluster(&VOTERS); // Does nothing the second time.
+        let mut replica = Replica::restart(id, options, stored, start)?;
+        if start == Start::First && id == VOTERS[0] {
+            replica.create_cluster(&VOTERS);
         }
         Ok(Self {
             replica,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use raftbare::NodeId;
-use raftbare::replica::{Replica, ReplicaOptions, Snapshot};
+use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Start};
 use redb::Database;
 
 use super::log::Log;
@@ -32,11 +32,18 @@ pub(super) fn start(id: NodeId, log: Database, state: Database, rows: u64) -> Re
     if VOTERS.contains(&id) {
         state.import((0..rows).map(|key| append(key, &[key as u8; ROW_BYTES])))?;
     }
-    Server::open(id, options(), &VOTERS, Log::create(log)?, state)
+    Server::open(id, options(), &VOTERS, Log::open(log)?, state, Start::First)
 }
 
 pub(super) fn restart(id: NodeId, log: Database, state: Database) -> Result<Server> {
-    Server::open(id, options(), &VOTERS, Log::open(log)?, State::new(state)?)
+    Server::open(
+        id,
+        options(),
+        &VOTERS,
+        Log::open(log)?,
+        State::new(state)?,
+        Start::Later,
+    )
 }
 
 fn file(directory: &Path, name: &str, id: NodeId) -> Result<Database> {

@@ -1,6 +1,6 @@
 //! A node joins under steady writes, while disk I/O takes simulated time.
 
-use raftbare::replica::ReplicaOptions;
+use raftbare::replica::{ReplicaOptions, Start};
 use raftbare::{LogIndex, NodeId};
 
 use super::demo::{NEW_NODE, ROW_BYTES, has_joined, leader};
@@ -27,8 +27,8 @@ impl Join {
             if id != NEW_NODE {
                 state.import((0..rows).map(|key| append(key, &[1; ROW_BYTES])))?;
             }
-            let log = Log::create(Disk::default().boot()?)?;
-            Server::open(id, options.clone(), &VOTERS, log, state)
+            let log = Log::open(Disk::default().boot()?)?;
+            Server::open(id, options.clone(), &VOTERS, log, state, Start::First)
         };
         let mut cluster = Cluster::new(0, start)?;
         cluster.nodes.insert(NEW_NODE, start(NEW_NODE)?);

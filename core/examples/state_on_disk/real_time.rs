@@ -7,6 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
+use raftbare::replica::Start;
 use raftbare::{NodeId, Term};
 use redb::Database;
 
@@ -77,9 +78,9 @@ impl Site<'_> {
     }
 
     fn run_node(&self, id: NodeId, inbox: &Receiver<Packet<Vec<u8>>>) -> Result<()> {
-        let log = Log::create(self.file("log", id)?)?;
+        let log = Log::open(self.file("log", id)?)?;
         let state = State::new(self.file("state", id)?)?;
-        let mut server = Server::open(id, recipe::options(), &VOTERS, log, state)?;
+        let mut server = Server::open(id, recipe::options(), &VOTERS, log, state, Start::First)?;
         let mut random = Rng::with_seed(id.get());
         let mut client = None;
         let mut longest_turn = Duration::ZERO;

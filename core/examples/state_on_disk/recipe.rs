@@ -5,8 +5,8 @@
 //! - The leader copies the state only when a follower needs it.
 //! - Copying, loading and deleting take one step per turn, so no turn grows with the state or with the log.
 
-use raftbare::replica::{NewSnapshot, Output, Problem, Replica, ReplicaOptions, Ticket};
-use raftbare::{LogIndex, LogPosition, NodeId};
+use raftbare::replica::{NewSnapshot, Output, Problem, Replica, ReplicaOptions, Start, Ticket};
+use raftbare::{LogIndex, NodeId};
 
 use super::delete::ROW_COST;
 use super::log::Log;
@@ -84,14 +84,13 @@ impl Server {
         initial_voters: &[NodeId],
         log: Log,
         state: State,
+        start: Start,
     ) -> Result<Self> {
         let mut stored = log.load()?;
         stored.applied = state.applied()?;
-        let has_only_import =
-            stored.last_position() == LogPosition::ZERO && stored.applied > LogIndex::ZERO;
-        let replica = match has_only_import {
+        let replica = match start == Start::First && stored.applied > LogIndex::ZERO {
             true => Replica::bootstrap_on_disk(id, options, stored, initial_voters)?,
-            false => Replica::restart(id, options, stored)?,
+            false => Replica::restart(id, options, stored, start)?,
         };
         Ok(Self {
             has_garbage: replica.snapshot().is_some(),
@@ -110,11 +109,6 @@ impl Server {
     /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::state_index`], or a load
     /// has begun.
     fn execute(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
-        // After another node has lost data, the next batch, or a restart, could overwrite the last copy.
-        let is_last_copy = |problem: &Problem| *problem == Problem::LeaderLacksCommits;
-        if let Some(problem) = self.replica.problems().find(is_last_copy) {
-            return Err(problem.to_string().into());
-        }
         while let Some(batch) = self.replica.next_batch() {
             if let Err(error) = self.log.save(&batch) {
                 self.replica.storage_failed(batch);

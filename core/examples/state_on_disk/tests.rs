@@ -34,15 +34,14 @@ impl Disks {
 fn a_voter_that_has_lost_its_log_does_not_bootstrap_again() -> Result<()> {
     let mut disks = Disks::default();
     disks.boot(VOTERS[0], 1)?;
-    disks.reboot(VOTERS[0])?;
     disks.log = Disk::default();
     let error = disks.reboot(VOTERS[0]).err().ok_or("it has started")?;
-    assert!(error.to_string().contains("the log is missing"));
+    assert!(error.to_string().contains("the store is empty"));
     Ok(())
 }
 
 #[test]
-fn a_node_with_the_last_copy_stops() -> Result<()> {
+fn a_node_with_the_last_copy_keeps_it() -> Result<()> {
     let start = |seed| Cluster::new(seed, |id| Disks::default().boot(id, 1));
     let command = append(0, b"x");
     assert_keeps_last_copy(
@@ -68,6 +67,8 @@ fn each_acknowledged_write_is_applied_once_despite_power_failures() -> Result<()
         let mut boot = |id| disks.entry(id).or_default().boot(id, rows);
         let mut cluster = Cluster::new(seed, &mut boot)?;
         cluster.nodes.insert(NEW_NODE, boot(NEW_NODE)?);
+        // Each node stores its first start.
+        cluster.step()?;
         let mut proposed = BTreeMap::new();
         let mut acknowledged = BTreeSet::new();
         let mut client = |cluster: &mut Cluster<Server>| {

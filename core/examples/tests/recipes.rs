@@ -4,7 +4,7 @@
 
 use std::env;
 
-use raftbare::replica::Replica;
+use raftbare::replica::{Problem, Replica};
 
 use simulation::cluster::{Cluster, VOTERS};
 use simulation::io::Process;
@@ -49,7 +49,7 @@ mod state_on_disk {
 }
 
 /// Moves node 1 of `own` into `other`, which has other writes in a later term, as after the rollback of two disks. Checks that
-/// the node stops.
+/// the node keeps its log.
 fn assert_keeps_last_copy<P: Process>(
     [mut own, mut other]: [Cluster<P>; 2],
     replica: fn(&mut P) -> &mut Replica<Vec<u8>>,
@@ -72,8 +72,10 @@ fn assert_keeps_last_copy<P: Process>(
     })?;
     other.run_with(3_000, write)?;
     other.nodes.insert(VOTERS[0], own.crash(VOTERS[0]));
-    let error = other.run_with(2_000, write).expect_err("node 1 runs on");
-    assert!(error.to_string().contains("the only copy"), "{error}");
+    other.run_with(4_000, write)?;
+    let replica = replica(other.node(VOTERS[0]));
+    assert_eq!(replica.problems().next(), Some(Problem::LeaderLacksCommits));
+    assert_eq!(replica.node().log().last_position().term, term);
     Ok(())
 }
 

@@ -30,7 +30,8 @@ fn read(path: &Path) -> Result<String, StoreError> {
 /// last batches.
 fn make_store(path: &Path) -> (String, Vec<String>) {
     let (mut store, stored) = store::open(path, ID, false).unwrap();
-    let replica = Replica::restart(ID, ReplicaOptions::default(), stored);
+    let start = stored.fitting_start();
+    let replica = Replica::restart(ID, ReplicaOptions::default(), stored, start);
     let mut replica = replica.unwrap();
     replica.create_cluster(&[ID]);
     let mut before = Vec::new();

@@ -174,7 +174,7 @@ impl<M: StateMachine + Send> Node<M> {
         let begun = Instant::now();
         // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
         let now_ms = self.handle_inputs(first, begun)?;
-        last_copy::stop_if_contradicted(&self.store_dir, self.engine.replica())?;
+        last_copy::stop_if_sealed(&self.store_dir, self.engine.replica().node())?;
         if let Some(stop) = self.poll_shutdown(now_ms) {
             return Err(stop);
         }

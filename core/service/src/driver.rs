@@ -77,9 +77,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         options.replica.node.asynchronous_storage = true;
         let mut random = Random::new(options.seed);
         let snapshots = Snapshots::new(&options, &mut random);
+        // The runtimes on a driver start on blank stores by design, and refuse a member with a lost store themselves.
+        let start = stored.fitting_start();
         Ok(Self {
             applier: Applier::new(state, stored.applied.get(), options.guard),
-            replica: Replica::restart(id, options.replica.clone(), stored)?,
+            replica: Replica::restart(id, options.replica.clone(), stored, start)?,
             timer_ms: now_ms.saturating_add(options.random_timeout(&mut random)),
             random,
             store_latency: StoreLatency::default(),

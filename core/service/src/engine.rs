@@ -13,8 +13,7 @@
 //! node. Then repeat these steps, which make one *turn*:
 //!
 //! 1. Pass on all inputs, in any order: packets to [`Engine::receive`], completed jobs to [`Engine::finish`], and requests to
-//!    [`Engine::write`], [`Engine::read`] or [`Engine::change_members`]. Then stop the node if its [replica](Engine::replica) has the
-//!    problem [`LeaderLacksCommits`](raftbare::replica::Problem::LeaderLacksCommits).
+//!    [`Engine::write`], [`Engine::read`] or [`Engine::change_members`].
 //! 2. Run the [maintenance](#maintenance) steps that you use.
 //! 3. Call [`Engine::outputs`]. Send the packets, and deliver the responses. If it returns an error, stop the node.
 //! 4. Call [`Engine::next_job`] until it returns `None`, and start each [`Job`].

@@ -9,7 +9,7 @@ use crate::replica::{
 
 impl<P: Payload> Format for Replica<P> {
     fn format(&self, f: Formatter<'_>) {
-        write!(f, "{} applied {}", self.node(), self.applied());
+        write!(f, "{} applied {}", self.node(), self.state_index());
         if self.is_stopped() {
             write!(f, ", stopped");
         }

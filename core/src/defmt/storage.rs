@@ -102,6 +102,7 @@ impl Format for StoredError {
                 write!(f, "applied {} behind {}", applied, needed);
             }
             Self::NotEmpty => write!(f, "the store already belongs to a cluster"),
+            Self::Empty => write!(f, "the store is empty"),
             Self::NotAVoter(id) => write!(f, "node {} is not an initial voter", id),
             Self::MemberNotLost(id) => write!(f, "node {} is a member, too", id),
             Self::NoMember(id) => write!(f, "node {} is not another member", id),

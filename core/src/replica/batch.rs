@@ -245,12 +245,13 @@ impl<P> Batch<P> {
     /// in one transaction if you can. Otherwise make each one durable before the next.
     ///
     /// ```
-    /// use raftbare::replica::{Change, Replica, ReplicaOptions, Stored};
+    /// use raftbare::replica::{Change, Replica, ReplicaOptions, Start, Stored};
     /// use raftbare::NodeId;
     /// use std::collections::BTreeMap;
     ///
     /// let mut table = BTreeMap::<u64, Vec<u8>>::new();
-    /// let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// let empty = Stored::<Vec<u8>>::default();
+    /// let mut replica = Replica::restart(NodeId::new(1), ReplicaOptions::default(), empty, Start::First)?;
     /// replica.create_cluster(&[NodeId::new(1)]);
     /// let batch = replica.next_batch().expect("there is something to store");
     /// assert!(batch.chunk().is_none(), "this store has no place for snapshots");
@@ -268,7 +269,7 @@ impl<P> Batch<P> {
     /// for (&key, value) in &table {
     ///     stored.load(key, value)?;
     /// }
-    /// let restarted = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored)?;
+    /// let restarted = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored, Start::Later)?;
     /// assert_eq!(restarted.node().log(), replica.node().log());
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```

@@ -5,22 +5,21 @@ use super::options::ReplicaOptions;
 use super::payloads::Payload;
 use super::snapshot::{NewSnapshot, OwnSnapshot, Snapshot};
 use super::stored::{Stored, StoredError};
-use crate::{LogPosition, NodeId};
+use crate::NodeId;
 
 /// # Start with data
 impl<P: Payload> Replica<P> {
     /// Starts a voter of a new cluster whose first state is this snapshot, as after an import or a shard split.
     ///
     /// Call this at each voter that has the data, with the same voters and the same state; the replicas cannot check that. One
-    /// voter is enough: [start](Self::start) the others empty, and they receive the snapshot. Call
+    /// voter is enough: [start](Self::restart) the others empty, and they receive the snapshot. Call
     /// [`create_cluster`](Self::create_cluster) at none of them.
     ///
     /// Store the bytes first, as for [`finish_snapshot`](Self::finish_snapshot). The next batch names the snapshot, and
     /// [`Output::LoadSnapshot`](super::Output::LoadSnapshot) follows. After a crash before that batch was stored, call this again.
     /// From then on, use [`restart`](Self::restart).
     ///
-    /// **A lost store looks like a new one.** A member that bootstraps again has forgotten its votes, and the cluster can lose
-    /// acknowledged writes. So create a store only on an explicit command, and refuse to start without it.
+    /// This is a [first start](super::Start::First), so call it only on an explicit command, and never because the store is empty.
     ///
     /// ```
     /// use raftbare::NodeId;
@@ -76,7 +75,7 @@ impl<P: Payload> Replica<P> {
         mut stored: Stored<P>,
         first: Snapshot,
     ) -> Result<Self, StoredError> {
-        if stored.last_position() != LogPosition::ZERO {
+        if stored.has_log() {
             return Err(StoredError::NotEmpty);
         }
         if !first.config().voters.contains(&id) {
@@ -88,7 +87,7 @@ impl<P: Payload> Replica<P> {
             stored.voted_for = None;
         }
         stored.snapshot = Some(first.clone());
-        let mut replica = Self::restart(id, options, stored)?;
+        let mut replica = Self::from_stored(id, options, stored)?;
         replica.own_snapshot = OwnSnapshot::Finished(first);
         replica.node.actions_mut().save_current_term = true;
         Ok(replica)

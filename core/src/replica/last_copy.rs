@@ -1,7 +1,7 @@
 //! Keeps the last copy: a replica whose leader lacks committed entries *seals* itself (§5.4.3).
 //!
-//! A sealed replica takes no envelope and no timeout, so its log never changes again. It still loads and applies what it has
-//! committed. The seal is a vote for a reserved node ID, so it needs no format of its own, and only a new term ends it.
+//! A sealed replica takes no envelope and starts no election, so no leader can change its log. It still loads and applies what it
+//! has committed. The seal is a vote for a reserved node ID, so it needs no format of its own, and only a new term ends it.
 
 use super::Replica;
 use super::payloads::Payload;
@@ -18,16 +18,16 @@ pub const SEAL: NodeId = NodeId::new(u64::from_be_bytes(*b"lastcopy"));
 impl<P: Payload> Replica<P> {
     /// Lets this node take part again after [`LeaderLacksCommits`](super::Problem::LeaderLacksCommits). Does nothing otherwise.
     ///
-    /// Use this if the leader that contradicted it did not belong in this cluster, and is gone. A leader that still lacks the
-    /// writes can overwrite them.
+    /// Use this only if the leader that contradicted it is gone for good, with each node that has followed that leader. Any leader
+    /// that lacks the writes of this node can overwrite them.
     ///
     /// ```
     /// # use raftbare::NodeId;
-    /// use raftbare::replica::{Problem, Replica, ReplicaOptions, SEAL, Stored};
+    /// use raftbare::replica::{Problem, Replica, ReplicaOptions, SEAL, Start, Stored};
     ///
     /// let mut stored = Stored::<Vec<u8>>::default();
     /// stored.voted_for = Some(SEAL);
-    /// let mut replica = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored)?;
+    /// let mut replica = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored, Start::Later)?;
     /// replica.unseal();
     /// assert!(replica.problems().eq([Problem::NoLeader]));
     /// # Ok::<(), raftbare::replica::StoredError>(())
@@ -42,8 +42,10 @@ impl<P: Payload> Replica<P> {
         self.node.voted_for() == Some(SEAL)
     }
 
+    /// §5.4.3: stops taking part, because a leader lacks entries that this node has committed.
     pub(super) fn seal(&mut self) {
         self.node.vote_without_leader(SEAL);
+        self.has_stored_seal = false;
         self.incoming = None;
     }
 

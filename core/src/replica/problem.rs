@@ -68,13 +68,16 @@ pub enum Problem {
     MemberNeedsCopy(NodeId),
     /// The leader's snapshot has arrived at this node with a wrong checksum.
     SnapshotDamaged,
-    /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
+    /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData). It still votes in elections.
     LostData,
     /// A leader and this node have committed different entries at one index, so other nodes have lost data.
     ///
-    /// This node may have the only copy of acknowledged writes. So it takes no more part in its cluster, even after a restart.
-    /// To keep its writes, [`recover`](super::Replica::recover) it. To keep the leader's, replace it. If that leader
-    /// did not belong in this cluster, remove the cause, and [`unseal`](super::Replica::unseal) this node.
+    /// This node may have the only copy of acknowledged writes. So it has *sealed* itself: it takes no more part in its cluster, even
+    /// after a restart. Keep its store. To go on with its writes, [`recover`](super::Replica::recover) it. To go on with the
+    /// leader's, replace it by a new node. If that leader did not belong in this cluster, remove the cause, and
+    /// [`unseal`](super::Replica::unseal) this node.
+    ///
+    /// A node that is the only voter also seals itself if it hears the leader of another cluster.
     LeaderLacksCommits,
     /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
     WitnessInUse {
@@ -272,7 +275,7 @@ impl fmt::Display for Problem {
                 "this node has lost data and is excluded: remove it, then add it with an empty store and a new node ID",
             ),
             Self::LeaderLacksCommits => f.write_str(
-                "the leader lacks committed entries, and this node may have the only copy: recover it, or replace it",
+                "the leader lacks committed entries, and this node may have the only copy: keep its store, and recover or replace this node",
             ),
             Self::Unreachable { node } => write!(
                 f,

@@ -48,10 +48,19 @@ impl<P: Payload> Replica<P> {
     /// Applies the log up to `index` again after a [restart](Self::restart), without waiting for a leader.
     ///
     /// Call this before any input. Precondition: [`state_index`](Self::state_index) has returned `index` for the same store.
-    /// [`applied`](Self::applied) and the node's commit index can be ahead of the store, so uncommitted entries would be applied.
+    /// The node's commit index can be ahead of the store, so uncommitted entries would be applied.
     pub fn restore_commit_index(&mut self, index: LogIndex) {
         let last = self.node.log().last_position().index;
         self.node.record_applied(index.min(last));
+    }
+
+    /// The index up to which entries were returned to be applied, or are part of the newest snapshot.
+    ///
+    /// Never store this index: that snapshot may not be stored or loaded yet.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn delivered_index(&self) -> LogIndex {
+        self.output.applied
     }
 
     /// Returns the sender and the snapshot, if this envelope has a part of a snapshot.

@@ -38,7 +38,7 @@ impl Snapshot {
     /// [`Stored::snapshot`](super::Stored::snapshot). For several voters, see [`Replica::bootstrap`](super::Replica::bootstrap).
     ///
     /// ```
-    /// use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
+    /// use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Start, Stored};
     /// use raftbare::{LogIndex, LogPosition, NodeId, Term};
     ///
     /// let term = Term::new(2);
@@ -47,7 +47,7 @@ impl Snapshot {
     /// stored.current_term = term;
     /// let snapshot = Snapshot::for_new_cluster(LogPosition { term, index }, NodeId::new(7), b"state");
     /// stored.snapshot = Some(snapshot);
-    /// let mut replica = Replica::restart(NodeId::new(7), ReplicaOptions::default(), stored)?;
+    /// let mut replica = Replica::restart(NodeId::new(7), ReplicaOptions::default(), stored, Start::Later)?;
     /// replica.handle_timeout();
     /// assert!(replica.node().role().is_leader());
     /// # Ok::<(), raftbare::replica::StoredError>(())

@@ -14,14 +14,15 @@ use super::outputs::OutputState;
 use super::payloads::{Payload, PayloadLog};
 use super::send_snapshot::Sending;
 use super::snapshot::{OwnSnapshot, Snapshot};
-use super::stored::{Stored, StoredError};
+use super::stored::{Start, Stored, StoredError};
 use super::tickets::{Proposals, Reads};
 use crate::witness::Witnesses;
 use crate::{Node, NodeId};
 
 /// # Start
 impl<P: Payload> Replica<P> {
-    /// Creates a replica that was never started before; see [`Node::start`].
+    /// Creates a replica that has no store, and was never started before; see [`Node::start`]. With a store, always call
+    /// [`restart`](Self::restart).
     ///
     /// ```
     /// # use raftbare::NodeId;
@@ -35,27 +36,56 @@ impl<P: Payload> Replica<P> {
         Self::new(Node::start(id), options, None)
     }
 
-    /// Creates a replica from the data that it has stored; see [`Node::restart`].
+    /// Creates a replica from its store, at each start of its node; see [`Node::restart`].
     ///
     /// Precondition: the store was written under this node ID. The replica cannot check that, so store the ID yourself.
     ///
-    /// With an empty store, this is the same as [`start`](Self::start). If the stored data is inconsistent, an error
-    /// says why, and the replica does not start, because it could break its promises.
+    /// If the stored data is inconsistent, or does not fit the kind of [`Start`], an error says why. The replica then does not
+    /// start, because it could break its promises. After a crash at any moment of a first start, at least one kind fits.
     ///
     /// Outputs: all commands after [`Stored::applied`] again, as soon as they are known to be committed. If the state
     /// is older than the snapshot, [`Output::LoadSnapshot`](super::Output::LoadSnapshot) comes before them.
-    /// [`Stored`] has an example.
-    #[cfg_attr(target_os = "none", inline(never))]
+    ///
+    /// ```
+    /// # use raftbare::NodeId;
+    /// use raftbare::replica::{Replica, ReplicaOptions, Start, Stored, StoredError};
+    ///
+    /// let on_empty_store = |start| {
+    ///     Replica::<Vec<u8>>::restart(NodeId::new(1), ReplicaOptions::default(), Stored::default(), start)
+    /// };
+    /// assert!(on_empty_store(Start::First).is_ok());
+    /// assert_eq!(on_empty_store(Start::Later).err(), Some(StoredError::Empty));
+    /// ```
+    #[inline]
     pub fn restart(
         id: NodeId,
         options: ReplicaOptions,
         stored: Stored<P>,
+        start: Start,
     ) -> Result<Self, StoredError> {
+        match start {
+            Start::First if stored.has_log() => Err(StoredError::NotEmpty),
+            Start::Later if stored.is_empty() => Err(StoredError::Empty),
+            Start::First | Start::Later => Self::from_stored(id, options, stored),
+        }
+    }
+
+    /// §5.2: continues with the stored term, vote and log, whatever they are.
+    #[cfg_attr(target_os = "none", inline(never))]
+    pub(super) fn from_stored(
+        id: NodeId,
+        options: ReplicaOptions,
+        stored: Stored<P>,
+    ) -> Result<Self, StoredError> {
+        // Nobody campaigns in term 0, so this vote only tells a used store from a lost one. Unlike an empty row, it reaches every
+        // kind of store.
+        let is_new = stored.is_empty();
+        let voted_for = stored.voted_for.or(is_new.then_some(id));
         let current_term = stored.current_term;
-        let voted_for = stored.voted_for;
         let applied = stored.applied;
         let parts = stored.into_parts()?;
         let mut node = Node::restart(id, current_term, voted_for, parts.log);
+        node.actions_mut().save_voted_for = is_new;
         node.record_applied(applied);
         let mut replica = Self::new(node, options, parts.snapshot);
         replica.payloads = parts.payloads;
@@ -113,8 +143,8 @@ impl<P: Payload> Replica<P> {
     /// entries, a snapshot or a configuration.
     ///
     /// Call this at one node of a new cluster, and just start the other voters. **Never call it at a node that joins.** That node
-    /// would start a second cluster. If it is the only voter there, adding it fails, and it reports
-    /// [`LeaderLacksCommits`](super::Problem::LeaderLacksCommits). Otherwise its state can differ from the others' without a report.
+    /// would start a second cluster. If it is the only voter there, it [seals](super::Problem::LeaderLacksCommits) itself when you add
+    /// it. Otherwise its state can differ from the others' without a report.
     ///
     /// **The state must be empty:** a member that you add later can get just the log, and would lack all other data. To begin with
     /// data, use [`bootstrap`](Self::bootstrap).
@@ -175,7 +205,7 @@ impl<P: Payload> Replica<P> {
         stored: Stored<P>,
         others: &[NodeId],
     ) -> Result<Self, StoredError> {
-        let mut replica = Self::restart(id, options, stored)?;
+        let mut replica = Self::from_stored(id, options, stored)?;
         let config = replica.node.config();
         if !config.contains(id) {
             return Err(StoredError::NoMember(id));

@@ -34,8 +34,18 @@ pub enum ChangeOutcome {
     /// The change is complete.
     Done(Ticket),
     /// The new node of [`add_member`](super::Replica::add_member) is removed again, because it has not answered, or
-    /// because [`remove_member`](super::Replica::remove_member) was called for it.
+    /// because [`remove_member`](super::Replica::remove_member) was called for it. That call has returned the same ticket.
     Abandoned(Ticket),
+}
+
+impl ChangeOutcome {
+    /// The ticket of the change, whichever way it has ended.
+    #[must_use]
+    pub const fn ticket(self) -> Ticket {
+        match self {
+            Self::Done(ticket) | Self::Abandoned(ticket) => ticket,
+        }
+    }
 }
 
 /// Identifies a read. Its outcome is returned once, as [`ReadReady`](super::Output::ReadReady) or

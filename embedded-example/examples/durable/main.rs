@@ -20,9 +20,10 @@ use std::task::{Context, Waker};
 
 use embassy_futures::join::join_array;
 use embassy_time::{Duration, MockDriver, Ticker};
+use raftbare::replica::Start;
 use raftbare_embedded::store::{Layout, Store};
 
-use node::{Application, Command, Outcome, Start, State, Stop};
+use node::{Application, Command, Outcome, State, Stop};
 use port::Port;
 use support::{nor::Nor, random::Random, wire::Wire};
 
@@ -121,9 +122,9 @@ pub(crate) fn power(
 
 fn main() {
     let boards = [(); 3].map(|()| Board::new());
-    let before = power(&boards, Start::Bootstrap, 10, || ());
+    let before = power(&boards, Start::First, 10, || ());
     println!("after 10 seconds, the boards show {before:?}");
-    let after = power(&boards, Start::Restart, 5, || ());
+    let after = power(&boards, Start::Later, 5, || ());
     println!("5 seconds after a power cut, they show {after:?}");
     assert!(after.iter().min() > before.iter().max(), "they continue");
 }

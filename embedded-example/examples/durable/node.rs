@@ -17,7 +17,9 @@ use embassy_futures::yield_now;
 use embassy_time::{Duration, Instant, Timer};
 use embedded_io_async::{Read, Write};
 use embedded_storage_async::nor_flash::NorFlash;
-use raftbare::replica::{Output, Refusal, Replica, ReplicaOptions, Stored, Ticket};
+use raftbare::replica::{
+    Output, Refusal, Replica, ReplicaOptions, Start, Stored, StoredError, Ticket,
+};
 use raftbare::{NodeId, Role};
 use raftbare_embedded::link::MAX_PAYLOAD;
 use raftbare_embedded::store::{OpenError, Store, StoreError};
@@ -79,23 +81,13 @@ pub(crate) enum Outcome {
     Unknown,
 }
 
-/// What a node may do at its start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Start {
-    /// Continue with the data in the store. Without a store, the node stops.
-    Restart,
-    /// Format the flash area unless it holds a store, and create the cluster if this is node 1.
-    ///
-    /// **Choose this only while you set up a new cluster**, for example while a button is held. A member that returns
-    /// with an empty store has forgotten its vote and its log, so the cluster could lose acknowledged commands.
-    Bootstrap,
-}
-
 /// Why a node has stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stop {
     /// The store is missing, damaged, or that of another node.
     Open(OpenError),
+    /// The stored data is inconsistent, or does not fit the kind of start.
+    Start(StoredError),
     /// A read or a write has failed. The node no longer knows what is durable, so it must not send anything.
     Store(StoreError),
     /// A snapshot has this length, which is not that of [`State`]: another firmware has written it.
@@ -109,6 +101,9 @@ impl From<StoreError> for Stop {
 }
 
 /// Runs the node with this ID, from 1 to 3, until its store fails. The ports lead to the other two boards.
+///
+/// A first start formats the flash area unless it holds a store, and creates the cluster if this is node 1. Choose it only while you
+/// set up a new cluster, for example while a button is held.
 ///
 /// For sectors of 1 KiB or more, give the store a `Layout` with `log_sectors: 2` and `snapshot_sectors: 1`.
 ///
@@ -125,8 +120,7 @@ pub(crate) async fn run(
     let ids = [id, ports[0].peer(), ports[1].peer()];
     let is_cluster = [1, 2, 3].iter().all(|voter| ids.contains(voter));
     assert!(is_cluster, "the node IDs must be 1, 2 and 3");
-    let opened = open(store, NodeId::new(id.into()), start).await;
-    let mut replica = opened.map_err(Stop::Open)?;
+    let mut replica = open(store, NodeId::new(id.into()), start).await?;
     let mut runtime = Runtime {
         // The seed differs between the nodes, and changes with the store.
         random: Random(store.generation() << 8 | u32::from(id)),
@@ -161,14 +155,14 @@ async fn open(
     store: &mut Store<impl NorFlash>,
     id: NodeId,
     start: Start,
-) -> Result<Box<Replica<Command>>, OpenError> {
-    let mut may_format = start == Start::Bootstrap;
+) -> Result<Box<Replica<Command>>, Stop> {
+    let mut may_format = start == Start::First;
     let replica = loop {
         match store.open(id, OPTIONS.limits).await {
             Ok(stored) => break restart(id, stored, start)?,
             // A power cut during the first `format` can leave the area `Foreign`.
             Err(OpenError::Blank | OpenError::Foreign) if may_format => may_format = false,
-            Err(error) => return Err(error),
+            Err(error) => return Err(Stop::Open(error)),
         }
         store.format(id).await?;
     };
@@ -183,14 +177,13 @@ fn restart(
     id: NodeId,
     stored: Stored<Command>,
     start: Start,
-) -> Result<Box<Replica<Command>>, OpenError> {
+) -> Result<Box<Replica<Command>>, Stop> {
     let place = Box::new_uninit();
-    let mut replica = match Replica::restart(id, OPTIONS, stored) {
+    let mut replica = match Replica::restart(id, OPTIONS, stored, start) {
         Ok(replica) => Box::write(place, replica),
-        Err(error) => return Err(OpenError::Stored(error)),
+        Err(error) => return Err(Stop::Start(error)),
     };
-    if start == Start::Bootstrap && id == VOTERS[0] {
-        // This does nothing if the node already has a log.
+    if start == Start::First && id == VOTERS[0] {
         replica.create_cluster(&VOTERS);
     }
     Ok(replica)

@@ -138,14 +138,14 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         if config.is_joint_consensus() {
             return;
         }
-        let ticket = outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it);
+        let is_abandoned = matches!(outcome, Some(ChangeOutcome::Abandoned(_)));
         let awaited = self.pending.take(|awaited| match awaited {
-            Awaited::Add(proposal, _) => Some(*proposal) == ticket,
+            Awaited::Add(proposal, _) => outcome.map(ChangeOutcome::ticket) == Some(*proposal),
             Awaited::Remove(proposal) => proposal.position().index < position.index,
             _ => false,
         });
         match awaited {
-            Some((Awaited::Add(_, id), ms)) if !config.voters.contains(&id) => {
+            Some((Awaited::Add(_, id), ms)) if is_abandoned => {
                 self.error(format_args!(
                     "node {id} has not answered within {ms} ms: check its power and its wires, and `format` it there if \
                      it is new"

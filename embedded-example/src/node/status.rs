@@ -59,7 +59,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                     role(replica),
                     node.current_term(),
                     node.commit_index(),
-                    replica.applied(),
+                    replica.delivered_index(),
                     log.last_position(),
                     log.snapshot_position(),
                     driver.state().len(),

@@ -31,7 +31,7 @@ impl Config {
     /// The seed is the source of the cluster ID, and tells one blank board from another. Without a noise source, mix in the
     /// serial number of the chip.
     ///
-    /// Without [`first_nodes`](Self::first_nodes), the node [stops](Stop::FirstNodes).
+    /// Then call [`first_nodes`](Self::first_nodes), also for a single board. Without that, the node [stops](Stop::FirstNodes).
     #[must_use]
     pub const fn new(id: u8, seed: u64) -> Self {
         Self {

@@ -221,7 +221,7 @@ impl fmt::Display for Stop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::FirstNodes => f.write_str(
-                "all nodes must have IDs from 1 to 15, and `first_nodes` must list one to seven",
+                "call `first_nodes` with one to seven nodes. All node IDs must be from 1 to 15",
             ),
             Self::OtherFirstNodes(id) => write!(
                 f,

@@ -368,7 +368,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let identity = self.gate.unsaved().or_else(|| {
             // Unlike the node's commit index, the applied index covers only entries that are in this flash: the driver's
             // storage is asynchronous, so a snapshot counts only once it is stored.
-            let applied = replica.applied().get();
+            let applied = replica.delivered_index().get();
             let is_due = self.commit_mark.advance(applied, has_leader, now_ms);
             is_due.then(|| self.gate.identity())
         })?;

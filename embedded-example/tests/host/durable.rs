@@ -8,19 +8,20 @@
 )]
 mod example;
 
+use raftbare::replica::{Start, StoredError};
 use raftbare_embedded::link::frame::MAX_WIRE;
 use raftbare_embedded::link::{Frame, Kind, Receiver};
 use raftbare_embedded::store::OpenError;
 
 use crate::support::clock;
-use example::node::{Start, Stop};
+use example::node::Stop;
 use example::support::nor::Wear;
 use example::{Board, LAYOUT, power};
 
 /// Returns the boards of a cluster that has taken snapshots, and their highest counter.
 fn used_boards() -> ([Board; 3], u64) {
     let boards = [(); 3].map(|()| Board::new());
-    let counters = power(&boards, Start::Bootstrap, 10, || ());
+    let counters = power(&boards, Start::First, 10, || ());
     assert!(counters.iter().all(|&it| it > 80), "{counters:?}");
     (boards, counters.into_iter().max().expect("there are three"))
 }
@@ -30,17 +31,20 @@ fn a_node_that_has_lost_its_store_does_not_return() {
     let _clock = clock();
     let (mut boards, before) = used_boards();
     boards[0] = Board::new();
-    let [_, second, third] = power(&boards, Start::Restart, 3, || ());
+    let [_, second, third] = power(&boards, Start::Later, 3, || ());
     assert_eq!(boards[0].stop.get(), Some(Stop::Open(OpenError::Blank)));
     assert!(boards[0].flash.take_steps().is_empty());
     assert!(second.min(third) > before, "{second} and {third}");
 }
 
 #[test]
-fn a_second_bootstrap_keeps_the_data() {
+fn a_second_first_start_is_refused_and_keeps_the_data() {
     let _clock = clock();
     let (boards, before) = used_boards();
-    let counters = power(&boards, Start::Bootstrap, 3, || ());
+    power(&boards, Start::First, 1, || ());
+    let refused = Stop::Start(StoredError::NotEmpty);
+    assert!(boards.iter().all(|board| board.stop.get() == Some(refused)));
+    let counters = power(&boards, Start::Later, 3, || ());
     assert!(counters.iter().all(|&it| it > before), "{counters:?}");
 }
 
@@ -54,7 +58,7 @@ fn a_node_stops_when_its_store_fails() {
             boards[0].flash.0.borrow_mut().worn = sectors.map(|it| (it, Wear::Fails)).collect();
         }
     };
-    let [first, second, third] = power(&boards, Start::Restart, 10, wear_out);
+    let [first, second, third] = power(&boards, Start::Later, 10, wear_out);
     let stop = boards[0].stop.get();
     assert!(matches!(stop, Some(Stop::Store(_))), "{stop:?}");
     assert!(second.min(third) > first + 20, "{first}, {second}, {third}");
@@ -78,7 +82,7 @@ fn the_timer_fires_while_frames_keep_arriving() {
     };
     let mut wire = [0; MAX_WIRE];
     let len = frame.encode(&mut wire);
-    power(&boards, Start::Restart, 10, || {
+    power(&boards, Start::Later, 10, || {
         boards[1].outputs[0].feed(&wire[..len]);
     });
     let mut receiver = Receiver::new();

@@ -313,7 +313,7 @@ impl Bench {
         let Some(mut new) = self.replica.begin_snapshot() else {
             return;
         };
-        assert!(new.position().index <= self.replica.applied());
+        assert!(new.position().index <= self.replica.delivered_index());
         if bytes.chance(32) {
             self.replica.abandon_snapshot(new);
             return;
@@ -340,7 +340,8 @@ impl Bench {
             }
         }
         let stored: Stored<Payload> = self.store.load();
-        let restarted = Replica::restart(NodeId::new(1), self.options.clone(), stored);
+        let start = stored.fitting_start();
+        let restarted = Replica::restart(NodeId::new(1), self.options.clone(), stored, start);
         self.replica = restarted.unwrap_or_else(|error| panic!("{error}: {:?}", self.store));
         self.applied = LogIndex::ZERO;
         self.proposals.clear();

@@ -95,6 +95,7 @@ pub fn describe<const WORD: usize>(image: Vec<u8>, id: u64) -> Result<String> {
 
     drop(cluster);
     let stored = block_on(Store::new(flash, LAYOUT).open::<Payload>(id, OPTIONS.limits))?;
-    let replica = Replica::restart(id, OPTIONS, stored)?;
+    let start = stored.fitting_start();
+    let replica = Replica::restart(id, OPTIONS, stored, start)?;
     Ok(text + &text::last_commands(&replica, 1))
 }

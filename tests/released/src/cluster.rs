@@ -33,7 +33,8 @@ impl<P: Payload, S: Service<P>> Cluster<P, S> {
         stored: &Stored<P>,
         service: S,
     ) -> Result<Self> {
-        let restart = |id| Replica::restart(id, options.clone(), stored.clone());
+        let start = stored.fitting_start();
+        let restart = |id| Replica::restart(id, options.clone(), stored.clone(), start);
         let first = restart(id)?;
         let config = first.node().config();
         let voters = config.voters.union(&config.new_voters);

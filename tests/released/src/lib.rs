@@ -16,6 +16,7 @@
 //! | [`replaced`] | three such images, after a board was replaced |
 //! | [`degraded`] | the same amid a replacement |
 //! | [`small_store`] | a flash image of a full store with seven sectors |
+//! | [`moved_store`] | a flash image of a store that has moved |
 //! | [`witness_board`] | a flash image of a witness |
 //! | [`cluster`] | restarts a replica together with the other voters of its cluster |
 //! | [`text`] | describes a replica as text |
@@ -30,6 +31,7 @@ pub mod cluster;
 pub mod degraded;
 pub mod files;
 pub mod marker;
+pub mod moved_store;
 pub mod replaced;
 pub mod server;
 pub mod servers;

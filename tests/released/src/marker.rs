@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
-use raftbare::replica::{Batch, Change, Replica, ReplicaOptions, Snapshot, Stored};
+use raftbare::replica::{Batch, Change, Replica, ReplicaOptions, Snapshot, Start, Stored};
 use raftbare::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -53,7 +53,7 @@ pub fn describe(json: &[u8]) -> Result<String> {
         stored.load(key, row)?;
     }
     let options = ReplicaOptions::default();
-    let refusal = Replica::restart(ID, options.clone(), stored.clone()).err();
+    let refusal = Replica::restart(ID, options.clone(), stored.clone(), Start::Later).err();
     let mut text = format!("without the state: {refusal:?}\n");
     stored.applied = LogIndex::new(disk.applied);
     let mut cluster = Cluster::restart(ID, &options, &stored, disk)?;

@@ -45,7 +45,8 @@ impl Service<Payload> for Server {
 /// converted, as the leader would convert it.
 pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     let (store, stored) = store::open(path, NodeId::new(id), false)?;
-    let replica = Replica::restart(NodeId::new(id), ReplicaOptions::default(), stored)?;
+    let start = stored.fitting_start();
+    let replica = Replica::restart(NodeId::new(id), ReplicaOptions::default(), stored, start)?;
     let len = replica.snapshot().map_or(0, Snapshot::len).try_into()?;
     let (snapshot, mut state) = (
         store.snapshot()?.read(0, len)?,
@@ -101,7 +102,8 @@ pub fn describe(path: &Path, id: u64) -> Result<String> {
 
     drop(cluster);
     let (_, stored) = store::open(path, id, false)?;
-    let replica = Replica::restart(id, options, stored)?;
+    let start = stored.fitting_start();
+    let replica = Replica::restart(id, options, stored, start)?;
     Ok(text + &text::last_commands(&replica, 2))
 }
 

@@ -12,17 +12,17 @@ use anyhow::Context as _;
 use raftbare_kit::ports::port;
 use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
 use raftbare_released::{
-    applications, boards, degraded, marker, replaced, server, servers, service, small_store,
-    sqlite, tokens, transfer, types, witness, witness_board,
+    applications, boards, degraded, marker, moved_store, replaced, server, servers, service,
+    small_store, sqlite, tokens, transfer, types, witness, witness_board,
 };
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
 use tables::{
     APPLICATIONS, BOARDS, CLUSTERS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED,
-    GRANTED, HANDSHAKES, LAST_COPY, MARKER, MIGRATED, NEW_SERVERS, PEERS, RECORDINGS, REMOVED,
-    REPLACED, SCENARIOS, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER, TYPES,
-    VERSIONED, WITNESS_BOARDS,
+    GRANTED, HANDSHAKES, LAST_COPY, MARKER, MIGRATED, MOVED_STORE, NEW_SERVERS, PEERS, RECORDINGS,
+    REMOVED, REPLACED, SCENARIOS, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER,
+    TYPES, VERSIONED, WITNESS_BOARDS,
 };
 
 /// Held by each test that advances the simulated clock, which all threads share. A poisoned lock excludes others too.
@@ -315,6 +315,14 @@ fn a_small_store_opens_with_a_longer_snapshot_than_planned() -> anyhow::Result<(
 }
 
 #[test]
+fn a_store_that_has_worked_since_its_move_opens() -> anyhow::Result<()> {
+    let _clock = CLOCK.lock();
+    let image = unpack(&directory().join(format!("{MOVED_STORE}.bin.gz")))?;
+    assert_eq!(moved_store::sums(image, 25)?, Vec::from_iter(20..45));
+    Ok(())
+}
+
+#[test]
 fn flash_images_of_witnesses_open_and_remain_usable() {
     for name in WITNESS_BOARDS {
         let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
@@ -438,6 +446,7 @@ fn every_released_file_is_in_a_table() {
         .chain(forms(REPLACED, &["txt"]))
         .chain(forms(DEGRADED, &["1.bin.gz", "2.bin.gz", "3.bin.gz"]))
         .chain(forms(DEGRADED, &["damage.bin", "txt"]))
+        .chain(forms(MOVED_STORE, &["bin.gz"]))
         .chain(forms(SMALL_STORE, &["bin.gz", "txt"]))
         .chain(npm)
         // `wasm/js/test/released.test.mjs` tests these.

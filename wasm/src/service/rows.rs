@@ -112,8 +112,8 @@ impl Rows {
         options: &ReplicaOptions,
         version: u32,
     ) -> Result<(Replica<Payload>, Replicated<Machine>), StartError> {
-        let stored = self.stored.clone();
-        let replica = Replica::restart(NodeId::new(id), options.clone(), stored);
+        let (stored, start) = (self.stored.clone(), self.stored.fitting_start());
+        let replica = Replica::restart(NodeId::new(id), options.clone(), stored, start);
         let replica = replica.map_err(|_| StartError::Damaged)?;
         let mut state = Replicated::new(Machine::new(version));
         if let Some(snapshot) = replica.snapshot() {

@@ -63,7 +63,8 @@ calls! {
     display::<codec::DecodeError>();
 
     Replica::start(any(), any());
-    Replica::restart(any(), any(), any());
+    Replica::restart(any(), any(), any(), any());
+    Replica::unseal(any());
     Replica::recover(any(), any(), any(), any());
     Replica::bootstrap(any(), any(), any(), any());
     Replica::bootstrap_on_disk(any(), any(), any(), any());
@@ -95,6 +96,7 @@ calls! {
     Replica::options(any());
     Replica::payload(any(), any());
     Replica::applied(any());
+    Replica::delivered_index(any());
     Replica::state_index(any());
     Replica::snapshot(any());
     Replica::snapshot_progress(any(), any());

@@ -50,7 +50,14 @@ fn ends_in_agreement(output: &str) -> bool {
 
 /// Runs the replicated counter, which must end with the same count on three nodes.
 pub(crate) fn counter(example: &mut Command) -> Result<()> {
-    let output = run_and_read(example)?;
+    let stores = target_dir().join("counter-example");
+    if stores.exists() {
+        fs::remove_dir_all(&stores)?;
+    }
+    fs::create_dir_all(&stores)?;
+    // The example keeps its stores in the temporary directory, which Windows reads from `TMP`.
+    example.env("TMPDIR", &stores).env("TMP", &stores);
+    let output = run_and_read(example.arg("--new"))?;
     let counts: Vec<_> = output
         .lines()
         .filter_map(|line| line.rsplit_once(" counts "))

@@ -14,6 +14,7 @@ mod runtime;
 mod semver;
 mod servers;
 mod sources;
+mod upgrade_steps;
 mod versions;
 
 use crate::util::workspace::cargo_build;

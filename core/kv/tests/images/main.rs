@@ -36,7 +36,8 @@ fn check(image: Content, promised: Option<usize>, work: &Recording) -> Result<()
         Err(error) => return Err(format!("it does not open: {error}")),
     };
     let content = Promise::of(&*store, &stored).map_err(|it| it.to_string())?;
-    let restarted = Replica::restart(work.id, ReplicaOptions::default(), stored);
+    let start = stored.fitting_start();
+    let restarted = Replica::restart(work.id, ReplicaOptions::default(), stored, start);
     restarted.map_err(|it| it.to_string())?;
     let first = promised.unwrap_or(0);
     // What was promised; or what was on its way.

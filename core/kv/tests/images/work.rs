@@ -139,7 +139,8 @@ impl Worker {
         options.chunk_bytes = 2_048;
         options.keep_bytes = 0; // so that snapshots are sent
         let (store, stored) = open(&past.disk, id).expect("the store opens");
-        let replica = Replica::restart(id, options, stored);
+        let start = stored.fitting_start();
+        let replica = Replica::restart(id, options, stored, start);
         let mut node = Self {
             id,
             past,

@@ -185,7 +185,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         if self.next_fetch_ms.is_some_and(|it| it <= now_ms) {
             self.fetch(engine, check);
         }
-        let in_log = engine.replica().applied().get();
+        let in_log = engine.replica().delivered_index().get();
         match self.fetched.take_if(|it| it.0 <= in_log) {
             Some((index, spool)) if engine.can_adopt(index) => self.decode(index, spool),
             Some(_) => self.next_fetch_ms = Some(now_ms),

@@ -67,7 +67,7 @@ impl Retention {
             if !must_start_over && (bytes <= keep_bytes || bytes <= memory_limit(max_bytes)) {
                 keep_bytes = keep_bytes.max(bytes);
             } else if !is_silent {
-                self.outrun.insert(id, replica.applied());
+                self.outrun.insert(id, replica.delivered_index());
             }
         }
         replica.set_keep_bytes(keep_bytes);

@@ -1,31 +1,28 @@
 //! Stops a node that may have the last copy of acknowledged writes, and keeps it stopped.
 //!
-//! The node knows this only from its commit index, which it does not store. After a restart, the leader would overwrite its log.
-//! So the node writes a marker beside that of a [removal](super::removal): the empty file `store/last-copy`, or
-//! `node-ID.last-copy`. Only `recover` deletes it.
+//! The replica seals its log, but not a database beside it, and release 0.1.12 ignores the seal. So the node stops at once, and writes
+//! a marker beside that of a [removal](super::removal): the empty file `store/last-copy`, or `node-ID.last-copy`. Only `recover`
+//! deletes it.
 
 use std::path::{Path, PathBuf};
 
-use raftbare::replica::{Problem, Replica};
+use raftbare::replica::SEAL;
 use raftbare::{Node, NodeId};
 use tracing::warn;
 
 use super::removal::path;
 use crate::storage::atomic_file::replace;
-use crate::storage::log::Payload;
 use crate::{Stop, StopKind};
 
 const MARKER: &str = "last-copy";
 
 /// Writes the marker and returns the reason to stop, if the leader lacks writes that this node has committed.
 ///
-/// Call this between the inputs and the turn, because the turn can store the leader's snapshot or install a database.
-pub(crate) fn stop_if_contradicted(store: &Path, replica: &Replica<Payload>) -> Result<(), Stop> {
-    let mut problems = replica.problems();
-    if !problems.any(|problem| problem == Problem::LeaderLacksCommits) {
+/// Call this between the inputs and the turn, because the turn can install a database.
+pub(crate) fn stop_if_sealed(store: &Path, node: &Node) -> Result<(), Stop> {
+    if node.voted_for() != Some(SEAL) {
         return Ok(());
     }
-    let node = replica.node();
     if let Err(error) = replace(&path(store, node.id(), MARKER), &[]) {
         warn!(%error, "cannot write the marker of the last copy: do not restart this node");
     }

@@ -66,12 +66,12 @@ impl<M: StateMachine + Send> Node<M> {
         // that asks for the copy. Such a state has only committed entries, and a leader's log has all that follow.
         let leads_ahead = replica.node().role().is_leader()
             && engine.stall().is_none()
-            && engine.applied() > replica.applied().get();
+            && engine.applied() > replica.delivered_index().get();
         let can_export = engine.is_current() || leads_ahead;
         let is_decided = can_export || engine.stall().is_some();
         while let Some(export) = self.exports.pop_if(|_| is_decided) {
             let log = replica.node().log();
-            match log.get_position_and_config(replica.applied()) {
+            match log.get_position_and_config(replica.delivered_index()) {
                 _ if export.purpose != Purpose::Backup
                     && self.control.consistency_check().diverged_at().is_some() =>
                 {

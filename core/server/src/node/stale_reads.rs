@@ -88,7 +88,7 @@ fn has_loaded_data<M: StateMachine>(engine: &Engine<M, Payload>) -> bool {
     let has_snapshot =
         (1..=applied).contains(&replica.node().log().snapshot_position().index.get());
     match M::is_external_raw() {
-        true => has_snapshot || applied > replica.applied().get(),
+        true => has_snapshot || applied > replica.delivered_index().get(),
         // A new cluster takes a snapshot of the `Default` state when it finalizes its first version.
         false => has_snapshot && !is_default(engine.machine()),
     }

@@ -113,14 +113,14 @@ impl<S: ReplicatedState> Applier<S> {
         self.is_behind
             && is_ready
             && !self.is_paused
-            && self.last_applied <= replica.applied().get()
+            && self.last_applied <= replica.delivered_index().get()
     }
 
     /// Returns the last applied index.
     pub(super) fn applied<P: Payload>(&self, replica: &Replica<P>) -> u64 {
         match self.is_behind {
             true => self.last_applied,
-            false => replica.applied().get(),
+            false => replica.delivered_index().get(),
         }
     }
 
@@ -193,7 +193,7 @@ impl<S: ReplicatedState> Applier<S> {
             }
             let next = self.last_applied.saturating_add(1);
             match command_at(replica, next) {
-                _ if next > replica.applied().get() => self.is_behind = false,
+                _ if next > replica.delivered_index().get() => self.is_behind = false,
                 Some((position, payload)) => self.apply(position, payload, emit),
                 None => self.last_applied = next,
             }
@@ -207,7 +207,7 @@ impl<S: ReplicatedState> Applier<S> {
             true => self.last_applied,
             false => replica.state_index().get(),
         };
-        self.is_paused || self.state.needs_commit() || state_index < replica.applied().get()
+        self.is_paused || self.state.needs_commit() || state_index < replica.delivered_index().get()
     }
 
     /// Applies a committed entry that the replica has not delivered. The state must have all earlier commands. Returns `false`

@@ -121,7 +121,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// entries.
     pub fn save_soon(&mut self) -> bool {
         let last = self.replica.node().log().snapshot_position().index;
-        let is_new = self.replica.applied() > last;
+        let is_new = self.replica.delivered_index() > last;
         self.snapshots.is_forced |= is_new;
         is_new
     }
@@ -165,7 +165,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         let shares = [
             (self.unsaved_bytes(), Snapshots::UNSAVED_BYTES.1),
             (
-                self.replica.applied().get().saturating_sub(start),
+                self.replica.delivered_index().get().saturating_sub(start),
                 limits.snapshot_after,
             ),
             (

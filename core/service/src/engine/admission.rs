@@ -67,7 +67,7 @@ pub struct Proposal<'a, M, P> {
 impl<M, P: Payload> Proposal<'_, M, P> {
     /// Returns the entries that are applied after the state and before the command, each with its index.
     pub fn pending(&self) -> impl Iterator<Item = (u64, &[u8])> {
-        let indexes = (self.replica.applied().get()..self.index()).skip(1);
+        let indexes = (self.replica.delivered_index().get()..self.index()).skip(1);
         indexes.filter_map(|index| Some((index, command_at(self.replica, index)?.1.as_ref())))
     }
 

@@ -309,7 +309,7 @@ impl ChangeExecutor {
         self.removed.is_some_and(|(removed, at)| {
             removed == id
                 && at.term == replica.node().current_term()
-                && at.index > replica.applied()
+                && at.index > replica.delivered_index()
         })
     }
 

@@ -71,7 +71,7 @@ impl Reservations {
             let occupied = &mut reservation.occupied;
             while occupied
                 .front()
-                .is_some_and(|&index| index <= replica.applied())
+                .is_some_and(|&index| index <= replica.delivered_index())
             {
                 occupied.pop_front();
             }
@@ -147,6 +147,6 @@ fn window<P: Payload>(replica: &Replica<P>) -> usize {
 
 fn free_slots<P: Payload>(replica: &Replica<P>) -> usize {
     let last = replica.node().log().last_position().index;
-    let waiting = last.get().saturating_sub(replica.applied().get());
+    let waiting = last.get().saturating_sub(replica.delivered_index().get());
     window(replica).saturating_sub(usize::try_from(waiting).unwrap_or(usize::MAX))
 }

@@ -359,7 +359,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 // The sender wants to know how far to apply the log before it takes a command for lost.
                 self.replica().node().log().last_position().index.get()
             } else {
-                self.replica().applied().get()
+                self.replica().delivered_index().get()
             };
             match origin.from {
                 None => self.requests.on_read_index(read_id, index),

@@ -79,8 +79,10 @@ impl Diagnostics {
     #[must_use]
     pub fn new(node: &Node, now_ms: u64) -> Self {
         let (term, last) = (node.current_term().get(), node.log().last_position());
-        // If the log has entries of this term, the vote names the term's leader.
-        let leader = node.voted_for().filter(|_| last.term.get() == term);
+        // If the log has entries of this term, the vote names the term's leader. Term 0 has none.
+        let leader = node
+            .voted_for()
+            .filter(|_| term > 0 && last.term.get() == term);
         let crash = TermEnd {
             term,
             cause: Cause::Crash,

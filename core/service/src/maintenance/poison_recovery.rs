@@ -233,7 +233,7 @@ impl Incident {
     /// Searches the newly committed entries for the entry that skips the command. Returns whether it was found.
     fn search_skip_entry<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> bool {
         let entries = engine.replica().node().log().entries();
-        while self.searched < engine.replica().applied().get() {
+        while self.searched < engine.replica().delivered_index().get() {
             self.searched = self.searched.saturating_add(1);
             if let Some(Entry::Skip { index, .. }) = engine.entry_at(self.searched)
                 && index == self.index
@@ -408,7 +408,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Returns whether this node can [adopt](Self::adopt) a state with all entries up to this index.
     pub fn can_adopt(&self, index: u64) -> bool {
         let start = self.replica().node().log().snapshot_position().index.get();
-        let is_in_log = (start..=self.replica().applied().get()).contains(&index);
+        let is_in_log = (start..=self.replica().delivered_index().get()).contains(&index);
         is_in_log
             && self
                 .stall()

@@ -53,7 +53,7 @@ impl SkipEntries {
             self.scanned_to.index
         } else {
             // The log was truncated or compacted at that position.
-            engine.replica().applied()
+            engine.replica().delivered_index()
         };
         self.scanned_to = log.last_position();
         for index in (start.get()..=self.scanned_to.index.get()).skip(1) {

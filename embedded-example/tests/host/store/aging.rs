@@ -46,7 +46,8 @@ impl Lone {
     fn open(flash: Flash) -> Result<Self, OpenError> {
         let mut store = store_in(&flash);
         let stored = block_on(store.open(ID, OPTIONS.limits))?;
-        let replica = Replica::restart(ID, OPTIONS, stored).unwrap();
+        let start = stored.fitting_start();
+        let replica = Replica::restart(ID, OPTIONS, stored, start).unwrap();
         Ok(Self {
             flash,
             store,

@@ -60,10 +60,7 @@ impl Told {
             }
             Output::ConfigCommitted {
                 position, outcome, ..
-            } => Self::Applied(
-                position,
-                outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it),
-            ),
+            } => Self::Applied(position, outcome.map(ChangeOutcome::ticket)),
             Output::Rejected(ticket) | Output::Unknown(ticket) => Self::End(ticket),
             Output::ReadReady(ticket) | Output::ReadLost(ticket) => Self::ReadEnd(ticket),
         }

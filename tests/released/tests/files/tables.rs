@@ -95,6 +95,9 @@ pub(crate) const DEGRADED: &str = "0.1.8/degraded/boards";
 /// A flash image whose snapshot is longer than its layout plans.
 pub(crate) const SMALL_STORE: &str = "0.1.8/small-store/full";
 
+/// A board has added 1 ten times with its store at sector 4, and ten times with its store at sector 3.
+pub(crate) const MOVED_STORE: &str = "0.1.12/moved-store/sum";
+
 /// Stores with the files `types` and `panicked-0`. Since 0.1.9, `types` has placeholders for the elements after a validated string.
 pub(crate) const TYPES: &[&str] = &["0.1.8/types/history", "0.1.9/types/history"];
 

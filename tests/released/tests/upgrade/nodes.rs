@@ -156,7 +156,8 @@ impl Nodes {
         let file = self.processes.dir().join(format!("node-{}.redb", id.get()));
         let (store, stored) = store::open(&file, id, true).unwrap();
         let mut state = Replicated::<Machine>::default();
-        let replica = Replica::restart(id, ReplicaOptions::default(), stored).unwrap();
+        let start = stored.fitting_start();
+        let replica = Replica::restart(id, ReplicaOptions::default(), stored, start).unwrap();
         if let Some(snapshot) = replica.snapshot() {
             let len = usize::try_from(snapshot.len()).unwrap();
             let bytes = store.snapshot().unwrap().read(0, len).unwrap();

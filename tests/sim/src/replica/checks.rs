@@ -20,7 +20,7 @@ impl<P: Command> ReplicaServer<P> {
     /// to the log.
     pub(super) fn check_idle(&mut self) {
         let Some(replica) = &self.replica else { return };
-        let applied = replica.applied();
+        let applied = replica.delivered_index();
         let answered = self.clients.check_idle(applied);
         let incoming = replica.incoming_snapshot();
         let obsolete = incoming.filter(|(snapshot, _)| snapshot.position().index <= applied);
@@ -79,7 +79,7 @@ impl<P: Command> ReplicaServer<P> {
         let has_copy = stored.is_some_and(Snapshot::is_marker) && self.disk.local.is_some();
         let can_begin = is_stored && !has_copy && replica.incoming_snapshot().is_none();
         let snapshot = snapshot.index;
-        let applied = replica.applied().get() - snapshot.get();
+        let applied = replica.delivered_index().get() - snapshot.get();
         let len = log.last_position().index.get() - snapshot.get();
         let is_due = applied >= options.snapshot_after || (applied > 0 && len >= options.max_log);
         let is_full = len >= options.max_log.saturating_sub(options.max_uncommitted);
@@ -117,7 +117,7 @@ fn check_index_order<P: Command>(replica: &Replica<P>) -> Result<(), RawViolatio
     let indexes = [
         node.log_start().index,
         node.log().snapshot_position().index,
-        replica.applied(),
+        replica.delivered_index(),
         node.commit_index(),
     ];
     if indexes.is_sorted() {

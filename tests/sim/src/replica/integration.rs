@@ -185,10 +185,10 @@ impl<P: Command> Integration for ReplicaServer<P> {
     fn restart(&mut self) {
         let id = self.id;
         let options = &self.settings.options;
-        let restarted = self
-            .disk
-            .load::<P>()
-            .and_then(|stored| Replica::restart(id, options.clone(), stored));
+        let restarted = self.disk.load::<P>().and_then(|stored| {
+            let start = stored.fitting_start();
+            Replica::restart(id, options.clone(), stored, start)
+        });
         self.state = self.disk.state;
         // The write during the power failure has either succeeded or not: now this is visible.
         let log = self.disk.durable().entries.into_owned();

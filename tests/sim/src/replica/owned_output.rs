@@ -47,10 +47,7 @@ impl OwnedOutput {
             } => Self::Apply(position, P::read(payload.as_ref()), ticket),
             Output::ConfigCommitted {
                 position, outcome, ..
-            } => Self::Config(
-                position,
-                outcome.map(|(ChangeOutcome::Done(it) | ChangeOutcome::Abandoned(it))| it),
-            ),
+            } => Self::Config(position, outcome.map(ChangeOutcome::ticket)),
             Output::Rejected(ticket) => Self::Rejected(ticket),
             Output::Unknown(ticket) => Self::Unknown(ticket),
             Output::ReadReady(ticket) => Self::ReadReady(ticket),

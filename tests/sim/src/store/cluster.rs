@@ -261,7 +261,8 @@ impl<'c, 'a, 'f, S, P: Payload, E: Display> Cluster<'c, 'a, 'f, S, P, E> {
 
     fn restart(&mut self) -> Outcome {
         let stored = self.subject.restart()?;
-        let replica = Replica::restart(TESTED, options(TESTED), stored);
+        let start = stored.fitting_start();
+        let replica = Replica::restart(TESTED, options(TESTED), stored, start);
         *self.replica(TESTED) =
             replica.expect("the comparison has restarted a replica from the same data");
         Ok(())

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use raftbare::NodeId;
-use raftbare::replica::Batch;
+use raftbare::replica::{Batch, SEAL};
 
 /// Says what a store has lost, and lists the writes and restarts that came before.
 ///
@@ -97,6 +97,7 @@ pub(super) fn describe_batch<P>(batch: &Batch<P>, truncates: bool) -> String {
 
 pub(super) fn describe_vote(vote: Option<NodeId>) -> String {
     match vote {
+        Some(SEAL) => "the 64-bit vote `SEAL`".to_string(),
         Some(id) => format!("a vote for node {id}"),
         None => "no vote".to_string(),
     }

@@ -60,7 +60,8 @@ impl Model {
 }
 
 fn restart<P: Payload>(stored: Stored<P>) -> Result<Replica<P>, String> {
-    let replica = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored);
+    let start = stored.fitting_start();
+    let replica = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored, start);
     replica.map_err(|error| format!("a replica cannot restart from the loaded data: {error}"))
 }
 

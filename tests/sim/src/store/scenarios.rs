@@ -17,7 +17,7 @@ pub(super) struct Scenario<S, P, E> {
 }
 
 /// The simplest scenario comes first.
-pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 11] {
+pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 12] {
     [
         Scenario {
             name: "appends",
@@ -26,6 +26,10 @@ pub(super) fn all<S, P: Payload, E: Display>() -> [Scenario<S, P, E>; 11] {
         Scenario {
             name: "votes",
             play: votes,
+        },
+        Scenario {
+            name: "seal",
+            play: seal,
         },
         Scenario {
             name: "truncation",
@@ -119,6 +123,15 @@ fn votes<S, P: Payload, E: Display>(cluster: &mut Cluster<'_, '_, '_, S, P, E>) 
     }
     cluster.isolated = None;
     cluster.time_out(THIRD)
+}
+
+/// A vote of 64 bits: the tested node has a cluster of its own, and seals itself when it hears the leader of the others.
+fn seal<S, P: Payload, E: Display>(cluster: &mut Cluster<'_, '_, '_, S, P, E>) -> Outcome {
+    cluster.isolated = Some(TESTED);
+    cluster.replica(TESTED).create_cluster(&[TESTED]);
+    cluster.bootstrap(SECOND)?;
+    cluster.isolated = None;
+    cluster.time_out(SECOND)
 }
 
 /// A new leader replaces the second half of a batch by fewer entries.

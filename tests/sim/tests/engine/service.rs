@@ -97,7 +97,7 @@ fn simulations_cover_enough_writes_reads_and_snapshots() {
 #[test]
 fn the_nodes_run_the_maintenance_steps_of_a_server() {
     let (mut expired, mut compared, mut diagnosed) = (0, 0, 0);
-    for seed in seeds_or(0..20) {
+    for seed in seeds_or(0..30) {
         let mut next = draw;
         let always: Condition<Locks> = Box::new(|_, _| true);
         let mut world = World::new(seed, &mut next, &always);

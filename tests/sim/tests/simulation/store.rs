@@ -18,6 +18,7 @@ enum Bug {
     IgnoresRemovalsAfterSnapshots,
     IgnoresTheStateRow,
     LoadsNoVote,
+    LoadsTheVoteAsAFloat,
     SavesVotesOnlyWithNewTerms,
     KeepsTheVoteOfAnOlderTerm,
     LoadsNoSnapshot,
@@ -194,6 +195,10 @@ impl Store {
         match self.bug {
             Some(Bug::LoadsNoAppliedIndex) => stored.applied = LogIndex::ZERO,
             Some(Bug::LoadsNoVote) => stored.voted_for = None,
+            Some(Bug::LoadsTheVoteAsAFloat) => {
+                let round = |id: NodeId| NodeId::new(id.get() as f64 as u64);
+                stored.voted_for = stored.voted_for.map(round);
+            }
             Some(Bug::KeepsTheVoteOfAnOlderTerm) => stored.voted_for = disk.last_vote,
             Some(Bug::LoadsNoSnapshot) => stored.snapshot = None,
             Some(Bug::LoadsTheTermAsAByte) => {
@@ -289,13 +294,10 @@ fn each_bug_is_found_and_its_loss_is_named() {
             "conflicting-snapshot",
             "`Change::Remove`",
         ),
-        (
-            Bug::IgnoresTheStateRow,
-            "appends",
-            "lost the term and the vote",
-        ),
+        (Bug::IgnoresTheStateRow, "appends", "lost the vote"),
         (Bug::LoadsNoVote, "appends", "lost the vote"),
-        (Bug::SavesVotesOnlyWithNewTerms, "votes", "lost the vote"),
+        (Bug::LoadsTheVoteAsAFloat, "seal", "the 64-bit vote `SEAL`"),
+        (Bug::SavesVotesOnlyWithNewTerms, "appends", "lost the vote"),
         (
             Bug::KeepsTheVoteOfAnOlderTerm,
             "votes",

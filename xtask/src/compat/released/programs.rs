@@ -3,6 +3,7 @@
 use super::{
     compiler::{Compiler, Output},
     sources::{code, emptied, read},
+    upgrade_steps::upgraded_sources,
     versions::NEWEST,
 };
 use crate::{
@@ -99,7 +100,7 @@ const TUTORIALS: [(&str, &str); 2] = [
 pub(super) fn test(compiler: &Compiler) -> Result<()> {
     let mut compiler = compiler.clone();
     compiler.enable(&["sqlite", "tls"]);
-    let sources = NEWEST.sources()?;
+    let sources = upgraded_sources()?;
     examples(&compiler, &sources)?;
     without_std(&compiler, &sources)?;
     readmes(&compiler, &sources)?;

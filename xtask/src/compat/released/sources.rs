@@ -16,25 +16,30 @@ impl Release {
 
     /// The root of the released tree. It is unpacked once, and never changed.
     pub(super) fn sources(self) -> Result<PathBuf> {
-        let Self { version, commit } = self;
-        let sources = self.directory().join(&commit[..7]);
-        if sources.exists() {
-            return Ok(sources);
+        let sources = self.directory().join(&self.commit[..7]);
+        if !sources.exists() {
+            // An interrupted run must not leave half a tree under the final name.
+            let partial = sources.with_extension("partial");
+            self.unpack(&partial)?;
+            fs::rename(partial, &sources)?;
         }
+        Ok(sources)
+    }
+
+    /// Replaces the contents of a directory by the released tree.
+    pub(super) fn unpack(self, directory: &Path) -> Result<()> {
+        let Self { version, commit } = self;
         ensure!(
             ask(program("git").args(["cat-file", "-e", commit])).is_some(),
             "the git history here lacks the commit of version {version}. If this clone is shallow, run `git fetch --unshallow`",
         );
-        // An interrupted run must not leave half a tree under the final name.
-        let partial = emptied(sources.with_extension("partial"))?;
-        let packed = sources.with_extension("tar");
+        let directory = emptied(directory.to_owned())?;
+        let packed = directory.with_extension("tar");
         let mut git = program("git");
         let mut tar = program("tar");
         run(git.args(["archive", "--output"]).arg(&packed).arg(commit))?;
-        run(tar.arg("-xf").arg(&packed).arg("-C").arg(&partial))?;
-        fs::remove_file(packed)?;
-        fs::rename(partial, &sources)?;
-        Ok(sources)
+        run(tar.arg("-xf").arg(&packed).arg("-C").arg(&directory))?;
+        Ok(fs::remove_file(packed)?)
     }
 
     /// Writes a source that the release does not have as a file, such as a program from a README.

@@ -42,7 +42,8 @@ impl Recovery {
         let id = owner.id.get();
         let (store, stored) = open_existing(id, data_dir)?;
         let last = stored.last_position();
-        let replica = Replica::restart(owner.id, options(), stored);
+        let start = stored.fitting_start();
+        let replica = Replica::restart(owner.id, options(), stored, start);
         let replica =
             replica.map_err(|it| cannot(id, Stop::store(StopKind::Damaged, it.to_string())))?;
         let config = replica.node().config();

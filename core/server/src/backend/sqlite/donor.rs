@@ -82,7 +82,7 @@ impl Donor {
         let start = replica.node().log().snapshot_position().index;
         // This log is on the disk, too.
         let max_bytes = max_log_bytes(wal).min(wal.free_disk_space());
-        replica.applied().get() - start.get() < replica.options().snapshot_after
+        replica.delivered_index().get() - start.get() < replica.options().snapshot_after
             && replica.log_bytes_after(start) < retention::memory_limit(max_bytes)
     }
 

@@ -74,7 +74,7 @@ impl ConsistencyCheck {
         bytes: &[u8],
     ) {
         if let Some((_, snapshot)) = engine.replica().snapshot_in(bytes)
-            && snapshot.position().index > engine.replica().applied()
+            && snapshot.position().index > engine.replica().delivered_index()
         {
             self.expect_copy(snapshot.position().index.get());
         }

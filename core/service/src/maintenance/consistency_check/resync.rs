@@ -219,7 +219,9 @@ impl ConsistencyCheck {
         for member in self.members.values_mut() {
             member.comparison = Comparison::default();
         }
-        let after = engine.applied().max(engine.replica().applied().get());
+        let after = engine
+            .applied()
+            .max(engine.replica().delivered_index().get());
         self.resync = Resync::Saving {
             after,
             is_durable,
@@ -251,7 +253,11 @@ impl ConsistencyCheck {
 
     /// Ends the resync and the verdict.
     fn complete_resync<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
-        self.acquit(engine.applied().max(engine.replica().applied().get()));
+        self.acquit(
+            engine
+                .applied()
+                .max(engine.replica().delivered_index().get()),
+        );
         self.resync = Resync::Ended(Ok(()));
         if self.is_donor_named {
             self.confirm_copy(engine.applied());

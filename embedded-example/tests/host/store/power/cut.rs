@@ -29,7 +29,8 @@ impl Kept {
 }
 
 pub(super) fn restart(id: NodeId, stored: Stored<Bytes>) -> Replica<Bytes> {
-    Replica::restart(id, options(), stored).expect("what is stored fits together")
+    let start = stored.fitting_start();
+    Replica::restart(id, options(), stored, start).expect("what is stored fits together")
 }
 
 fn restart_from(id: NodeId, table: &Table) -> Replica<Bytes> {

@@ -39,8 +39,9 @@ impl<const WORD: usize> Boards<WORD> {
             let mut store = Store::new(flash.clone(), LAYOUT);
             block_on(store.format(id))?;
             let stored = block_on(store.open(id, OPTIONS.limits))?;
+            let start = stored.fitting_start();
             Ok(Board {
-                replica: Replica::restart(id, OPTIONS, stored)?,
+                replica: Replica::restart(id, OPTIONS, stored, start)?,
                 flash,
                 store,
                 settings: Settings::new(),
@@ -105,7 +106,8 @@ impl<const WORD: usize> Boards<WORD> {
         let board = &mut self.boards[0];
         let id = board.replica.node().id();
         let stored = block_on(board.store.open(id, OPTIONS.limits))?;
-        board.replica = Replica::restart(id, OPTIONS, stored)?;
+        let start = stored.fitting_start();
+        board.replica = Replica::restart(id, OPTIONS, stored, start)?;
         self.beat(1)
     }
 

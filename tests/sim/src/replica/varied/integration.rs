@@ -59,7 +59,7 @@ impl<P: Command> Integration for VariedServer<P> {
         let events = &mut self.process.events;
         events.extend(core::iter::from_fn(|| replica.next_event()));
         // The node may be ahead of its disk, so the checker learns of a commit only when the entry is applied.
-        if matches!(events.front()?, Event::ConfigCommitted(position) if position.index > replica.applied())
+        if matches!(events.front()?, Event::ConfigCommitted(position) if position.index > replica.delivered_index())
         {
             return None;
         }

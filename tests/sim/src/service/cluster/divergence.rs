@@ -84,7 +84,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         let check = process.control.as_mut()?.consistency_check_mut();
         match donated {
             // The donor is ahead: try again when this node's log has caught up.
-            Some((index, _)) if index > engine.replica().applied().get() => {}
+            Some((index, _)) if index > engine.replica().delivered_index().get() => {}
             Some((index, bytes)) if engine.can_resync_at(index) && state.load(&bytes).is_ok() => {
                 process.copy.as_mut()?.load(index, &bytes);
                 let replaced = engine.continue_at(index, state);

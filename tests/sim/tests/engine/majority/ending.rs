@@ -90,7 +90,9 @@ impl Site {
         let mut logs = Vec::new();
         for (&id, host) in &self.cluster.hosts {
             let options = host.config.options.driver.replica.clone();
-            let stored = Replica::restart(NodeId::new(id), options, host.disk.stored()).unwrap();
+            let start = host.disk.stored().fitting_start();
+            let stored =
+                Replica::restart(NodeId::new(id), options, host.disk.stored(), start).unwrap();
             logs.push(stored.node().log().clone());
             logs.extend(self.node(id).map(|node| node.log().clone()));
         }

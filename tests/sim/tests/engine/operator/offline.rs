@@ -18,8 +18,14 @@ pub(super) struct Backup {
 }
 
 pub(super) fn open(id: u64, disk: &Disk) -> Replica<Vec<u8>> {
-    Replica::restart(NodeId::new(id), ReplicaOptions::default(), disk.stored())
-        .expect("a sound store")
+    let start = disk.stored().fitting_start();
+    Replica::restart(
+        NodeId::new(id),
+        ReplicaOptions::default(),
+        disk.stored(),
+        start,
+    )
+    .expect("a sound store")
 }
 
 /// Makes node `id` the only voter, and appends these members, each a node ID and a store ID.

@@ -14,7 +14,9 @@ use raftbare_embedded::store::Store;
 
 use crate::flash::{Activity, Flash, LAYOUT};
 use crate::history::{Client, History};
-use crate::node::{self, Start, Stop};
+use raftbare::replica::Start;
+
+use crate::node::{self, Stop};
 use crate::port::Port;
 use crate::random::Random;
 

@@ -26,7 +26,7 @@ use static_cell::ConstStaticCell;
 use board::Board;
 use flash::Activity;
 use history::History;
-use node::Start;
+use raftbare::replica::Start;
 use random::Random;
 
 /// 5 % above the last release.
@@ -78,7 +78,7 @@ fn main() -> ! {
     spawn(&machine, cluster);
 
     for board in &cluster.boards {
-        board.switch_on(Start::Bootstrap);
+        board.switch_on(Start::First);
     }
     wait_for_commands(&mut machine, &cluster.history, 1);
     let random = Random::new(SEED);
@@ -123,7 +123,7 @@ fn play_round(machine: &mut Machine, cluster: &Cluster, random: &Random, cuts: &
     // After a long outage, the leader has compacted the entries that the board lacks.
     machine.run(1 + random.below(2_500));
     for board in &cluster.boards {
-        board.switch_on(Start::Restart);
+        board.switch_on(Start::Later);
     }
     wait_for_commands(machine, &cluster.history, 1 + random.below(30) as usize);
 }

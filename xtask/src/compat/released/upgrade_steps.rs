@@ -1,0 +1,49 @@
+//! The changelog's upgrade steps, as edits of the released programs. No other edit is allowed.
+
+use super::{sources::change, versions::NEWEST};
+use anyhow::Result;
+use std::path::PathBuf;
+
+/// A file, a text in it, and its replacement. `Replica::restart` needs the kind of start.
+const EDITS: [(&str, &str, &str); 6] = [
+    (
+        "core/examples/counter.rs",
+        "load(&database)?)?",
+        "load(&database)?, raftbare::replica::Start::First)?",
+    ),
+    (
+        "core/examples/many_groups/group.rs",
+        "restart(host, options, stored)",
+        "restart(host, options, stored, raftbare::replica::Start::Later)",
+    ),
+    (
+        "core/examples/simulation/counter.rs",
+        "restart(id, options, stored)",
+        "restart(id, options, stored, if table.is_empty() { raftbare::replica::Start::First } else { raftbare::replica::Start::Later })",
+    ),
+    (
+        "core/examples/state_on_disk/recipe.rs",
+        "restart(id, options, stored)",
+        "restart(id, options, stored, if initial_voters.contains(&id) { raftbare::replica::Start::Later } else { raftbare::replica::Start::First })",
+    ),
+    (
+        "docs/tutorials/runtime.md",
+        "store::load(&database)?)?",
+        "store::load(&database)?, if is_new { raftbare::replica::Start::First } else { raftbare::replica::Start::Later })?",
+    ),
+    (
+        "embedded-example/examples/durable/node.rs",
+        "restart(id, OPTIONS, stored)",
+        "restart(id, OPTIONS, stored, if start == Start::Bootstrap { raftbare::replica::Start::First } else { raftbare::replica::Start::Later })",
+    ),
+];
+
+/// Returns the root of a released tree whose programs have had the upgrade steps.
+pub(super) fn upgraded_sources() -> Result<PathBuf> {
+    let tree = NEWEST.directory().join("upgraded");
+    NEWEST.unpack(&tree)?;
+    for (file, from, to) in EDITS {
+        change(&tree.join(file), from, to)?;
+    }
+    Ok(tree)
+}
