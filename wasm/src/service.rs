@@ -126,6 +126,13 @@ impl RawService {
         }
     }
 
+    /// Lets a node that keeps a last copy take part again.
+    pub fn unseal(&mut self) {
+        if let Some(member) = &mut self.member {
+            member.engine.replica_mut().unseal();
+        }
+    }
+
     /// Abandons the snapshot that the last turn has requested. The log grows until [`save_soon`](Self::save_soon).
     pub fn keep_log(&mut self) {
         self.member.iter_mut().for_each(Member::keep_log);

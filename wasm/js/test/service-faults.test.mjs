@@ -205,9 +205,40 @@ test("a node with the last copy of a write says so, and keeps that write", async
   network.cut.clear();
   await ended(wait(5_000));
   assert.equal(kept.status.role, "follower");
-  assert.match(kept.status.problems.join("\n"), /^the leader lacks writes.*the only copy.*$/);
-  assert.equal(kept.state.at(-1), "only here");
-  await stop([kept, ...others]);
+  assert.match(kept.status.problems[0], /^the leader lacks writes.*the only copy/);
+  await stop([kept]);
+  stores[keptId - 1] = disks[keptId - 1].store();
+  const [restarted] = (await start({ network, stores, nodes: [keptId] })).services;
+  await ended(Promise.all(Array.from({ length: 1_100 }, () => others[0].write("after a snapshot"))));
+  await ended(wait(5_000));
+  assert.match(restarted.status.problems[0], /^the leader lacks writes/);
+  assert.equal(restarted.state.at(-1), "only here");
+  await stop([restarted, ...others]);
+});
+
+test("nodes that a node from a copy of their cluster has sealed go on after unseal()", async () => {
+  const disks = ids.map(() => new Disk());
+  const open = (nodes, network) =>
+    start({ network, nodes, stores: disks.map((disk, place) => (nodes.includes(ids[place]) ? disk.store() : undefined)) });
+  let copies;
+  for (const item of ["first", "copy", "copy", "copy", "copy"]) {
+    const { services } = await open(ids);
+    await ended(Promise.all(services.map((service) => service.write(item))));
+    await stop(services);
+    copies ??= disks.map(({ rows }) => new Map(rows));
+  }
+  [disks[0].rows, disks[1].rows] = copies;
+  const { services, network } = await open([1, 2]);
+  await ended(services[0].write("real"));
+  await ended(wait(1_000));
+  const stray = (await open([3], network)).services;
+  const isSealed = ({ status }) => /^the leader lacks writes/.test(status.problems[0]);
+  await until(() => services.every(isSealed));
+  await stop(stray);
+  for (const state of await ended(Promise.all(services.map((service) => service.unseal())))) {
+    assert.deepEqual(state, ["first", "first", "first", "real"]);
+  }
+  await stop(services);
 });
 
 test("without a majority, calls end with an error", async () => {

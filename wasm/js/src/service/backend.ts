@@ -16,5 +16,7 @@ export interface Backend<State, Command> {
   read(): Promise<State>;
   discard(id: string): Promise<boolean>;
   administer(operation: ClusterOperation): Promise<void>;
+  /** Absent with a `name`, where `recover` and `join` end a seal. */
+  unseal?(): Promise<State>;
   stop(): Promise<void>;
 }

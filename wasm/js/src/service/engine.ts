@@ -151,6 +151,11 @@ export class Engine {
     this.#raw.stored();
   }
 
+  /** Lets a node that keeps a last copy take part again. */
+  unseal(): void {
+    this.#raw.unseal();
+  }
+
   /** Makes the next turn request a snapshot. */
   saveSoon(): void {
     this.#raw.save_soon();

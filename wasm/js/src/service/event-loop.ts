@@ -143,6 +143,13 @@ export class EventLoop<State, Command> {
     return this.#engine.status(nowMs, this.#machine.versions.current, problems);
   }
 
+  /** Lets a node that keeps a last copy take part again. */
+  unseal(): void {
+    if (this.#closed !== undefined) return;
+    this.#engine.unseal();
+    this.wake();
+  }
+
   /** Schedules a run of the loop. */
   wake(): void {
     if (this.#isRunQueued) return;

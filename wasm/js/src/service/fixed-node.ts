@@ -133,6 +133,13 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     return needsName(`${operation}()`);
   }
 
+  unseal(): Promise<State> {
+    return this.#whenResumed(() => {
+      this.#loop.unseal();
+      return this.#loop.request();
+    });
+  }
+
   async stop(): Promise<void> {
     this.#stopped.abort();
     if (this.#suspended !== undefined) await this.#lifecycle;

@@ -1,6 +1,7 @@
 import { text } from "../check.js";
 import type { Backend } from "./backend.js";
 import type { ClientWrite } from "./engine.js";
+import { ServiceError } from "./error.js";
 import { FixedNode } from "./fixed-node.js";
 import { checkNotApplying } from "./machine.js";
 import type { MemberStatus } from "./members/status.js";
@@ -190,6 +191,19 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
   join(): Promise<void> {
     checkNotApplying();
     return this.#backend.administer("join");
+  }
+
+  /**
+   * Lets a node with `firstNodes` take part again after `status.problems` has said that its store may have the only copy
+   * of writes. Resolves like {@link read}, once a majority is back.
+   *
+   * First close, for good, all nodes that do not have this problem: a leader among them can overwrite those writes. So
+   * this helps only if most nodes have it. With a `name`, call {@link recover} or {@link join} instead.
+   */
+  unseal(): Promise<State> {
+    checkNotApplying();
+    const advice = "unseal() needs `firstNodes`: with `name`, call recover() or join()";
+    return this.#backend.unseal?.() ?? Promise.reject(new ServiceError("invalid", advice));
   }
 
   /**

@@ -41,7 +41,7 @@ const PROBLEMS: Record<ProblemCode, (argument: number) => string> = {
   otherCluster: () => "another cluster uses the same transport: give each cluster its own",
   lostData: () => "this node has lost data and is excluded: close it, and never reuse its node ID",
   leaderLacksCommits: () =>
-    "the leader lacks writes that this node has committed, and its store may have the only copy: close it, and copy the store",
+    "the leader lacks writes that this node has committed, and its store may have the only copy, so it stays out: keep the store",
   snapshotDamaged: () => "the snapshot of the leader is damaged: close the leader",
   memberRejectsSnapshot: (id) => `the snapshot of this node arrives damaged at node ${id}: close this node`,
   notUpgraded: (id) => `the new version waits for node ${id}: open it with the new program`,
