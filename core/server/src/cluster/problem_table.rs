@@ -141,7 +141,7 @@ table! {
         problem(SnapshotDamaged) => DOCTOR, "the leader's snapshot arrives with a wrong checksum";
     }
     MemberLostData = "member_lost_data" {
-        problem(MemberLostData(_)) => DOCTOR, "node {node} has lost data, so its vote does not count";
+        problem(MemberLostData(_)) => DOCTOR, "node {node} has lost data, so it does not count toward a commit. It still votes in elections";
     }
     LostData = "lost_data" {
         problem(LostData) => DOCTOR, "this node has lost data and is excluded";

@@ -121,7 +121,7 @@ fn explain(census: &Census<'_>, member: &MemberView) -> Absence {
         return Absence {
             kind: Kind::MemberLostData,
             fact: format!(
-                "node {id} has lost data, or runs with the wrong data directory, so its vote does not count"
+                "node {id} has lost data, or runs with the wrong data directory, so it does not count toward a commit"
             ),
             // A leader never takes back a server that it has excluded.
             step: replace.filter(|_| !member.is_witness).or(Some(mount)),
