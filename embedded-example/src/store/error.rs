@@ -121,7 +121,9 @@ impl fmt::Display for OpenError {
             Self::OtherLayout => write!(f, "this store has another layout: flash the image that made it; or, {ERASE}"),
             Self::Damaged => write!(f, "the store is damaged: {KEEP}, {REJOIN}"),
             Self::Snapshot => write!(f, "the snapshot is damaged, or from another firmware: {KEEP}, {REJOIN}"),
-            Self::Stored(error) => write!(f, "{error}: {KEEP}, {REJOIN}"),
+            Self::Stored(StoredError::Payload(_)) => write!(f, "a stored command cannot be decoded: {KEEP}, {REJOIN}"),
+            // The other causes have one remedy, and their texts would take 2 kB of flash.
+            Self::Stored(_) => write!(f, "the stored log is inconsistent: {KEEP}, {REJOIN}"),
             Self::Store(error) => error.fmt(f),
         }
     }
