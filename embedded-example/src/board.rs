@@ -11,8 +11,7 @@ use embassy_time::{Duration, Instant, Timer};
 
 use crate::note::Note;
 
-/// The hardware services that the event loop uses. All methods have defaults, but a board that runs a service needs
-/// [`heap_free`](Self::heap_free).
+/// The hardware services that the event loop uses. On a microcontroller, only [`heap_free`](Self::heap_free) has no default.
 pub trait Board {
     /// Turns the status LED on or off.
     #[doc(alias("led", "set_led"))]
@@ -22,10 +21,14 @@ pub trait Board {
     #[doc(alias = "watchdog")]
     fn feed(&self) {}
 
-    /// Number of free bytes in the heap.
+    /// Number of free bytes in the heap. A service refuses commands before its state exhausts the heap of all boards.
+    #[cfg(any(target_os = "none", target_os = "espidf"))]
+    fn heap_free(&self) -> usize;
+
+    /// Number of free bytes in the heap. A service refuses commands before its state exhausts the heap of all boards.
     ///
-    /// **Implement this on a microcontroller.** With the default, a service knows no heap limit: it accepts commands until
-    /// the heap is exhausted, and all boards panic. Its [status](crate::service::Usage::has_heap_limit) warns of that.
+    /// A microcontroller must implement this. Only on a PC is there a default: no limit.
+    #[cfg(not(any(target_os = "none", target_os = "espidf")))]
     fn heap_free(&self) -> usize {
         usize::MAX
     }

@@ -8,8 +8,9 @@ use raftbare::replica::{Payload, Problem, Replica};
 pub(crate) const EXCLUDED: &str = "has lost data and is excluded: remove it at another node. After that has succeeded, \
                                    erase its store with `format yes`, and let it join as a new node";
 
-pub(crate) const LAST_COPY: &str = "the leader lacks writes that this node has committed. This flash may have the only copy: \
-                                    read its data, then replace this board";
+pub(crate) const LAST_COPY: &str = "the leader lacks writes that this node has committed, so it stays out. This flash may have the only \
+                                    copy: keep it, and put in another board. Only if most boards say this: unplug the others \
+                                    for good, and type `unseal yes`";
 
 pub(crate) fn is_excluded<P: Payload>(replica: &Replica<P>) -> bool {
     has(replica, Problem::LostData)

@@ -12,7 +12,7 @@ pub use crate::options::MAX_VOTERS;
 
 /// All commands, in one line.
 pub const HELP: &str = "put KEY VALUE | get KEY | del KEY | status | peers | add NODE | remove NODE | snapshot | \
-                        format [yes] [NODE...] | echo on|off | help";
+                        unseal yes | format [yes] [NODE...] | echo on|off | help";
 
 /// A command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,6 +50,8 @@ pub enum Request {
     Echo(bool),
     /// List all commands.
     Help,
+    /// Let a node that keeps a last copy take part again.
+    Unseal,
 }
 
 /// Why a line is not a valid request. The text says what to type.
@@ -108,6 +110,8 @@ impl Request {
             "add" => parse_node_id(rest, "add NODE").map(Self::Add),
             "remove" => parse_node_id(rest, "remove NODE").map(Self::Remove),
             "snapshot" => without_arguments(rest, "snapshot", Self::Snapshot),
+            "unseal" if rest == "yes" => Ok(Self::Unseal),
+            "unseal" => Err(Usage::Arguments("unseal yes")),
             "format" => parse_format(rest),
             "echo" => match rest {
                 "on" => Ok(Self::Echo(true)),

@@ -31,6 +31,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             }
             Request::Peers => self.print_peers(),
             Request::Snapshot => self.snapshot(),
+            Request::Unseal => self.unseal(),
             Request::Get(key) => self.begin(|replica| Ok(Awaited::Read(replica.read()?, key))),
             Request::Put { key, value } => self.propose(Command::Put {
                 key: &key,
@@ -107,6 +108,16 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             let next: ClusterConfig = replica.node().config().to_joint_consensus(&[], &[id]);
             replica.propose_config(next).map(Awaited::Remove)
         });
+    }
+
+    fn unseal(&mut self) {
+        match &mut self.driver {
+            Ok(driver) => {
+                driver.replica_mut().unseal();
+                self.handler.ok(format_args!("unsealed"));
+            }
+            Err(error) => self.handler.error(format_args!("{error}")),
+        }
     }
 
     fn snapshot(&mut self) {

@@ -26,8 +26,8 @@ pub enum BackgroundError {
     /// arrived. The member catches up when the writes slow down.
     MemberOutpaced(u8),
     /// The leader lacks writes that this node has committed, as after the rollback of another board's flash. This flash may have
-    /// the only copy of them, so the node takes no more part in its cluster until [`unseal`](Service::unseal).
-    /// `read_stale` still works.
+    /// the only copy of them, so the node takes no more part in its cluster, even after a restart. `read_stale` still works.
+    /// Replace this board, and keep it. If most boards have this error, see [`unseal`](Service::unseal).
     LeaderLacksCommits,
 }
 
@@ -67,10 +67,7 @@ impl fmt::Display for BackgroundError {
                 f.write_str(JSON_ATTRIBUTES)
             }
             Self::MemberOutpaced(id) => write!(f, "node {id} cannot catch up: write less for a while"),
-            Self::LeaderLacksCommits => {
-                f.write_str(crate::lost_data::LAST_COPY)?;
-                f.write_str(". Or disconnect the leader, and type `unseal yes`")
-            }
+            Self::LeaderLacksCommits => f.write_str(crate::lost_data::LAST_COPY),
             Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),
         }
     }

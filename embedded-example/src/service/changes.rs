@@ -58,8 +58,11 @@ impl<M: StateMachine> Service<M> {
         }
     }
 
-    /// Lets this board take part again after [`LeaderLacksCommits`](super::BackgroundError::LeaderLacksCommits). First
-    /// disconnect the board with the wrong flash: as a leader, it can overwrite the writes of this board.
+    /// Lets this board take part again after [`LeaderLacksCommits`](super::BackgroundError::LeaderLacksCommits). Does
+    /// nothing otherwise.
+    ///
+    /// First unplug, for good, all boards without that error: a leader among them can overwrite the writes of this board. So this
+    /// helps only if most boards have the error, as after a spare from a copy of the cluster was plugged in.
     pub async fn unseal(&self) -> Result<(), Error> {
         self.call(Call::Unseal).await.map(drop)
     }

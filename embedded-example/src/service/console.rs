@@ -21,7 +21,7 @@ use crate::outline::outlined;
 use crate::store::DAMAGED;
 
 const HELP: &str =
-    "status | add NODE | replace NODE | remove NODE | format yes | echo on|off | help";
+    "status | add NODE | replace NODE | remove NODE | unseal yes | format yes | echo on|off | help";
 
 /// A normal boot or failover waits for less than this.
 const LONG_WAIT: Duration = Duration::from_secs(3);
@@ -120,7 +120,6 @@ struct Problems {
     crash: Option<Crash>,
     panic: Option<Panic>,
     background_error: Option<BackgroundError>,
-    has_heap_limit: bool,
     is_nearly_full: bool,
     stop: Option<Stop>,
     versions: Option<VersionProblem>,
@@ -164,7 +163,6 @@ impl Reporter {
             crash: service.crash.lock(Cell::get),
             panic: status.panic,
             background_error: status.background_error,
-            has_heap_limit: status.usage.has_heap_limit(),
             is_nearly_full: status.usage.is_nearly_full(),
             stop: service.stopped(),
             versions,
@@ -304,7 +302,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 None => console.say(format_args!("* {panic}")),
             }
         }
-        if status.usage.has_warning() {
+        if status.usage.is_nearly_full() {
             console.say(format_args!("* {}", status.usage));
         }
         if let Some(error) = status.background_error {

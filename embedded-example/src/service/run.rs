@@ -85,9 +85,6 @@ impl<M: StateMachine> Service<M> {
         // Measured before the store is opened, which loads the log and the state into the heaps.
         let heap = board.heap_free();
         let spare = board.spare_heap_free();
-        if heap == usize::MAX {
-            log!(warn, "no heap limit: implement `Board::heap_free`");
-        }
         let reason = board.start_reason();
         log!(info, "node {} starts after {}", id, reason);
         self.status.lock(|status| {

@@ -203,16 +203,11 @@ impl Usage {
         self.percent() >= NEARLY_FULL_PERCENT
     }
 
-    /// Returns `false` if the board lacks [`heap_free`](crate::Board::heap_free), so that the state can exhaust the heap.
+    /// Returns `false` if [`heap_free`](crate::Board::heap_free) has no limit, as by default on a PC.
     #[must_use]
     pub fn has_heap_limit(&self) -> bool {
         // No heap is larger than the largest allocation.
         isize::try_from(self.max_heap_bytes).is_ok()
-    }
-
-    /// Returns whether the text of this usage has a warning.
-    pub(super) fn has_warning(&self) -> bool {
-        self.is_nearly_full() || !self.has_heap_limit()
     }
 }
 
@@ -229,9 +224,6 @@ impl fmt::Display for Usage {
             f,
             "state {bytes}/{max_bytes} heap {heap_bytes}/{max_heap_bytes}"
         )?;
-        if !self.has_heap_limit() {
-            f.write_str(" warning: no heap limit: implement `Board::heap_free`")?;
-        }
         if *is_mostly_answers && percent(*bytes, *max_bytes) >= NEARLY_FULL_PERCENT {
             f.write_str(" warning: old answers fill the snapshot: ")?;
             return f.write_str(ANSWER_REMEDIES);

@@ -366,3 +366,40 @@ fn an_invited_board_reports_no_restart() {
     let lines = &cluster.lines()[1][from..];
     assert!(lines.iter().all(|it| !it.contains("starts")), "{lines:?}");
 }
+
+#[test]
+fn a_board_keeps_the_last_copy_until_it_is_unsealed() {
+    let mut cluster = founded(3, 8);
+    let kept = put(&mut cluster, "key", "first");
+    let [rolled_back, absent] = [kept % 3 + 1, (kept + 1) % 3 + 1];
+    cluster.run(2_000);
+    cluster.power_off(absent);
+    let older = cluster.boards.image(rolled_back);
+    put(&mut cluster, "key", "only here");
+    let isolate = |cluster: &mut Cluster, is_cut| {
+        (1..=3).for_each(|id| cluster.set_cut(kept, id, is_cut));
+    };
+    isolate(&mut cluster, true);
+    cluster.power_off(rolled_back);
+    cluster.boards.write_image(rolled_back, older);
+    cluster.power_on(rolled_back);
+    cluster.power_on(absent);
+    cluster.run(5_000);
+    put(&mut cluster, "key", "other");
+    isolate(&mut cluster, false);
+    cluster.run(5_000);
+
+    cluster.power_off(kept);
+    cluster.power_on(kept);
+    cluster.run(5_000);
+    let from = cluster.line_count(kept);
+    cluster.ask(kept, "status");
+    cluster.wait_from(kept, from, "and type `unseal yes`", 100);
+    let has_copy = |cluster: &Cluster| {
+        String::from_utf8_lossy(&cluster.boards.image(kept)).contains("only here")
+    };
+    assert!(has_copy(&cluster));
+    assert_eq!(cluster.ask(kept, "unseal"), "error type: unseal yes");
+    assert_eq!(cluster.ask(kept, "unseal yes"), "ok unsealed");
+    cluster.wait_from(kept, from, "* follower of", 10_000);
+}

@@ -7,9 +7,11 @@ mod damage;
 mod erase;
 #[path = "../../examples/junction/junction.rs"]
 mod junction;
+mod last_copy;
 mod layouts;
 #[path = "../../examples/locks/locks.rs"]
 mod locks;
+mod moves;
 mod operator;
 #[path = "../../examples/pump/pump.rs"]
 mod pump;
@@ -29,7 +31,7 @@ use std::task::{Context as TaskContext, Wake, Waker};
 
 use cluster::Cluster;
 pub(crate) use cluster::{Bare, new_service};
-use raftbare_embedded::service::{BackgroundError, Error, Refused, STALE_MS, Stop, View};
+use raftbare_embedded::service::{Config, Error, Refused, STALE_MS, Stop, View};
 
 use crate::seeds::seeds_or;
 use crate::support::numbers::Numbers;
@@ -184,83 +186,6 @@ fn a_member_with_an_older_flash_says_that_it_is_excluded() {
 }
 
 #[test]
-fn a_site_goes_on_after_a_spare_from_its_clone_has_sealed_it() {
-    let mut cluster = Cluster::started(3, 8);
-    cluster.boards.run(2_000);
-    let golden = [1, 2, 3].map(|id| cluster.boards.image(id));
-    for _ in 0..4 {
-        (1..=3).for_each(|id| cluster.power_on(id));
-        cluster.boards.run(3_000);
-    }
-    cluster.write(1, 1_000).unwrap();
-    cluster.boards.run(2_000);
-    let spare = cluster.boards.image(3);
-    for id in 1..=3 {
-        cluster.boards.power_off(id);
-        cluster.boards.write_image(id, golden[id - 1].clone());
-    }
-    (1..=2).for_each(|id| cluster.power_on(id));
-    assert_eq!(cluster.write(1, 1), Ok(2));
-    cluster.boards.run(2_000);
-    cluster.boards.write_image(3, spare);
-    (1..=3).rev().for_each(|id| cluster.power_on(id));
-    cluster.isolate(2, true);
-    cluster.boards.run(5_000);
-    cluster.isolate(2, false);
-    cluster.boards.run(5_000);
-    cluster.boards.power_off(3);
-    for id in 1..=2 {
-        let service = cluster.services[id - 1];
-        let error = service.status().background_error;
-        assert_eq!(error, Some(BackgroundError::LeaderLacksCommits));
-        assert_eq!(cluster.wait(service.unseal()), Ok(()));
-    }
-    assert_eq!(cluster.write(1, 2), Ok(3));
-    assert_eq!(cluster.read(2), Ok(vec![0, 1, 2]));
-    assert_eq!(cluster.services[0].status().background_error, None);
-}
-
-#[test]
-fn a_board_with_the_last_copy_keeps_it_until_it_is_replaced() {
-    let mut cluster = Cluster::started(3, 8);
-    cluster.boards.run(2_000);
-    let kept = usize::from(cluster.services[0].status().leader.unwrap());
-    let (rolled_back, absent) = (kept % 3 + 1, (kept + 1) % 3 + 1);
-    cluster.isolate(absent, true);
-    let older = cluster.boards.image(rolled_back);
-    assert_eq!(cluster.write(kept, 1), Ok(2));
-    cluster.isolate(kept, true);
-    cluster.boards.power_off(rolled_back);
-    cluster.boards.write_image(rolled_back, older);
-    cluster.power_on(rolled_back);
-    cluster.boards.set_cut(rolled_back, absent, false);
-    assert_eq!(cluster.write(absent, 7), Ok(2));
-    cluster.isolate(kept, false);
-    cluster.boards.run(5_000);
-    let service = cluster.services[kept - 1];
-    let error = service.status().background_error;
-    assert_eq!(error, Some(BackgroundError::LeaderLacksCommits));
-    assert_eq!(service.stopped(), None);
-
-    for number in 0..150 {
-        cluster.write(absent, number).expect("a majority is left");
-    }
-    cluster.power_on(kept);
-    assert_eq!(cluster.read(kept), Err(Error::TimedOut));
-    let service = cluster.services[kept - 1];
-    assert_eq!(service.status().background_error, error);
-    let stale = service.read_stale(|it| it.0.clone());
-    assert_eq!(cluster.wait(stale), Ok(vec![0, 1]));
-
-    let other = cluster.services[absent - 1];
-    assert_eq!(cluster.wait(other.remove_node(kept as u8)), Ok(()));
-    cluster.boards.replace_flash(kept);
-    cluster.power_on(kept);
-    assert_eq!(cluster.wait(other.replace_node(kept as u8)), Ok(()));
-    assert_eq!(cluster.read(kept).unwrap()[..2], [0, 7]);
-}
-
-#[test]
 fn a_broken_board_is_replaced_by_one_with_a_new_node_id() {
     let mut cluster = Cluster::new(4, 14);
     cluster.first_nodes = vec![1, 2, 3];
@@ -360,4 +285,19 @@ fn a_watcher_keeps_only_its_newest_waker_and_none_after_it_is_cancelled() {
     assert_eq!(tasks.each_ref().map(Arc::strong_count), [1, 1, 2]);
     drop(changed);
     assert_eq!(tasks.each_ref().map(Arc::strong_count), [1, 1, 1]);
+}
+
+#[test]
+fn boards_without_first_nodes_start_no_cluster() {
+    let mut cluster: Cluster = Cluster::new(3, 1);
+    for id in 1..=3 {
+        let service = cluster.services[id - 1];
+        cluster.boards.power_on(id, |parts| {
+            let config = Config::new(parts.id, parts.seed);
+            Box::pin(async move { service.run(config, parts.ports, parts.store, Bare).await })
+        });
+    }
+    assert_eq!(cluster.write(1, 5), Err(Error::Stopped(Stop::FirstNodes)));
+    let stop = cluster.services[0].stopped().unwrap();
+    assert!(stop.to_string().starts_with("call `first_nodes`"), "{stop}");
 }

@@ -8,11 +8,11 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use embassy_futures::join::{join, join_array};
-use raftbare_embedded::service::{BackgroundError, Config, Error, Presence, Roll, Service, Status};
+use raftbare_embedded::service::{BackgroundError, Config, Error, Presence, Roll, Service};
 use raftbare_embedded::{Board, Context, Note, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{Bare, Cluster, new_service};
+use crate::cluster::{Cluster, new_service};
 use crate::support::wire::Wire;
 
 thread_local! {
@@ -398,32 +398,4 @@ fn a_leader_reports_a_snapshot_that_it_cannot_read() {
         output.contains("* cannot send the snapshot: the store is damaged"),
         "{output}"
     );
-}
-
-#[test]
-fn the_status_and_the_console_name_a_missing_heap_limit() {
-    /// Runs a board for two seconds. Returns its status, and what its console has printed by itself.
-    fn run(board: impl Board + 'static) -> (Status, String) {
-        let mut cluster = Cluster::<Shelf>::new(1, 1);
-        let (service, output) = (cluster.services[0], Wire::default());
-        cluster.boards.power_on(1, |parts| {
-            let config = Config::new(parts.id, parts.seed).first_nodes(&[1]);
-            let node = service.run(config, parts.ports, parts.store, board);
-            let console = service.console(Wire::default(), output.clone());
-            Box::pin(async { join(node, console).await.0 })
-        });
-        let mut printed = Vec::new();
-        for _ in 0..2_000 {
-            cluster.boards.run(1);
-            printed.extend(output.take(64));
-        }
-        (service.status(), String::from_utf8(printed).unwrap())
-    }
-
-    for (has_limit, (status, printed)) in [(true, run(Chip(None))), (false, run(Bare))] {
-        assert_eq!(status.usage.has_heap_limit(), has_limit);
-        for text in [status.to_string(), printed] {
-            assert_eq!(text.contains("heap_free"), !has_limit, "{text}");
-        }
-    }
 }

@@ -186,3 +186,40 @@ fn all_boards_find_the_same_owner() {
     });
     assert_eq!(check::<Locks>(commands, 1), Ok(()));
 }
+
+/// The pump's firmware of version 0, whose leases have names.
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+struct LeasedPump(u64);
+
+#[derive(serde::Serialize, serde::Deserialize)]
+enum LeaseCommand {
+    Lease(String, String, u64),
+}
+
+impl raftbare_embedded::StateMachine for LeasedPump {
+    type Command = LeaseCommand;
+    type Answer = ();
+
+    fn apply(&mut self, _: LeaseCommand, _: &raftbare_embedded::Context) {
+        self.0 += 1;
+    }
+}
+
+#[test]
+fn the_pump_runs_on_a_log_with_the_leases_of_version_0() {
+    let mut old = super::Cluster::<LeasedPump>::new(3, 1);
+    (1..=3).for_each(|id| old.power_on(id));
+    for holder in ["board 1", "Pumpe für Süd"] {
+        let lease = LeaseCommand::Lease("pump".into(), holder.into(), 3_000);
+        old.wait(old.services[0].write(lease)).unwrap();
+    }
+    let mut pumps = Pumps {
+        boards: old.boards,
+        are_on: Default::default(),
+        has_leases: false,
+        services: [new_service(); 3],
+    };
+    (1..=3).for_each(|id| pumps.power_off(id));
+    (1..=3).for_each(|id| pumps.power_on(id));
+    assert!(pumps.run(20_000).is_some());
+}

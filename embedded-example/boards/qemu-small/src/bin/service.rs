@@ -61,7 +61,11 @@ impl Board for Chip {
 
 struct Other;
 
-impl Board for Other {}
+impl Board for Other {
+    fn heap_free(&self) -> usize {
+        usize::MAX
+    }
+}
 
 async fn run(locks: &Service<Locks>, id: u8, board: impl Board) {
     let config = Config::new(id, u64::from(id)).first_nodes(&[1, 2, 3]);
