@@ -9,6 +9,7 @@ mod select;
 pub mod sqlite;
 pub(crate) mod state_transfer;
 
+pub(crate) use memory::check_replay;
 pub(crate) use select::of;
 
 use std::path::Path;

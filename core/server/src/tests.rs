@@ -3,7 +3,6 @@
 use std::error::Error as _;
 use std::io;
 use std::panic::{RefUnwindSafe, UnwindSafe};
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Barrier, mpsc};
 use std::thread;
@@ -123,7 +122,7 @@ async fn stop_after(error: io::ErrorKind) -> Stop {
         let store = LogStore::make_in(Box::new(disk), owner(1), Sizes::default()).unwrap();
         Ok((store, Stored::default()))
     };
-    let builder = Service::<Numbers>::builder(1, PathBuf::new()).timeout(TIMEOUT);
+    let builder = Service::<Numbers>::builder(1, directory.path()).timeout(TIMEOUT);
     let config = builder.into_config(deferred(open)).unwrap();
     let service = start::<Numbers>(config).await.unwrap();
     assert_eq!(service.write(1).await, Ok(()));

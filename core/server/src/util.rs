@@ -6,6 +6,7 @@ pub(crate) mod background;
 pub(crate) mod budget;
 pub(crate) mod checksum;
 pub(crate) mod deadline;
+pub(crate) mod digest;
 pub(crate) mod free_space;
 pub(crate) mod histogram;
 pub(crate) mod lock;

@@ -140,8 +140,8 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// Applies a committed command.
     ///
     /// This runs on every node, and again after a restart. A server runs it twice, because it keeps two copies of the
-    /// state. So it must not have side effects: send the mail or switch on the pump because of the state, not because
-    /// this method was called.
+    /// state, and once more to check a new binary. So it must not have side effects: send the mail or switch on the pump
+    /// because of the state, not because this method was called.
     fn apply(&mut self, command: Self::Command, context: &Context) -> Self::Answer;
 
     /// Returns the [version](Self::VERSION) that introduced a command. Default: 0.

@@ -17,6 +17,8 @@ mod harness;
 mod nodes;
 #[cfg(unix)]
 mod recovery;
+#[cfg(unix)]
+mod replay_check;
 #[cfg(target_os = "linux")]
 mod snapshots;
 #[cfg(unix)]

@@ -1,7 +1,10 @@
 //! [`MemoryBackend`]: the backend for a state in memory.
 
+mod hashes;
 mod kept_log;
 mod read_copy;
+mod replay_check;
+mod replay_record;
 mod resync;
 
 use std::io;
@@ -19,6 +22,7 @@ use tracing::{info, warn};
 
 use crate::backend::memory::kept_log::KeptLog;
 use crate::backend::memory::read_copy::ReadCopy;
+use crate::backend::memory::replay_record::{Record, Recorder};
 use crate::backend::memory::resync::Resync;
 use crate::backend::retention::{self, Retention};
 use crate::backend::state_transfer;
@@ -30,6 +34,8 @@ use crate::storage::disk::{Disk, Payload, Task};
 use crate::storage::spool::Spool;
 use crate::util::tasks::{discard, job, task};
 use crate::{Problem, Stop};
+
+pub(crate) use replay_check::check_replay;
 
 /// The delay before a failed state transfer is retried.
 const RETRY_MS: u64 = 2_000;
@@ -81,7 +87,14 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         context: BackendContext,
         engine: &mut Engine<M, Payload>,
     ) -> Result<Box<dyn Backend<M>>, Stop> {
-        let copy = ReadCopy::start(context.id, context.store_dir, context.inbox.clone());
+        let store = context.peers.identity.info().store;
+        let recorder = Recorder::new::<M>(Record::path(&context.store_dir, context.id), store);
+        let copy = ReadCopy::start(
+            context.id,
+            context.store_dir,
+            recorder,
+            context.inbox.clone(),
+        );
         let (event_sender, events) = EventSender::new(context.inbox);
         Ok(Box::new(Self {
             copy: copy.map_err(|error| Stop::cannot_start("a thread", error))?,
@@ -241,6 +254,7 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         disk.begin(Task::CreateSnapshot(sender));
         let spool = move || file.recv().ok().map(Spool::in_store);
         self.copy.save(engine, false, spool, then);
+        self.copy.on_own_snapshot();
     }
 
     fn load_snapshot(&mut self, _: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk) {
@@ -268,6 +282,10 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
     fn add_problems(&self, engine: &Engine<M, Payload>, problems: &mut Vec<Problem>) {
         problems.extend(self.kept_log.problem(engine));
         self.retention.add_problems(problems);
+    }
+
+    fn close(&mut self, engine: &mut Engine<M, Payload>) {
+        self.copy.close(engine);
     }
 }
 

@@ -24,7 +24,7 @@ use crate::rpc::web::Web;
 use crate::service::handle::NodeHandle;
 use crate::storage::blank::is_blank;
 use crate::storage::log::LogStore;
-use crate::storage::open::{Open, STORE, deferred, open, stored_id};
+use crate::storage::open::{Open, OpenStore, STORE, open, stored_id};
 use crate::storage::{data_dir, markers};
 #[cfg(feature = "http")]
 use crate::telemetry::http::HttpServer;
@@ -177,16 +177,24 @@ impl Settings {
                 true => (machine.types)().check(&store, &opened, accepted_order.as_deref())?,
                 false => None,
             };
-            markers::claim(&store, machine.service_name)?;
-            if let Some(order) = new_order {
-                order.write(&store)?;
+            if !is_own {
+                // This refusal must precede the replay of another service's commands.
+                markers::claim(&store, machine.service_name)?;
             }
-            if let Some(types) = new_types {
-                types.write(&store)?;
-            }
-            Ok(opened)
+            let record_binary = move || {
+                markers::claim(&store, machine.service_name)?;
+                if let Some(order) = new_order {
+                    order.write(&store)?;
+                }
+                new_types.map_or(Ok(()), |types| types.write(&store))
+            };
+            Ok(OpenStore {
+                store: Box::new(opened.0),
+                stored: opened.1,
+                record_binary: Box::new(record_binary),
+            })
         };
-        deferred(open)
+        Box::new(open)
     }
 
     /// See [`Builder::recover`](super::Builder::recover).

@@ -29,7 +29,7 @@ use crate::node::launch::launch;
 use crate::rpc::connection::Connections;
 use crate::storage::disk::StoreTimes;
 use crate::storage::log::{Payload, Store};
-use crate::storage::open::STORE;
+use crate::storage::open::{OpenStore, STORE};
 use crate::telemetry::recorder::Recorder;
 use crate::util::tasks::{Task, task};
 use crate::{Builder, Service, Status, Stop, StopKind};
@@ -60,7 +60,7 @@ impl Custom {
         self,
         builder: Builder<M>,
     ) -> Result<(Service<M>, Access<M>), Stop> {
-        let mut config = builder.into_config(Box::new(|| Ok(self.store)))?;
+        let mut config = builder.into_config(Box::new(|| Ok(OpenStore::new(self.store))))?;
         config.options.driver.replica.snapshot_after = self.snapshot_after;
         config.options.retires_numbers = false;
         config.network.routes = self.routes;

@@ -47,7 +47,7 @@ use crate::rpc::connection::Connections;
 use crate::service::handle::NodeHandle;
 use crate::storage::disk::Disk;
 use crate::storage::log::{Cause, Payload, Store};
-use crate::storage::open::{self, MAX_MEMBERSHIP, Open, failure};
+use crate::storage::open::{self, MAX_MEMBERSHIP, Open, OpenStore, failure};
 use crate::storage::type_record::TypeRecord;
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{RequestCounts, Work};
@@ -250,7 +250,11 @@ fn open_store<M: StateMachine>(
     mut options: Options,
     store_dir: &Path,
 ) -> Result<Restarted<M>, Stop> {
-    let (store, stored) = open()?;
+    let OpenStore {
+        store,
+        stored,
+        record_binary,
+    } = open()?;
     options.driver.has_copy = true;
     options.driver.guard = Some(panic_guard::guard);
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
@@ -258,6 +262,8 @@ fn open_store<M: StateMachine>(
         let text = format!("the store of node {id} cannot be used: {error}");
         open::advise(Stop::store(StopKind::Damaged, text), Cause::Damaged).with_source(error)
     })?;
+    backend::check_replay::<M>(backend_dir(store_dir), engine.replica(), &*store)?;
+    record_binary()?;
 
     let log = engine.replica().node().log();
     let snapshot_index = log.snapshot_position().index.get();
@@ -282,6 +288,11 @@ fn open_store<M: StateMachine>(
         membership,
         last_index,
     })
+}
+
+/// Returns the directory for the backend's files. A custom store can be a single file.
+fn backend_dir(store: &Path) -> &Path {
+    store.parent().filter(|_| !store.is_dir()).unwrap_or(store)
 }
 
 /// Tells the engine which address to advertise. A member without a configured address keeps the one in the membership.
@@ -403,11 +414,9 @@ fn start_threads<M: StateMachine + Send>(
         inbox.clone(),
         monitor.clone(),
     )?;
-    // A custom store can be a single file.
-    let parent = store_dir.parent().filter(|_| !store_dir.is_dir());
     let context = BackendContext {
         id,
-        store_dir: parent.unwrap_or(store_dir).into(),
+        store_dir: backend_dir(store_dir).into(),
         is_joining,
         peers: network.peers.clone(),
         inbox: inbox.clone(),

@@ -14,9 +14,28 @@ use crate::storage::log::{Cause, LogStore, Owner, Store, StoreError};
 use crate::{Action, Stop, StopKind};
 
 /// A function that opens the store when the node starts.
-pub(crate) type Open = Box<dyn FnOnce() -> Result<(Box<dyn Store>, Stored<Payload>), Stop> + Send>;
+pub(crate) type Open = Box<dyn FnOnce() -> Result<OpenStore, Stop> + Send>;
 /// An open store with its content.
 pub(crate) type Opened = Result<(LogStore, Stored<Payload>), Stop>;
+
+/// A store that this binary has not changed yet.
+pub(crate) struct OpenStore {
+    pub(crate) store: Box<dyn Store>,
+    pub(crate) stored: Stored<Payload>,
+    /// Stores the name and the types of this binary. It runs after all checks, so that a refused binary leaves no trace.
+    pub(crate) record_binary: Box<dyn FnOnce() -> Result<(), Stop>>,
+}
+
+impl OpenStore {
+    /// For a store that keeps no record of its binary.
+    pub(crate) fn new((store, stored): (Box<dyn Store>, Stored<Payload>)) -> Self {
+        Self {
+            store,
+            stored,
+            record_binary: Box::new(|| Ok(())),
+        }
+    }
+}
 
 /// The name of the store's directory within the data directory.
 pub(crate) const STORE: &str = "store";
@@ -71,8 +90,9 @@ pub(super) fn unusable(path: &Path, error: StoreError) -> Stop {
 }
 
 /// Wraps a function that opens a [`LogStore`] as an [`Open`].
+#[cfg(test)]
 pub(crate) fn deferred(open: impl FnOnce() -> Opened + Send + 'static) -> Open {
-    Box::new(|| open().map(|(store, stored)| (Box::new(store) as _, stored)))
+    Box::new(|| open().map(|(store, stored)| OpenStore::new((Box::new(store), stored))))
 }
 
 pub(crate) fn owner(id: u64) -> Owner {

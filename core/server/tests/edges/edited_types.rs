@@ -171,13 +171,13 @@ async fn replay_with<M: StateMachine + Debug + Send>() {
 }
 
 #[tokio::test]
-#[should_panic(expected = "the state from the log")]
+#[should_panic(expected = "another state from the stored commands")]
 async fn the_replay_test_catches_a_fix_in_apply() {
     replay_with::<fixed_apply::Shop>().await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "the state from the log")]
+#[should_panic(expected = "another state from the stored commands")]
 async fn the_replay_test_catches_a_replaced_command() {
     replay_with::<replaced_command::Shop>().await;
 }

@@ -8,6 +8,7 @@ mod bootstrap;
 mod bootstrap_cases;
 mod clients;
 mod divergence;
+mod edited_apply;
 mod edited_commands;
 mod edited_types;
 mod faults;

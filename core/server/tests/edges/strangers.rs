@@ -92,14 +92,22 @@ async fn a_service_with_another_name_is_refused_everywhere() {
     assert_eq!(agree(&cluster).await, [0]);
 }
 
+#[derive(Default, Serialize, Deserialize)]
+struct Unnamed(Numbers);
+
+impl StateMachine for Unnamed {
+    type Command = (u64, String);
+    type Answer = usize;
+
+    fn apply(&mut self, command: Self::Command, context: &Context) -> usize {
+        self.0.apply(command, context)
+    }
+}
+
 #[tokio::test]
 async fn a_service_gets_its_name_later() {
     let mut cluster = prepared(0);
-    let unnamed = cluster
-        .base::<Other<(u64, String), false>>(1)
-        .start()
-        .await
-        .unwrap();
+    let unnamed = cluster.base::<Unnamed>(1).start().await.unwrap();
     unnamed.write(push(7)).await.unwrap();
     unnamed.shutdown().await.unwrap();
     cluster.resume(1).await;

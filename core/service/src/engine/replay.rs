@@ -11,6 +11,7 @@ use crate::driver::Stall;
 use crate::driver::{ReplicatedState as _, command_at};
 use crate::raw::RawMachine;
 use crate::state::replicated::Replicated;
+use crate::state::sessions::Written;
 
 /// Commands that an engine has applied, to be replayed on a copy of its state, usually on another thread.
 #[derive(Debug)]
@@ -136,13 +137,22 @@ impl<P: Payload> Replay<P> {
         copy: &mut Replicated<M>,
         mut applied: impl FnMut(&Replicated<M>, u64),
     ) -> Result<(), Stall> {
+        self.run_with_outcomes(copy, |copy, index, _| applied(copy, index))
+    }
+
+    /// Like [`run`](Self::run), but `applied` also gets the outcome of a write.
+    pub fn run_with_outcomes<M: RawMachine>(
+        self,
+        copy: &mut Replicated<M>,
+        mut applied: impl FnMut(&Replicated<M>, u64, Option<&Written>),
+    ) -> Result<(), Stall> {
         for (index, payload, is_skipped) in self.commands {
             if is_skipped {
                 copy.skip(index, payload.as_ref());
             }
             let result = copy.apply(index, payload.as_ref());
-            result.map_err(|fault| Stall { index, fault })?;
-            applied(copy, index);
+            let written = result.map_err(|fault| Stall { index, fault })?;
+            applied(copy, index, written.as_ref());
         }
         Ok(())
     }

@@ -7,12 +7,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::thread;
+use std::time::Duration;
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::round_trip::Defect;
 use raftbare_service::engine::{Engine, Fault, Replicated};
 use tracing::error;
 
+use super::replay_record::Recorder;
 use crate::inbox::{Callback, InboxSender, Input};
 use crate::protocol::encoding::read_snapshot;
 use crate::storage::log::Payload;
@@ -30,8 +32,8 @@ mod worker;
 use read_back::{ReadBack, Verdict};
 use worker::{Task, Worker, failed};
 
-/// The node's handle to the thread. Of the store, the thread holds only the open file of an unfinished snapshot, which a
-/// restart never reuses. So a stopping node does not wait for the thread.
+/// The node's handle to the thread. In the store, the thread writes only an unfinished snapshot, which a restart never reuses,
+/// and the record for the replay check, which is true whenever it arrives. So a stopping node need not wait for the thread's end.
 pub(crate) struct ReadCopy<M> {
     tasks: Sender<Task<M>>,
     spool_dir: Arc<Path>,
@@ -45,13 +47,20 @@ pub(crate) struct ReadCopy<M> {
 impl<M: StateMachine + Send> ReadCopy<M> {
     /// Waking the thread costs more than applying a command, so commands are batched for this long unless a read needs them.
     const BATCH_MS: u64 = 20;
+    /// How long a stopping node waits for its last record. The next start waits only two seconds for the store's lock.
+    const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
     /// Starts the thread. [`Spool`] files are created in `spool_dir`.
-    pub(crate) fn start(id: u64, spool_dir: Arc<Path>, inbox: InboxSender) -> io::Result<Self> {
+    pub(crate) fn start(
+        id: u64,
+        spool_dir: Arc<Path>,
+        recorder: Recorder,
+        inbox: InboxSender,
+    ) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
         let verdict = Verdict::default();
         let read_back = ReadBack::new(verdict.clone(), spool_dir.clone());
-        let mut worker = Worker::new(read_back, inbox);
+        let mut worker = Worker::new(read_back, recorder, inbox);
         let work = job(move || {
             let run = AssertUnwindSafe(|| worker.serve(&queue));
             if let Err(stop) = catch_unwind(run)
@@ -108,14 +117,33 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     pub(crate) fn idle_checksum(&mut self, engine: &Engine<M, Payload>) {
         self.forward(engine);
         self.run(|worker| {
-            let state = worker.state.as_ref();
-            if let Some((checksum, time)) = state
-                .and_then(|state| checksums::compute(state, worker.index, &mut worker.read_back))
-            {
+            if let Some((checksum, time)) = worker.take_checksum() {
                 worker.send_input(Input::IdleChecksum(checksum, time));
             }
             Ok(())
         });
+    }
+
+    /// Call this after [`save`](Self::save), if the snapshot is for this node's store.
+    pub(crate) fn on_own_snapshot(&self) {
+        self.run(|worker| {
+            worker.recorder.begin_after(worker.index);
+            Ok(())
+        });
+    }
+
+    /// Records the results of the last commands, for the replay check.
+    pub(crate) fn close(&mut self, engine: &Engine<M, Payload>) {
+        let (done, is_done) = channel::<()>();
+        self.forward(engine);
+        self.run(move |worker| {
+            if worker.recorder.has_news() {
+                worker.take_checksum();
+            }
+            drop(done);
+            Ok(())
+        });
+        let _ = is_done.recv_timeout(Self::CLOSE_TIMEOUT);
     }
 
     /// Tells the node if equal states can have different checksums.
@@ -134,6 +162,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         self.run(move |worker| {
             // Drop the old copy first, to lower the peak of memory.
             worker.state = None;
+            worker.recorder.begin_after(index);
             (worker.state, worker.index) = (read_snapshot(&spool).map_err(failure)?.ok(), index);
             Ok(())
         });
@@ -195,6 +224,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
             let is_needed = is_older && state.is_ok();
             worker.send_input(then(state));
             if is_needed {
+                worker.recorder.begin_after(index);
                 (worker.state, worker.index) = (read()?.ok(), index);
             }
             Ok(())

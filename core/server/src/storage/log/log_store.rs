@@ -14,12 +14,13 @@
 //! | `panicked-INDEX` | a marker that this command has crashed the process |
 //! | `commands`, `types` | the types with which the log and the snapshot were written |
 //! | `panicked-0` | not a panic: a marker that `types` is up to date |
+//! | `replay-check-ID` | hashes of the results of the last binary, with which the next binary compares its own |
 //! | `lock` | empty; its lock keeps a second process out |
 //!
 //! The directory is `store` in the data directory, or `node-ID.store` for the key-value server.
 //!
 //! Stores of earlier releases lack these files: `newest-segment-NUMBER`, `removed`, `diverged` and
-//! `copied` (since 0.1.5), `commands` (since 0.1.7), and `types` (since 0.1.8).
+//! `copied` (since 0.1.5), `commands` (since 0.1.7), `types` (since 0.1.8), and `replay-check-ID` (since 0.1.13).
 //!
 //! If the directory is deleted, the server keeps writing to the deleted log until it next creates a file. A `Service` notices
 //! that within two seconds, and reports it. While the voters that still have a store are not a majority, commands fail

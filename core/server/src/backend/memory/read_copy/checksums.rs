@@ -11,8 +11,8 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Checksum, Replicated};
 
 use super::read_back::ReadBack;
-use crate::protocol::encoding::{Sink, write_snapshot};
-use crate::util::checksum::Hasher;
+use crate::backend::memory::hashes::{Hashes, cheap_clones};
+use crate::backend::memory::replay_record::Recorder;
 
 #[derive(Debug)]
 pub(super) struct Checksums {
@@ -38,6 +38,7 @@ impl Checksums {
         state: &Replicated<M>,
         index: u64,
         read_back: &mut ReadBack,
+        recorder: &mut Recorder,
     ) -> Option<(Checksum, Duration)> {
         let before_ms = std::mem::replace(&mut self.time_ms, state.time_ms());
         if before_ms / self.period_ms == self.time_ms / self.period_ms
@@ -46,48 +47,36 @@ impl Checksums {
             return None;
         }
         let begun = Instant::now();
-        let checksum = compute(state, index, read_back);
+        let checksum = compute(state, index, read_back, recorder);
         self.period_ms = period_ms(begun.elapsed());
         self.not_before = begun + Duration::from_millis(self.period_ms / 4);
         checksum
     }
 }
 
-/// Returns the checksum of a state, and how long it took.
+/// Returns the checksum of a state, and how long it took. Also records the state for the replay check.
 ///
 /// A state that cannot be decoded has no checksum. Correcting its type changes its bytes, which must not count as a divergence.
 pub(super) fn compute<M: StateMachine>(
     state: &Replicated<M>,
     index: u64,
     read_back: &mut ReadBack,
+    recorder: &mut Recorder,
 ) -> Option<(Checksum, Duration)> {
     let begun = Instant::now();
-    let (value, len) = hash(state).unzip();
+    let (hashes, len) = Hashes::of(state).unzip();
     let is_sound = read_back.is_sound(state, len);
-    let value = value.filter(|_| is_sound)?;
-    Some((Checksum { index, value }, begun.elapsed()))
+    let hashes = hashes.filter(|_| is_sound);
+    let time = begun.elapsed();
+    recorder.store(state, hashes);
+    let value = hashes?.checksum;
+    Some((Checksum { index, value }, time))
 }
 
-/// Returns the checksum and the length of a snapshot.
-fn hash<M: StateMachine>(state: &Replicated<M>) -> Option<(u32, u64)> {
-    let (mut hasher, mut len) = (Hasher::new(), 0);
-    let add = |bytes: &[u8]| {
-        hasher.update(bytes);
-        len += bytes.len() as u64;
-        Ok(())
-    };
-    write_snapshot(state, false, &mut Sink(add)).ok()?;
-    Some((hasher.finalize(), len))
-}
-
-/// Returns whether clones of a state have different checksums, as with a `HashMap`. A large state gets fewer clones, or none.
+/// Returns whether clones of a state have different checksums, as with a `HashMap`.
 pub(super) fn is_unstable<M: StateMachine>(state: &Replicated<M>) -> bool {
-    const MAX_CLONES: usize = 32;
-    const MAX_TOTAL_BYTES: usize = 64 << 20;
-    // A clone has the sessions too. Each counts with about its encoded length.
-    let len = state.state_len() + 25 * state.session_count();
-    let clones = MAX_CLONES.min(MAX_TOTAL_BYTES / len.max(1));
-    let mut values = (0..clones).filter_map(|_| hash(&state.duplicate()?));
+    let checksum_of_clone = |_| Some(Hashes::of(&state.duplicate()?)?.0.checksum);
+    let mut values = (0..cheap_clones(state)).filter_map(checksum_of_clone);
     values
         .next()
         .is_some_and(|first| values.any(|checksum| checksum != first))

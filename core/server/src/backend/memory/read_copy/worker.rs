@@ -2,12 +2,14 @@
 
 use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
+use std::time::Duration;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Error, Replay, Replicated};
+use raftbare_service::engine::{Checksum, Error, Replay, Replicated};
 
-use super::checksums::Checksums;
+use super::checksums::{self, Checksums};
 use super::read_back::ReadBack;
+use crate::backend::memory::replay_record::Recorder;
 use crate::erased::AnyState;
 use crate::inbox::read_queue::ReadQueue;
 use crate::inbox::{Callback, Completion, InboxSender, Input};
@@ -30,18 +32,20 @@ pub(super) struct Worker<M> {
     pub(super) index: u64,
     checksums: Checksums,
     pub(super) read_back: ReadBack,
+    pub(super) recorder: Recorder,
     inbox: InboxSender,
     /// The reads for which the copy is recent enough. It is empty whenever a [`Job`] runs.
     reads: ReadQueue,
 }
 
 impl<M: StateMachine> Worker<M> {
-    pub(super) fn new(read_back: ReadBack, inbox: InboxSender) -> Self {
+    pub(super) fn new(read_back: ReadBack, recorder: Recorder, inbox: InboxSender) -> Self {
         Self {
             state: Some(Replicated::default()),
             index: 0,
             checksums: Checksums::new(),
             read_back,
+            recorder,
             inbox,
             reads: ReadQueue::default(),
         }
@@ -99,16 +103,23 @@ impl<M: StateMachine> Worker<M> {
         let _ = self.inbox.send(input);
     }
 
+    /// Computes a checksum outside the periods.
+    pub(super) fn take_checksum(&mut self) -> Option<(Checksum, Duration)> {
+        let state = self.state.as_ref()?;
+        checksums::compute(state, self.index, &mut self.read_back, &mut self.recorder)
+    }
+
     fn apply(&mut self, replay: Replay<Payload>) -> Result<(), Stop> {
         let state = self
             .state
             .as_mut()
             .ok_or_else(|| failed("it lacks a snapshot"))?;
         self.index = replay.end();
-        let applied = replay.run(state, |state, index| {
+        let applied = replay.run_with_outcomes(state, |state, index, written| {
+            self.recorder.after_entry(index, written);
             if let Some((checksum, time)) =
                 self.checksums
-                    .after_entry(state, index, &mut self.read_back)
+                    .after_entry(state, index, &mut self.read_back, &mut self.recorder)
             {
                 let _ = self.inbox.send(Input::Checksum(checksum, time));
             }

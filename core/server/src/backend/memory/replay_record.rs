@@ -1,0 +1,205 @@
+//! [`Record`]: what a binary has computed from the log, for the [replay check](super::replay_check) of the next binary.
+//!
+//! The file `replay-check-ID` has the record in postcard, and then its checksum. The file is overwritten in place, and never
+//! synced: if it is old, damaged or missing, the next binary checks fewer commands, or none.
+
+use std::any::type_name;
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::{env, fs};
+
+use raftbare_service::engine::{Replicated, Written};
+use raftbare_service::{StateMachine, encode};
+use serde::{Deserialize, Serialize};
+use tracing::warn;
+
+use super::hashes::Hashes;
+use crate::protocol::encoding::Sink;
+use crate::storage::data_dir::private_file;
+use crate::util::checksum::{Hasher, checksum};
+use crate::util::digest::{digest, mix, unordered_digest};
+use crate::util::shapes::Shapes;
+
+/// A longer response counts only with its length, which bounds the cost of a write. This is a part of the format.
+const MAX_HASHED_BYTES: usize = 256;
+
+/// The checksum of the executable. Its size and date would not do, because reproducible builds give every file the same date.
+static EXECUTABLE: LazyLock<Option<u32>> = LazyLock::new(|| {
+    let mut hasher = Hasher::new();
+    let mut file = env::current_exe().and_then(fs::File::open).ok()?;
+    let add = |bytes: &[u8]| {
+        hasher.update(bytes);
+        Ok(())
+    };
+    io::copy(&mut file, &mut Sink(add)).ok()?;
+    Some(hasher.finalize())
+});
+
+/// The order of the fields is a stored format.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Record {
+    /// The ID of the store. The file of a custom store lies beside that store, and can outlive it.
+    store: u64,
+    /// Identifies the executable, and the state machine in it.
+    pub(super) binary: u64,
+    pub(super) version: u32,
+    /// The digest of the state's [`Shapes`].
+    pub(super) types: u64,
+    pub(super) responses: Responses,
+    /// The cluster time of the last command. It shows that the log still has the same entries, as it may not after `recover`.
+    pub(super) time_ms: u64,
+    pub(super) last_skipped: Option<u64>,
+    /// The state after the last command. `None` if it cannot be decoded, because correcting its type changes its hashes.
+    pub(super) state: Option<Hashes>,
+}
+
+/// A hash of the responses to the commands in a range of the log. The order of the fields is a stored format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Responses {
+    /// The range begins after this index.
+    pub(super) after: u64,
+    /// The index of the last command.
+    pub(super) last: u64,
+    hash: u64,
+}
+
+impl Responses {
+    pub(super) fn after(index: u64) -> Self {
+        Self {
+            after: index,
+            last: index,
+            hash: 0,
+        }
+    }
+
+    pub(super) fn add(&mut self, index: u64, written: Option<&Written>) {
+        if index <= self.after {
+            return;
+        }
+        self.last = index;
+        if let Some(response) = written.and_then(|written| written.answer.as_deref()) {
+            let hash = match response.len() {
+                ..=MAX_HASHED_BYTES => unordered_digest(response),
+                len => len as u64,
+            };
+            self.hash = mix(self.hash, hash);
+        }
+    }
+}
+
+impl Record {
+    /// Returns the record of this binary before its first command.
+    pub(super) fn new<M: StateMachine>(store: u64) -> Self {
+        Self {
+            store,
+            binary: digest(&(*EXECUTABLE, type_name::<M>())).unwrap_or(0),
+            version: M::VERSION,
+            types: digest(&Shapes::of::<M>()).unwrap_or(0),
+            responses: Responses::after(0),
+            time_ms: 0,
+            last_skipped: None,
+            state: None,
+        }
+    }
+
+    pub(super) fn path(dir: &Path, id: u64) -> PathBuf {
+        dir.join(format!("replay-check-{id}"))
+    }
+
+    /// Returns the record in a file, if it is intact and belongs to this store.
+    pub(super) fn read(path: &Path, store: u64) -> Option<Self> {
+        // The rest of a longer record can follow.
+        let (record, sum): (Self, u32) = postcard::from_bytes(&fs::read(path).ok()?).ok()?;
+        (record.store == store && checksum(&encode(&record)?) == sum).then_some(record)
+    }
+
+    fn write(&self, path: &Path) -> io::Result<()> {
+        let bytes = encode(self).and_then(|bytes| encode(&(self, checksum(&bytes))));
+        let bytes = bytes.ok_or(io::ErrorKind::InvalidData)?;
+        private_file().create(true).open(path)?.write_all(&bytes)
+    }
+}
+
+/// Keeps the record of a running node.
+pub(super) struct Recorder {
+    path: PathBuf,
+    record: Record,
+    /// The last command of the record that this process has found. A replay that has not got that far would cover less.
+    found_index: u64,
+    /// The last command that this process has recorded.
+    stored_index: u64,
+    has_warned: bool,
+}
+
+impl Recorder {
+    pub(super) fn new<M: StateMachine>(path: PathBuf, store: u64) -> Self {
+        Self {
+            found_index: Record::read(&path, store).map_or(0, |found| found.responses.last),
+            path,
+            record: Record::new::<M>(store),
+            stored_index: 0,
+            has_warned: false,
+        }
+    }
+
+    /// Call this when a snapshot is loaded or taken, because the next replay can begin there.
+    pub(super) fn begin_after(&mut self, index: u64) {
+        self.record.responses = Responses::after(index);
+    }
+
+    pub(super) fn after_entry(&mut self, index: u64, written: Option<&Written>) {
+        self.record.responses.add(index, written);
+    }
+
+    /// Returns whether [`store`](Self::store) would record further commands.
+    pub(super) fn has_news(&self) -> bool {
+        let Responses { after, last, .. } = self.record.responses;
+        last > after.max(self.stored_index) && last >= self.found_index
+    }
+
+    /// Records the state after the last command. A failure is only logged, because it merely weakens the next check.
+    pub(super) fn store<M: StateMachine>(&mut self, state: &Replicated<M>, hashes: Option<Hashes>) {
+        if !self.has_news() {
+            return;
+        }
+        self.record.time_ms = state.time_ms();
+        self.record.last_skipped = state.skipped().last();
+        self.record.state = hashes;
+        match self.record.write(&self.path) {
+            Ok(()) => self.stored_index = self.record.responses.last,
+            Err(_) if self.has_warned => {}
+            Err(error) => {
+                self.has_warned = true;
+                warn!(%error, file = %self.path.display(), "cannot record the results for the replay check of the next binary");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_format_is_unchanged_and_any_damage_is_noticed() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let bytes = [
+            1, 2, 3, 4, 5, 6, 7, 8, 1, 9, 1, 10, 11, 199, 149, 172, 186, 2,
+        ];
+        fs::write(&file, bytes).unwrap();
+        let record = Record::read(file.path(), 1).unwrap();
+        assert_eq!(
+            format!("{record:?}"),
+            "Record { store: 1, binary: 2, version: 3, types: 4, responses: Responses { after: 5, last: 6, hash: 7 }, \
+             time_ms: 8, last_skipped: Some(9), state: Some(Hashes { checksum: 10, digest: 11 }) }"
+        );
+        assert!(Record::read(file.path(), 2).is_none());
+        for position in 0..bytes.len() {
+            let mut damaged = bytes;
+            damaged[position] ^= 1;
+            fs::write(&file, damaged).unwrap();
+            assert!(Record::read(file.path(), 1).is_none(), "{position}");
+        }
+    }
+}
