@@ -2,8 +2,10 @@
 //!
 //! May import `backend` and the modules before it in `lib.rs`.
 
+use std::panic::catch_unwind;
+
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{describe, read_command};
+use raftbare_service::engine::{describe, has_default_upgrade, read_command};
 
 use crate::backend::{self, BackendProperties};
 use crate::protocol::format::{self, EncodeState, Find};
@@ -51,6 +53,10 @@ impl MachineType {
                 version: M::VERSION,
                 command: Shapes::of::<M::Command>(),
                 state: (!backend::of::<M>().properties.has_database).then(Shapes::of::<M>),
+                // Only an `upgrade` of the application can panic.
+                has_default_upgrade: |version| {
+                    catch_unwind(|| has_default_upgrade::<M>(version)).unwrap_or(false)
+                },
             },
             describe_command: describe_command::<M>,
             encode_state: format::encode_state::<M>,

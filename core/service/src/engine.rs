@@ -108,7 +108,7 @@ pub use crate::codec::outline::{contrast, describe, describe_state};
 pub use crate::codec::round_trip;
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 #[doc(hidden)]
-pub use crate::machine::{DatabaseFlags, Hooks};
+pub use crate::machine::{DatabaseFlags, Hooks, has_default_upgrade};
 pub use crate::maintenance::Maintenance;
 pub use crate::maintenance::consistency_check::{ConsistencyCheck, ResyncError};
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};

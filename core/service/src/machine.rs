@@ -5,6 +5,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::any::Any;
+use core::ptr;
 
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -156,6 +157,9 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 
     /// Decodes a state that an older [version](Self::VERSION) has stored. Default: decodes it as the current type.
     ///
+    /// A server refuses to start with the default if a field or a variant of the state has moved. To tell your method
+    /// from the default, the server then calls it with empty bytes, so return `None` instead of panicking.
+    ///
     /// Use [`decode`](crate::decode) with the old type. Each node calls this at a different log index. So give new
     /// fields their `Default` values, and do not change them in `apply` until their version is finalized.
     ///
@@ -164,6 +168,10 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     #[doc(alias("migrate"))]
     fn upgrade(version: u32, state: &[u8]) -> Option<Self> {
         let _ = version;
+        // Only servers ask, so boards need no flash for this.
+        if cfg!(any(unix, windows)) && ptr::eq(state, upgrade_probe(0)) {
+            return Some(Self::default());
+        }
         format::decode(state)
     }
 
@@ -195,6 +203,21 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     fn wake(&mut self, context: &Context) {
         let _ = context;
     }
+}
+
+/// Returns whether `M` has the default [`upgrade`](StateMachine::upgrade), unless its state is encoded as no bytes. Unstable.
+///
+/// Rust cannot say whether a method is overridden. So this passes two empty slices, which only the default tells apart.
+#[must_use]
+pub fn has_default_upgrade<M: StateMachine>(version: u32) -> bool {
+    M::upgrade(version, upgrade_probe(0)).is_some()
+        && M::upgrade(version, upgrade_probe(1)).is_none()
+}
+
+/// Returns an empty slice with an address of its own.
+fn upgrade_probe(offset: usize) -> &'static [u8] {
+    static PROBES: [u8; 2] = [0; 2];
+    PROBES.get(offset..offset).unwrap_or_default()
 }
 
 /// A [`StateMachine`] that answers read-only queries, so that clients need not fetch the whole state.
@@ -251,3 +274,38 @@ pub struct DatabaseFlags {
 }
 
 type ApplyBytes<M> = fn(&mut M, &[u8], &Context, &mut Vec<u8>) -> Result<(), FormatError>;
+
+#[cfg(test)]
+mod tests {
+    use serde::Deserialize;
+
+    use super::*;
+
+    macro_rules! machine {
+        ($name:ident { $($method:item)? }) => {
+            #[derive(Default, Serialize, Deserialize)]
+            struct $name(u8);
+
+            impl StateMachine for $name {
+                type Command = ();
+                type Answer = ();
+
+                fn apply(&mut self, (): (), _: &Context) {}
+
+                $($method)?
+            }
+        };
+    }
+
+    machine!(Plain {});
+    machine!(Decodes { fn upgrade(_: u32, state: &[u8]) -> Option<Self> { format::decode(state) } });
+    machine!(Resets { fn upgrade(_: u32, _: &[u8]) -> Option<Self> { Some(Self(0)) } });
+
+    #[test]
+    fn only_the_default_upgrade_answers_the_probe() {
+        assert!(has_default_upgrade::<Plain>(0));
+        assert!(Plain::upgrade(0, &[]).is_none());
+        assert!(!has_default_upgrade::<Decodes>(0));
+        assert!(!has_default_upgrade::<Resets>(0));
+    }
+}

@@ -31,7 +31,7 @@ const SEAL_TEXT: &str =
 const COMMAND_REMEDY: &str = "Restore the recorded form, and append new variants at the end. To change a field, keep the old \
     command with its types, and append a new command, such as `AddV2`";
 const STATE_REMEDY: &str = "Restore the recorded form, and append new variants at the end. For another edit, raise `VERSION`, and \
-    also write an `upgrade` that decodes the old types and converts them";
+    also write an `upgrade` that decodes the old types and converts them: the default `upgrade` converts nothing";
 
 /// The types of this binary.
 #[derive(Debug)]
@@ -40,6 +40,8 @@ pub(crate) struct Types {
     pub(crate) command: Shapes,
     /// `None` if the state is in a database.
     pub(crate) state: Option<Shapes>,
+    /// Returns whether the state of this older version is decoded as the current type. It calls code of the application.
+    pub(crate) has_default_upgrade: fn(u32) -> bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,51 +73,72 @@ impl Types {
         old.previous = None;
         old.states
             .retain(|&version, _| Some(version) == snapshot_version);
-        self.compare(&old, path, accepted)?;
+        let in_command = changes::between(&old.command, &self.command, "Command");
+        let in_state = self.changes_in_state(&old);
+        check_accepted(&in_command, &in_state, path, accepted)?;
 
         let mut new = old.clone();
         new.command = self.command;
-        new.states
-            .extend(self.state.map(|state| (self.version, state)));
+        if let Some(state) = self.state {
+            // From now on, the snapshot counts as written with the accepted types.
+            let accepted_for = snapshot_version.filter(|_| !in_state.is_empty());
+            for version in accepted_for.into_iter().chain([self.version]) {
+                new.states.insert(version, state.clone());
+            }
+        }
         if new.command != stored.command || new.states != stored.states {
             new.previous = Some(Box::new(old));
         }
         Ok((new != stored).then_some(new))
     }
 
-    fn compare(&self, old: &TypeRecord, path: &Path, accepted: Option<&str>) -> Result<(), Stop> {
-        let in_command = changes::between(&old.command, &self.command, "Command");
-        let states = old.states.get(&self.version).zip(self.state.as_ref());
-        let in_state =
-            states.map_or_else(Vec::new, |(old, new)| changes::between(old, new, "State"));
-        let mut names = Vec::new();
-        for (changes, data, remedy) in [
-            (&in_command, "log", COMMAND_REMEDY),
-            (&in_state, "snapshot", STATE_REMEDY),
-        ] {
-            for change @ Change { name, .. } in changes {
-                if !names.contains(name) {
-                    names.push(name.clone());
-                }
-                if is_accepted(name, accepted) {
-                    continue;
-                }
-                let text = format!(
-                    "this binary would misread the {data} in {}, because {change}. Nothing was changed. {remedy}. Do not start this \
-                     binary with an empty data directory: it would misread the data of its peers. Only if you have merely reused \
-                     a name, if no affected value was ever written, or if you are rolling back to the types that wrote the data, \
-                     set `accept_command_order` to {}",
-                    path.display(),
-                    names.join("+")
-                );
-                return Err(Stop::store(StopKind::UnreadableData, text));
-            }
+    /// Returns the changes with which this binary would misread the snapshot. `old` has only the state of the snapshot.
+    fn changes_in_state(&self, old: &TypeRecord) -> Vec<Change> {
+        let recorded = old.states.range(..=self.version).next();
+        let Some(((&version, old), new)) = recorded.zip(self.state.as_ref()) else {
+            return Vec::new();
+        };
+        let changes = changes::between(old, new, "State");
+        match changes.is_empty() || version == self.version || (self.has_default_upgrade)(version) {
+            true => changes,
+            false => Vec::new(),
         }
-        if !names.is_empty() {
-            warn!(changes = names.join("+"), "accepting changed types");
-        }
-        Ok(())
     }
+}
+
+fn check_accepted(
+    in_command: &[Change],
+    in_state: &[Change],
+    path: &Path,
+    accepted: Option<&str>,
+) -> Result<(), Stop> {
+    let mut names = Vec::new();
+    for (changes, data, remedy) in [
+        (in_command, "log", COMMAND_REMEDY),
+        (in_state, "snapshot", STATE_REMEDY),
+    ] {
+        for change @ Change { name, .. } in changes {
+            if !names.contains(name) {
+                names.push(name.clone());
+            }
+            if is_accepted(name, accepted) {
+                continue;
+            }
+            let text = format!(
+                "this binary would misread the {data} in {}, because {change}. Nothing was changed. {remedy}. Do not start this \
+                 binary with an empty data directory: it would misread the data of its peers. Only if you have merely reused \
+                 a name, if no affected value was ever written, or if you are rolling back to the types that wrote the data, \
+                 set `accept_command_order` to {}",
+                path.display(),
+                names.join("+")
+            );
+            return Err(Stop::store(StopKind::UnreadableData, text));
+        }
+    }
+    if !names.is_empty() {
+        warn!(changes = names.join("+"), "accepting changed types");
+    }
+    Ok(())
 }
 
 fn snapshot_version(store: &LogStore, len: u64) -> Result<u32, StoreError> {

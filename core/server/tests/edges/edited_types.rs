@@ -5,7 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use raftbare_kit::wait::TIMEOUT;
-use raftbare_server::{Service, StateMachine, Stop, restore};
+use raftbare_server::{Context, Service, StateMachine, Stop, restore};
+use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use self::replay::replay;
@@ -97,7 +98,7 @@ async fn harmless_edits_and_their_rollbacks_start() {
 }
 
 #[tokio::test]
-async fn the_state_is_checked_only_against_a_snapshot_of_its_version() {
+async fn the_state_is_checked_only_against_a_snapshot_that_no_upgrade_converts() {
     let Deployed {
         log,
         restored,
@@ -113,6 +114,40 @@ async fn the_state_is_checked_only_against_a_snapshot_of_its_version() {
     assert_eq!(run::<upgraded::Shop>(restored, "").await.unwrap(), swapped);
     assert_refused::<swapped_totals::Shop>(restored, "", &parts).await;
     assert_eq!(&run::<first::Shop>(restored, "").await.unwrap(), state);
+}
+
+/// Version 1 of an edition, with the default `upgrade`.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Raised<M>(M);
+
+impl<M: StateMachine> StateMachine for Raised<M> {
+    type Command = M::Command;
+    type Answer = M::Answer;
+    const VERSION: u32 = 1;
+
+    fn apply(&mut self, command: M::Command, context: &Context) -> M::Answer {
+        self.0.apply(command, context)
+    }
+}
+
+#[tokio::test]
+async fn a_raised_version_without_an_upgrade_is_still_checked() {
+    type Swapped = Raised<swapped_totals::Shop>;
+    let Deployed {
+        restored, state, ..
+    } = &deploy().await;
+    run::<first::Shop>(restored, "").await.unwrap();
+    let parts = ["the snapshot", "`Totals`", "the default `upgrade`"];
+    assert_refused::<Swapped>(restored, "", &parts).await;
+    let harmless = run::<Raised<harmless::Shop>>(restored, "").await;
+    assert_eq!(harmless.unwrap(), format!("Raised({state})"));
+    assert_refused::<Swapped>(restored, "", &parts).await;
+    assert_eq!(&run::<first::Shop>(restored, "").await.unwrap(), state);
+
+    // One start with the override is enough, although the snapshot keeps its version.
+    for accepted in ["Totals=payments,commands", ""] {
+        run::<Swapped>(restored, accepted).await.unwrap();
+    }
 }
 
 #[tokio::test]
