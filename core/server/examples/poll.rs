@@ -17,6 +17,7 @@ struct Poll(BTreeMap<String, u64>);
 impl StateMachine for Poll {
     type Command = String;
     type Answer = u64;
+    const SERVICE_NAME: &str = "poll";
 
     fn apply(&mut self, answer: String, _context: &Context) -> u64 {
         let votes = self.0.entry(answer).or_default();

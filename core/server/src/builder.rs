@@ -95,7 +95,8 @@ impl<M: StateMachine + Send> Builder<M> {
     /// `"AddV1,Delete,Add"` or `"Role=OldAdmin,Member,Admin"`. The refusal shows the text. Join several changes with `+`.
     ///
     /// Stored data identifies a variant or a field by its position, and **nothing converts it.** So use this only if each old
-    /// position has kept its meaning. One start is enough, and any other change is still refused.
+    /// position has kept its meaning. Any other change is still refused. One start is enough for the stored data, but
+    /// keep this setting for as long as a [`Client`](crate::Client) has the old types: the node refuses that client otherwise.
     pub fn accept_command_order(mut self, order: impl Into<String>) -> Self {
         self.settings.accepted_command_order = Some(order.into());
         self

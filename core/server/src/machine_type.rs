@@ -8,6 +8,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{describe, has_default_upgrade, read_command};
 
 use crate::backend::{self, BackendProperties};
+use crate::protocol::command_types::CommandTypes;
 use crate::protocol::format::{self, EncodeState, Find};
 #[cfg(feature = "web")]
 use crate::protocol::json;
@@ -25,6 +26,7 @@ pub(crate) struct MachineType {
     pub(crate) backend: &'static BackendProperties,
     pub(crate) command_order: fn() -> CommandOrder,
     pub(crate) types: fn() -> Types,
+    pub(crate) command_types: fn() -> CommandTypes,
     /// Describes an encoded command to an operator.
     pub(crate) describe_command: fn(&[u8]) -> String,
     pub(crate) encode_state: EncodeState,
@@ -58,6 +60,7 @@ impl MachineType {
                     catch_unwind(|| has_default_upgrade::<M>(version)).unwrap_or(false)
                 },
             },
+            command_types: CommandTypes::of::<M::Command>,
             describe_command: describe_command::<M>,
             encode_state: format::encode_state::<M>,
             find: format::find_nothing,

@@ -5,6 +5,7 @@
 //! May import `erased` and the modules before it in `lib.rs`.
 
 pub(crate) mod command;
+pub(crate) mod command_types;
 pub(crate) mod encoding;
 pub(crate) mod format;
 #[cfg(feature = "web")]

@@ -53,6 +53,7 @@ impl Settings {
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
             read_share: self.read_share,
+            accepted_command_order: self.accepted_command_order,
             timing,
             tls: self.tls,
             #[cfg(feature = "web")]

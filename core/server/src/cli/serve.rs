@@ -138,7 +138,7 @@ pub struct Serve {
     /// Keep a rollback possible after all nodes are upgraded, until `finalize-upgrade`
     #[arg(long, env = "RAFTBARE_HOLD_UPGRADES", value_parser = Trimmed(BoolishValueParser::new()), display_order = 904)]
     hold_upgrades: bool,
-    /// Start despite this change to the stored types, as the refusal names it. Stored data is not converted
+    /// Accept stored data and clients despite this change of types, as the refusal names it. Nothing is converted
     #[arg(
         long,
         env = "RAFTBARE_ACCEPT_COMMAND_ORDER",

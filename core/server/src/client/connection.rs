@@ -38,15 +38,10 @@ impl Connection {
     /// Connects and performs the handshake. An error of the kind `InvalidData` is a permanent refusal.
     pub(super) async fn open(
         address: &str,
-        (service, version): (&str, u32),
+        own: &Details,
         tls: Option<&Tls>,
     ) -> io::Result<(Self, Members)> {
-        let own = Details {
-            service: service.to_owned(),
-            version: Some(version),
-            ..Details::default()
-        };
-        let (stream, welcome, details) = dial(address, &Hello::Client, &own, tls).await?;
+        let (stream, welcome, details) = dial(address, &Hello::Client, own, tls).await?;
         let peer = welcome.map_err(|refusal| match refusal {
             Refusal::Full(_) => io::Error::other(refusal.to_string()),
             _ => io::Error::new(io::ErrorKind::InvalidData, refusal.to_string()),

@@ -14,6 +14,7 @@ use super::connection::{Connection, Responder};
 use super::pool::Pool;
 use crate::Error;
 use crate::net::address::{self, Address};
+use crate::net::handshake::Details;
 use crate::net::tls::Tls;
 use crate::protocol::{Members, Request, Response};
 use crate::util::lock::lock;
@@ -31,8 +32,8 @@ const SLOWEST_ROUND: Duration = Duration::from_secs(1);
 pub(super) struct Nodes {
     /// The addresses that the application has passed to `connect`. Never empty.
     pub(super) seeds: Vec<String>,
-    /// The name and the version of the client's state machine.
-    service: (&'static str, u32),
+    /// What this client says about itself in each handshake.
+    details: Details,
     tls: Option<Tls>,
     routing: Mutex<Routing>,
     /// All its idle connections lead to the current address, so add one only while `routing` is locked.
@@ -64,7 +65,7 @@ impl Nodes {
     /// Tries the seeds in turn until one accepts a connection.
     pub(super) async fn connect(
         lists: &[String],
-        service: (&'static str, u32),
+        details: Details,
         tls: Option<Tls>,
         limit: Duration,
     ) -> Result<Self, Error> {
@@ -75,7 +76,7 @@ impl Nodes {
         });
         let this = Self {
             seeds,
-            service,
+            details,
             tls,
             routing,
             pool: Pool::new(),
@@ -251,7 +252,7 @@ impl Nodes {
 
     async fn open(&self, address: &str) -> io::Result<Connection> {
         let (connection, members) =
-            Connection::open(address, self.service, self.tls.as_ref()).await?;
+            Connection::open(address, &self.details, self.tls.as_ref()).await?;
         // Seen from the client, a member's address can lead to another machine, such as `localhost` behind a tunnel.
         let is_seed = self.seeds.iter().any(|it| it == address);
         if !is_seed && members.cluster != lock(&self.routing).members.cluster {

@@ -93,6 +93,9 @@ pub(crate) struct Details {
     /// which decodes as an empty string.
     #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) release: String,
+    /// The encoded [types of the commands](crate::protocol::command_types). Only sent by clients, since release 0.1.13.
+    #[serde(deserialize_with = "empty_if_missing")]
+    pub(crate) command_types: Vec<u8>,
 }
 
 impl Default for Details {
@@ -104,12 +107,15 @@ impl Default for Details {
             survey: None,
             version: None,
             release: env!("CARGO_PKG_VERSION").to_owned(),
+            command_types: Vec::new(),
         }
     }
 }
 
-fn empty_if_missing<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    Ok(String::deserialize(from).unwrap_or_default())
+fn empty_if_missing<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    from: D,
+) -> Result<T, D::Error> {
+    Ok(T::deserialize(from).unwrap_or_default())
 }
 
 /// A new connection, with the handshake response of the other end.
@@ -214,6 +220,7 @@ mod tests {
     fn the_release_follows_the_handshake_of_0_1_12() {
         let (_, details) = decode_hello(&HELLO_OF_0_1_12).unwrap();
         assert_eq!((details.version, &*details.release), (Some(7), ""));
+        assert!(details.command_types.is_empty());
 
         let own = Details {
             service: "s".into(),

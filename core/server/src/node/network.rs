@@ -22,7 +22,8 @@ use crate::net::listen::{Settings, listen};
 use crate::net::peers::Peers;
 use crate::net::tls::Tls;
 use crate::node::shared_runtime::SharedRuntime;
-use crate::rpc::connection::Connections;
+use crate::protocol::command_types::ClientCheck;
+use crate::rpc::connection::{ClientRules, Connections};
 #[cfg(feature = "http")]
 use crate::rpc::json_api::JsonApi;
 use crate::rpc::read_sharing::ReadSharing;
@@ -56,6 +57,8 @@ pub(crate) struct NetworkConfig {
     pub(crate) max_frame: usize,
     /// See [`Builder::read_share`](crate::Builder::read_share).
     pub(crate) read_share: u32,
+    /// See [`Builder::accept_command_order`](crate::Builder::accept_command_order).
+    pub(crate) accepted_command_order: Option<String>,
     pub(crate) timing: Timing,
     pub(crate) tls: Option<Tls>,
     #[cfg(feature = "web")]
@@ -117,7 +120,13 @@ impl Network {
         nodes.for_each(|(id, address)| peers.suggest(id, address));
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
-        let readers = ReadSharing::new(config.read_share);
+        let client_rules = ClientRules {
+            check: ClientCheck::new(
+                (machine.command_types)(),
+                config.accepted_command_order.clone(),
+            ),
+            readers: ReadSharing::new(config.read_share),
+        };
         let connections = Connections::new(
             machine,
             peers.clone(),
@@ -125,7 +134,7 @@ impl Network {
             monitor,
             max_frame,
             tls,
-            readers,
+            client_rules,
         );
         let (shared, driven) = (connections.clone(), runtime.clone());
         let run = move || match driven.block_on(spawn_tasks(&config, &connections)) {

@@ -33,6 +33,7 @@ use crate::net::peers::Peers;
 use crate::net::progress::ProgressReader;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
+use crate::protocol::command_types::ClientCheck;
 use crate::protocol::format::Format;
 use crate::protocol::{Members, Request, Response, WATCH_KEEPALIVE, WATCH_TIMEOUT};
 use crate::rpc::drain::Drain;
@@ -57,6 +58,12 @@ impl fmt::Debug for ServeAdmin {
     }
 }
 
+/// The settings of a node that concern only its clients.
+pub(crate) struct ClientRules {
+    pub(crate) check: ClientCheck,
+    pub(crate) readers: ReadSharing,
+}
+
 /// The state that all incoming connections share. Clones are cheap, and refer to the same node.
 #[derive(Debug, Clone)]
 pub(crate) struct Connections {
@@ -76,6 +83,7 @@ pub(crate) struct Connections {
     /// Backpressure for queries.
     pub(crate) query_limit: QueueLimit,
     pub(crate) readers: Arc<ReadSharing>,
+    client_check: ClientCheck,
     pub(crate) max_frame: usize,
     pub(crate) tls: Option<Tls>,
     pub(crate) refusals: RefusalLog,
@@ -96,7 +104,7 @@ impl Connections {
         monitor: Monitor,
         max_frame: usize,
         tls: Option<Tls>,
-        readers: ReadSharing,
+        client_rules: ClientRules,
     ) -> Self {
         let calls = inbox.clone();
         Self {
@@ -112,7 +120,8 @@ impl Connections {
             frame_limit: QueueLimit::new(),
             request_limit: QueueLimit::new(),
             query_limit: QueueLimit::new(),
-            readers: Arc::new(readers),
+            readers: Arc::new(client_rules.readers),
+            client_check: client_rules.check,
             max_frame,
             tls,
             refusals: RefusalLog::default(),
@@ -257,7 +266,8 @@ impl Connections {
             Hello::Node { peer, .. } | Hello::Join(peer) | Hello::Admin(Some(peer)) => {
                 self.identity.check(peer)?;
             }
-            Hello::Client | Hello::Reserved | Hello::Witness | Hello::Admin(None) => {}
+            Hello::Client => self.client_check.check(&details.command_types)?,
+            Hello::Reserved | Hello::Witness | Hello::Admin(None) => {}
         }
         Ok(own)
     }

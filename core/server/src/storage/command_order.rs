@@ -69,7 +69,7 @@ impl CommandOrder {
     }
 
     /// Returns the name of the first variant that `new` has only at another index.
-    fn moved_in(&self, new: &Self) -> Option<&String> {
+    pub(crate) fn moved_in(&self, new: &Self) -> Option<&String> {
         self.variants.iter().enumerate().find_map(|(index, names)| {
             let shared = |others: &Vec<String>| {
                 names
@@ -83,7 +83,7 @@ impl CommandOrder {
 }
 
 /// Returns whether the value of `accept_command_order` names this change. A `+` separates several changes.
-pub(super) fn is_accepted(change: &str, accepted: Option<&str>) -> bool {
+pub(crate) fn is_accepted(change: &str, accepted: Option<&str>) -> bool {
     let mut names = accepted
         .into_iter()
         .flat_map(|list| list.split('+'))

@@ -48,6 +48,11 @@ impl Shapes {
         }
     }
 
+    /// Returns the number of types.
+    pub(crate) fn count(&self) -> usize {
+        self.0.len()
+    }
+
     fn trace(decoder: Decoder) -> Self {
         let mut shapes: Vec<Shape> = Vec::new();
         let mut indexes = HashMap::new();

@@ -1,4 +1,4 @@
-//! A binary with an edited command type starts on an existing data directory.
+//! A binary with an edited command type starts on an existing data directory, or connects as a client.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use raftbare_kit::Cluster;
 use raftbare_kit::wait::{TIMEOUT, until};
-use raftbare_server::{Builder, Context, Service, StateMachine, Stop, StopKind};
+use raftbare_server::{Builder, Client, Context, Error, Service, StateMachine, Stop, StopKind};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -123,6 +123,54 @@ async fn the_override_accepts_only_the_order_that_it_names() {
             .await
             .is_err()
     );
+}
+
+async fn refusal<C: Command>(address: &str) -> String {
+    match Client::<Counter<C>>::open([address]).await {
+        Err(Error::Invalid(reason)) => reason,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn a_client_whose_commands_would_be_misread_is_refused() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct Transfer<A> {
+        action: A,
+        amount: u32,
+    }
+    let cluster = Cluster::<Counter<First>>::running(1).await;
+    let reason = refusal::<Sorted>(cluster.address(1)).await;
+    for part in [
+        "`Delete` has moved",
+        "client has Add,Archive,Delete,Done",
+        "node has Add,Delete,Done",
+    ] {
+        assert!(reason.contains(part), "{reason}");
+    }
+    let client = Client::<Counter<Extended>>::open([cluster.address(1)]).await;
+    assert_eq!(client.unwrap().write(Extended::Remove).await, Ok(1));
+
+    let nested = Cluster::<Counter<Transfer<First>>>::running(1).await;
+    let reason = refusal::<Transfer<Sorted>>(nested.address(1)).await;
+    assert!(reason.contains("`Transfer.action`"), "{reason}");
+}
+
+#[tokio::test]
+async fn the_override_admits_the_old_clients_too() {
+    let mut cluster = Cluster::<Counter<First>>::running(1).await;
+    let client = cluster.client([1]).await;
+    assert_eq!(client.write(First::Add).await, Ok(1));
+    cluster.stop(1).await;
+    let order = "Add,Archive,Delete,Done";
+    let edited = || cluster.builder_for::<Counter<Sorted>>(1);
+    let node = edited().accept_command_order(order).start().await.unwrap();
+    assert_eq!(client.write(First::Add).await, Ok(2));
+    node.shutdown().await.unwrap();
+
+    let _node = edited().start().await.unwrap();
+    let reason = refusal::<First>(cluster.address(1)).await;
+    assert!(reason.ends_with(order), "{reason}");
 }
 
 #[tokio::test]

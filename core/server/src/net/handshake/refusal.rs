@@ -31,6 +31,8 @@ pub(crate) enum Refusal {
     NoStore,
     /// The other end runs a release before 0.1.5, which cannot read the entries that a leader appends unasked.
     TooOld,
+    /// The node would misread the commands of this client. Only a client that has sent its types gets this reason.
+    OtherCommands(String),
 }
 
 impl Refusal {
@@ -96,6 +98,7 @@ impl fmt::Display for Refusal {
             Self::TooOld => {
  f.write_str("the other end runs raftbare before 0.1.5: stop it, and upgrade it")
  }
+            Self::OtherCommands(reason) => f.write_str(reason),
             Self::Full(id) => write!(
                 f,
                 "node {id} has no room for more clients: close some, or let its process open more files (`ulimit -n`)"

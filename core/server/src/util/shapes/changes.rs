@@ -14,11 +14,11 @@ use crate::util::text::fold;
 #[derive(Debug)]
 pub(crate) struct Change {
     /// Such as `User.role`.
-    place: String,
+    pub(crate) place: String,
     /// Such as "the variant `Admin` has moved".
-    what: String,
-    old_form: String,
-    new_form: String,
+    pub(crate) what: String,
+    pub(crate) old_form: String,
+    pub(crate) new_form: String,
     /// The text with which an operator accepts the change, such as `Role=Guest,Admin` or `User.age=i32`.
     pub(crate) name: String,
 }
