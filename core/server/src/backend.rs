@@ -58,7 +58,7 @@ pub(crate) trait Backend<M>: DatabaseFrames<M, Payload> {
     /// Starts a checksum of the current state, which arrives as [`Input::IdleChecksum`].
     fn idle_checksum(&mut self, engine: &Engine<M, Payload>);
 
-    /// Starts a test that sends [`Input::UnstableChecksums`] if equal states can have different checksums.
+    /// Starts a test that sends [`Input::UnstableChecksums`] if equal states can have different digests.
     fn test_checksums(&mut self) {}
 
     /// Fails if the disk lacks room for a backup of this state and a copy of a donor's state.

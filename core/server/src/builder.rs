@@ -102,13 +102,14 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Sets whether this node stops serving while its state differs from the state of a majority. Default: `false`.
+    /// Sets whether this node stops serving while its state differs from the state of a majority. Default: `true`.
     ///
-    /// In quarantine, writes, linearizable reads and backups fail with [`Error::Excluded`](crate::Error::Excluded), the node
+    /// In quarantine, writes and linearizable reads fail with [`Error::Excluded`](crate::Error::Excluded), the node
     /// is not ready, and clients move to another node. The node keeps its vote, and transfers any leadership that it wins.
-    /// [`Service::resync`] repairs it.
+    /// It still takes backups. [`Service::resync`] repairs it.
     ///
-    /// Leave this off if your state has a `HashMap` or a `HashSet`, whose checksums match or differ by chance.
+    /// The order of a `HashMap` or a `HashSet` is not a difference, unless your state converts it to a `Vec` when it is
+    /// serialized. Turn the quarantine off for such a state.
     pub fn quarantine(mut self, is_enabled: bool) -> Self {
         self.settings.has_quarantine = is_enabled;
         self

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use raftbare::replica::NewSnapshot;
 use raftbare::{LogPosition, NodeId};
-use raftbare_service::engine::{Change, Checksum, ClientWrite};
+use raftbare_service::engine::{Change, ClientWrite, Fingerprint};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use crate::Stop;
@@ -60,9 +60,9 @@ pub(crate) enum Input {
     /// The read copy has been serialized as the next snapshot.
     SnapshotEncoded(Box<EncodedSnapshot>),
     /// The read copy has computed a checksum, which took this long.
-    Checksum(Checksum, Duration),
+    Checksum(Fingerprint, Duration),
     /// The same, after writes have ended.
-    IdleChecksum(Checksum, Duration),
+    IdleChecksum(Fingerprint, Duration),
     /// Equal states can have different checksums.
     UnstableChecksums,
     /// Replaces the state with the state of the majority, or of this node.
@@ -189,6 +189,8 @@ pub(crate) enum Call {
     ClientWrite(ClientWrite),
     /// A linearizable read.
     Read,
+    /// The linearizable read before a backup. A quarantined node serves it too, because its state can be the right one.
+    BackupBarrier,
     /// A stale read.
     StaleRead,
     /// A read of the read copy, on that copy's thread. It is linearizable if `is_fresh`.

@@ -110,7 +110,7 @@ pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 #[doc(hidden)]
 pub use crate::machine::{DatabaseFlags, Hooks, has_default_upgrade};
 pub use crate::maintenance::Maintenance;
-pub use crate::maintenance::consistency_check::{ConsistencyCheck, ResyncError};
+pub use crate::maintenance::consistency_check::{ConsistencyCheck, Fingerprint, ResyncError};
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};
 pub use crate::maintenance::poison_recovery::PoisonRecovery;
 pub use crate::maintenance::session_expiry::SessionExpiry;

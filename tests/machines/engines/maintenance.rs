@@ -2,7 +2,9 @@
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
-use raftbare_service::engine::{Checksum, ClientWrite, ConsistencyCheck, Error, SessionExpiry};
+use raftbare_service::engine::{
+    Checksum, ClientWrite, ConsistencyCheck, Error, Fingerprint, SessionExpiry,
+};
 use raftbare_sim::service::cluster::bytes_of;
 
 use crate::fleet::{Fleet, version};
@@ -50,6 +52,50 @@ fn a_divergence_is_reported_with_its_index_range_until_it_ends() {
     }
     check(&mut fleet, 40, [6, 6, 9]);
     assert_eq!(fleet.problems(1), []);
+}
+
+/// Returns the check of node 1, which has the checksum 1 and the digest 1 at index 10. Nodes 2 and 3 have announced this checksum,
+/// followed by these bytes, and whether node 1 differs from them.
+fn after_announcements(checksum: u8, accuses: bool, digest: &[u8]) -> ConsistencyCheck {
+    let mut fleet = Fleet::new([version(0); 3]);
+    fleet.pass(500);
+    let engine = &mut fleet.process(1).engine;
+    let mut check = ConsistencyCheck::default();
+    check.use_digests();
+    let own = Fingerprint {
+        checksum: Checksum {
+            index: 10,
+            value: 1,
+        },
+        digest: Some(1),
+    };
+    check.record(engine, own);
+    let head = [0x27, 0x43, 0, 1, 10, 0, checksum, 0, 0, 10, 0];
+    let verdict: &[u8] = if accuses { &[1, 10, 0] } else { &[0] };
+    let announcement = [&head, verdict, &[0], digest].concat();
+    for from in [2, 3] {
+        check.on_packet(engine, NodeId::new(from), &announcement);
+    }
+    check
+}
+
+#[test]
+fn only_a_digest_shows_a_difference_and_either_hash_shows_equality() {
+    // Release 0.1.12 sends no digest, and judges by checksums.
+    for (checksum, accuses, digest, equal_at, diverged_at) in [
+        (2, true, &[][..], 0, None),
+        (1, false, &[], 10, None),
+        (2, false, &[1, 1], 10, None),
+        (1, false, &[1, 2], 10, None),
+        (2, false, &[1, 2], 0, Some(10)),
+        (2, true, &[0], 0, Some(10)),
+    ] {
+        let check = after_announcements(checksum, accuses, digest);
+        let found = (check.equal_at(NodeId::new(2)), check.diverged_at());
+        assert_eq!(found, (equal_at, diverged_at), "{checksum} {digest:?}");
+        let differs = checksum == 2 && digest == [1, 2];
+        assert_eq!(check.problems().count(), if differs { 2 } else { 0 });
+    }
 }
 
 fn write(fleet: &mut Fleet, session: u8, number: u64) -> Result<(), Error> {

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use raftbare_kit::ports;
 use raftbare_kit::wait::{TIMEOUT, until, until_some};
-use raftbare_server::{Builder, Context, Service, StateMachine};
+use raftbare_server::{Builder, Context, Error, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
@@ -172,7 +172,11 @@ async fn after_a_write(cluster: &Cluster) -> Result<String> {
 async fn states(title: &str, cluster: &Cluster) -> Result<String> {
     let mut text = format!("{title}\n");
     for node in cluster.nodes.values() {
-        let numbers = node.read(|it| it.0.clone()).await?;
+        let numbers = match node.read(|faulty| faulty.0.clone()).await {
+            // A quarantined node serves only stale reads.
+            Err(Error::Excluded(_)) => node.peek(|faulty| faulty.0.clone()).await?,
+            numbers => numbers?,
+        };
         text += &format!("  node {}: {numbers:?}\n", node.status().id);
     }
     Ok(text)

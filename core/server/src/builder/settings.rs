@@ -88,7 +88,7 @@ impl Settings {
             first_nodes: Vec::new(),
             peers: None,
             allows_bootstrap: true,
-            has_quarantine: false,
+            has_quarantine: true,
             witnesses: Vec::new(),
             throttles_writes: true,
             holds_upgrades: false,

@@ -117,8 +117,18 @@ pub struct Serve {
         value_parser = parse_election_timeout
     )]
     election_timeout: u64,
-    /// Stop serving while this node's state differs from the state of a majority
-    #[arg(long, env = "RAFTBARE_QUARANTINE", value_parser = Trimmed(BoolishValueParser::new()))]
+    /// Whether to stop serving while this node's state differs from the state of a majority
+    #[arg(
+        long,
+        env = "RAFTBARE_QUARANTINE",
+        value_name = "true|false",
+        default_value_t = true,
+        action = ArgAction::Set,
+        num_args = 0..=1,
+        default_missing_value = "true",
+        value_parser = Trimmed(BoolishValueParser::new()),
+        hide_possible_values = true
+    )]
     quarantine: bool,
     /// The level of the log on standard error
     #[arg(
@@ -269,4 +279,31 @@ fn with_flags(stop: &Stop) -> String {
     ];
     let replace = |text: String, (method, flag)| text.replace::<&str>(method, flag);
     flags.into_iter().fold(one_line(stop), replace)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        serve: Serve,
+    }
+
+    #[test]
+    fn the_quarantine_is_on_unless_it_is_turned_off() {
+        for (flag, is_on) in [
+            ("", true),
+            ("--quarantine", true),
+            ("--quarantine=false", false),
+            ("--quarantine false", false),
+        ] {
+            let line = format!("serve {flag} --data-dir data --peers 127.0.0.1:7100");
+            let line = Line::try_parse_from(line.split_whitespace()).unwrap();
+            assert_eq!(line.serve.quarantine, is_on, "{flag}");
+        }
+    }
 }

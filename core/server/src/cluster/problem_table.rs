@@ -293,7 +293,7 @@ table! {
     StatesDiffer = "states_differ" {
         problem(StatesDiffer { .. }) => DOCTOR,
             "node {node} and this node diverged between log indexes {after} and {at}. The cause is a rolled-back or copied disk, \
-             or an `apply` that is not deterministic (test it with `check`, and use no HashMap)";
+             or an `apply` that is not deterministic (test it with `check`)";
     }
     Diverged = "diverged" {
         trouble(ConsistencyCheck::DIVERGED) => at_node(Resync),

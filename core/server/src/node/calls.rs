@@ -36,7 +36,9 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Call::Write(command) => self.engine.write(command, now_ms),
             Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
-            Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
+            Call::Read | Call::BackupBarrier | Call::Query { is_fresh: true } => {
+                self.engine.read(now_ms)
+            }
             Call::Change(change) => self.engine.change_members(change, now_ms),
             Call::StaleRead | Call::Query { is_fresh: false } | Call::EncodeState => {
                 return self.stale_reads.push(pending, now_ms);

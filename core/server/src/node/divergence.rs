@@ -223,7 +223,7 @@ fn explain(error: ResyncError, id: NodeId, from: Option<u64>) -> String {
         (ResyncError::Running, _) => format!("a resync of node {id} is under way: wait for it"),
         (ResyncError::InMajority, _) => format!(
             "node {id} has the state of the majority: resync only a node that `status` names as diverged. If the majority \
-             is wrong, take a backup at the diverged node, without its quarantine, and `restore` that"
+             is wrong, take a backup at the diverged node, and `restore` that"
         ),
         (ResyncError::NoDifference, _) => {
             format!("no checksum shows that node {id} differs from another member: see `status`")

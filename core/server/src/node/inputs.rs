@@ -75,7 +75,7 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::UnstableChecksums => {
                 info!(
-                    "equal states have different checksums, as with a HashMap, so this node never counts as diverged"
+                    "equal states have different digests, as when a HashMap is serialized as a Vec, so this node never counts as diverged"
                 );
                 self.control.consistency_check_mut().set_unstable();
             }

@@ -199,9 +199,11 @@ fn create_node<M: StateMachine + Send>(
     let watchdog = watchdog.map_err(|error| Stop::cannot_start("a thread", error))?;
     let inquire = move |it| drop(channels.inbox.send(Input::Inquiry(it)));
     channels.monitor.attach(Box::new(inquire));
-    control
-        .consistency_check_mut()
-        .set_quarantine(config.has_quarantine);
+    let check = control.consistency_check_mut();
+    check.set_quarantine(config.has_quarantine);
+    if !config.machine.backend.has_database {
+        check.use_digests();
+    }
     let node = Node {
         stale_reads: StaleReads::new(&engine, timeout_ms),
         due_reads: ReadQueue::default(),

@@ -230,7 +230,7 @@ impl Kind {
     pub(crate) fn of(call: &Call) -> Self {
         match call {
             Call::Write(_) | Call::ClientWrite(_) => Self::Write,
-            Call::Read | Call::StaleRead => Self::Read,
+            Call::Read | Call::BackupBarrier | Call::StaleRead => Self::Read,
             Call::Change(_) => Self::Change,
             Call::Query { .. } | Call::EncodeState => Self::Query,
         }

@@ -6,8 +6,9 @@ use std::fs;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::{until, until_some};
 use raftbare_server::{Context, Error, Service, StateMachine, restore};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
+use crate::edited_apply::stock::{Command, Old, Rebuilt};
 use crate::numbers::{Cluster, agree, assert_invalid, push, running};
 
 fn named<M: StateMachine + Send>(node: &Service<M>, kind: &str) -> Vec<u64> {
@@ -28,10 +29,16 @@ async fn until_diverged(cluster: &Cluster, ids: &[u64]) {
     until("all nodes have the verdict", is_named).await;
 }
 
+async fn running_without_quarantine() -> Cluster {
+    let mut cluster = Cluster::new(3).configure(|_, builder| builder.quarantine(false));
+    cluster.start_all().await;
+    cluster[1].write(push(0)).await.unwrap();
+    cluster
+}
+
 #[tokio::test]
 async fn a_quarantined_node_only_votes_until_its_resync() {
-    let mut cluster = Cluster::new(3).configure(|_, it| it.quarantine(true));
-    cluster.start_all().await;
+    let mut cluster = Cluster::running(3).await;
     cluster[1].write(push(0)).await.unwrap();
     let mut watch = cluster[1].watch(|it| it.0.clone());
     watch.next().await.unwrap();
@@ -55,7 +62,7 @@ async fn a_quarantined_node_only_votes_until_its_resync() {
         cluster[1].write(push(9)).await,
         Err(Error::Excluded(_))
     ));
-    assert!(cluster[1].backup(cluster.path("backup")).await.is_err());
+    cluster[1].backup(cluster.path("backup")).await.unwrap();
     assert!(cluster[1].monitor().ready().await.is_err());
     assert_eq!(cluster.client([1, 2]).await.write(push(2)).await, Ok(2));
 
@@ -71,17 +78,17 @@ async fn a_quarantined_node_only_votes_until_its_resync() {
     until_diverged(&cluster, &[]).await;
     assert_eq!(agree(&cluster).await, [0, 1, 2]);
 
-    restore(file, 7, cluster.path(7)).unwrap();
-    let restored = cluster.standalone(7).start().await.unwrap();
-    assert_eq!(
-        restored.read(|it| it.0[..3].to_vec()).await,
-        Ok(vec![0, 1, 1])
-    );
+    for (id, file) in [(7, file), (8, cluster.path("backup"))] {
+        restore(file, id, cluster.path(id)).unwrap();
+        let restored = cluster.standalone(id).start().await.unwrap();
+        let numbers = restored.read(|numbers| numbers.0[..3].to_vec()).await;
+        assert_eq!(numbers, Ok(vec![0, 1, 1]));
+    }
 }
 
 #[tokio::test]
-async fn by_default_a_diverged_node_serves_but_gives_its_state_to_nobody() {
-    let cluster = running(3).await;
+async fn without_a_quarantine_a_diverged_node_serves_but_gives_its_state_to_nobody() {
+    let cluster = running_without_quarantine().await;
     cluster[1].write((1, "differ at 1".into())).await.unwrap();
     until_diverged(&cluster, &[1]).await;
     cluster[1].backup(cluster.path("backup")).await.unwrap();
@@ -150,7 +157,7 @@ async fn of_two_servers_the_one_that_has_panicked_resyncs_only_on_request() {
 
 #[tokio::test]
 async fn readers_and_watches_notice_a_resync_without_a_write() {
-    let cluster = running(3).await;
+    let cluster = running_without_quarantine().await;
     cluster[1].write((1, "differ at 1".into())).await.unwrap();
     until_diverged(&cluster, &[1]).await;
     let (client, mut watch) = (
@@ -179,9 +186,38 @@ async fn the_last_server_with_the_state_of_the_majority_is_not_removed() {
     assert_eq!(cluster[1].read(|it| it.0.clone()).await, Ok(vec![0, 1]));
 }
 
+#[tokio::test]
+async fn neither_the_order_of_a_hash_map_nor_another_response_is_a_difference() {
+    let mut cluster = raftbare_kit::Cluster::<Old>::running(3).await;
+    cluster[1].write(Command::Add(1)).await.unwrap();
+    cluster.stop(3).await;
+    let rebuilt = cluster.builder_for::<Rebuilt>(3).start().await.unwrap();
+    // Nodes 1 and 2 first have equal checksums, and then different checksums.
+    for command in [Command::Pad(String::new()), Command::Tag(50)] {
+        cluster[1].write(command).await.unwrap();
+        cluster[1].read(|_| ()).await.unwrap();
+        let index = cluster[1].status().applied;
+        let is_compared = || {
+            let status = rebuilt.status();
+            let is_equal = status.members[..2]
+                .iter()
+                .all(|member| member.equal_at >= index);
+            is_equal || !named(&rebuilt, "states_differ").is_empty()
+        };
+        until("the states are compared", is_compared).await;
+        assert_eq!(named(&rebuilt, "states_differ"), [0; 0]);
+        assert_eq!(rebuilt.read(|stock| stock.count).await, Ok(1));
+    }
+}
+
+/// Hides from the digest that the order is arbitrary.
+fn as_list<S: Serializer>(set: &HashSet<u8>, to: S) -> Result<S::Ok, S::Error> {
+    Vec::from_iter(set).serialize(to)
+}
+
 /// Each command picks one of two orders at random, so two of three nodes always agree.
 #[derive(Default, Serialize, Deserialize)]
-struct Unordered(HashSet<u8>);
+struct Unordered(#[serde(serialize_with = "as_list")] HashSet<u8>);
 
 impl StateMachine for Unordered {
     type Command = ();
@@ -193,7 +229,7 @@ impl StateMachine for Unordered {
 }
 
 #[tokio::test]
-async fn the_order_of_a_hash_set_leaves_no_verdict() {
+async fn a_hidden_order_of_a_hash_set_leaves_no_verdict() {
     let cluster = raftbare_kit::Cluster::<Unordered>::running(3).await;
     let differs = async || {
         cluster[1].write(()).await.unwrap();
@@ -209,7 +245,7 @@ async fn the_order_of_a_hash_set_leaves_no_verdict() {
         differs().then_some(())
     };
     until_some("one node has another order", differs).await;
-    logged("equal states have different checksums").await;
+    logged("equal states have different digests").await;
     let is_undecided = || {
         cluster
             .nodes
@@ -221,7 +257,7 @@ async fn the_order_of_a_hash_set_leaves_no_verdict() {
 
 /// No two nodes have the same order. The command says whether node 3 panics.
 #[derive(Default, Serialize, Deserialize)]
-struct Shuffled(HashSet<u8>);
+struct Shuffled(#[serde(serialize_with = "as_list")] HashSet<u8>);
 
 impl StateMachine for Shuffled {
     type Command = bool;
@@ -235,7 +271,7 @@ impl StateMachine for Shuffled {
 }
 
 #[tokio::test]
-async fn the_order_of_a_hash_set_does_not_prevent_a_copy_after_a_panic() {
+async fn a_hidden_order_of_a_hash_set_does_not_prevent_a_copy_after_a_panic() {
     let cluster = raftbare_kit::Cluster::<Shuffled>::running(3).await;
     cluster[1].write(false).await.unwrap();
     let differs = || named(&cluster[3], "states_differ") == [1, 2];

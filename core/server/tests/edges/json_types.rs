@@ -186,7 +186,7 @@ async fn a_rolling_restart_with_the_corrected_type_heals_the_cluster() {
         until("the node reports it", || problem(&cluster[id]).is_some()).await;
         cluster.stop(id).await;
         assert_eq!(snapshots(&cluster.path(id)), [""; 0]);
-        let node = cluster.builder_for::<List<Plain>>(id).quarantine(true);
+        let node = cluster.builder_for::<List<Plain>>(id);
         let node = node.start().await.unwrap();
         assert_eq!(node.write(Command::Add).await, Ok(23 + id));
         until("it compacts", || !snapshots(&cluster.path(id)).is_empty()).await;

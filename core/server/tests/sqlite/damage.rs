@@ -155,7 +155,6 @@ async fn an_alarm_names_the_table_until_the_database_is_replaced() {
     write_until_reported(&one, true).await;
     // A node that panics alone copies the database of another member.
     one.write(script(&["panic at 3"])).await.unwrap();
-    names(&three).await;
     let index = one.status().applied;
     let is_equal = async || {
         one.write(Vec::new()).await.unwrap();
@@ -163,6 +162,8 @@ async fn an_alarm_names_the_table_until_the_database_is_replaced() {
     };
     until_some("the checksums are equal", is_equal).await;
     write_until_reported(&one, false).await;
+    let serves = async || three.query("SELECT 'yes'".into()).await.ok();
+    until_some("the quarantine has ended", serves).await;
 }
 
 #[tokio::test]

@@ -29,7 +29,9 @@ async fn a_replacement_does_not_copy_a_diverged_leader() {
     compact(&cluster, &one, &[1, 2]).await;
     one.remove_node(3).await.unwrap();
     two.shutdown().await.unwrap();
-    let two: Node = start(&cluster, 2).await;
+    // A quarantined node would not stay the leader.
+    let builder = cluster.builder_for(2).queries().quarantine(false);
+    let two: Node = builder.start().await.unwrap();
     assert!(is_named(&two));
     // The leader gives up a transfer if its link to the restarted node is not back yet. The call then waits for its timeout.
     until_some("node 2 leads", async || {

@@ -6,6 +6,10 @@
 //! the same place in the log, a [`Point`], and between binaries with the same version. Every server judges every server,
 //! including itself, by the rules in [`verdict`].
 //!
+//! The checksum of a state in memory also covers the order of each `HashMap`, and the cached responses. So such a server sends a
+//! [digest](ConsistencyCheck::use_digests) too, which ignores both. Equal checksums then show that two states are equal, but only
+//! digests show that they differ.
+//!
 //! A server has *diverged* if its checksum differs from a checksum that a majority of the voting servers share. That majority
 //! is one of all voting servers, and must have at least two. These servers cannot be part of it:
 //!
@@ -20,12 +24,12 @@
 //!
 //! # What happens to a diverged node
 //!
-//! - It keeps its vote and its log, continues to apply commands, and by default still serves clients.
+//! - It keeps its vote and its log, continues to apply commands, and serves stale reads and backups.
 //! - The servers [report](ConsistencyCheck::verdicts) it. Its runtime stores the verdict, which so survives a restart.
 //! - Its state does not spread: it is not a donor, and [sends no snapshot](containment). If it leads when a member needs a
 //!   snapshot, it transfers the leadership.
-//! - With the optional [quarantine](ConsistencyCheck::set_quarantine), it also refuses writes, linearizable reads and backups,
-//!   gives no results to the nodes that forward writes, and transfers any leadership that it wins.
+//! - With the [quarantine](ConsistencyCheck::set_quarantine), which servers enable by default, it refuses writes and linearizable
+//!   reads, gives no results to the nodes that forward writes, and transfers any leadership that it wins.
 //!
 //! The verdict itself starts no repair, because the majority can be the side that has run a faulty binary. An operator starts
 //! a [resync], which replaces the node's state. The verdict ends with that resync, when the node's checksum equals that of the
@@ -45,9 +49,11 @@
 //!   copy.
 //! - A new member that gets the whole log, and no snapshot, computes its own state. It can differ from a diverged node that you
 //!   kept.
-//! - The iteration order of a `HashMap` counts as a difference, so use a `BTreeMap`. Two nodes can then agree by chance. The
-//!   third node drops its verdict if clones of its own state have different checksums, but tests that only for states up to 32
-//!   MiB. The same test lets a node that has panicked copy a state that differs. Leave the quarantine off for such a state.
+//! - A digest misses a difference in the order of a collection other than `Vec`, `VecDeque`, `LinkedList`, a slice and an array.
+//! - If the state converts a `HashMap` to a `Vec` when it is serialized, that order counts as a difference, and two nodes can agree
+//!   by chance. The third node drops its verdict as soon as a clone of its own state has another digest, but tests that only for
+//!   states up to 64 MiB. The same test lets a node that has panicked copy a state that differs. Turn the quarantine off for such
+//!   a state.
 //!
 //! A state that an operator has chosen with `resync --from` counts towards a majority at once. `recover` ends the verdict on the
 //! surviving node.
@@ -69,7 +75,7 @@ mod verdict;
 
 pub use resync::ResyncError;
 
-use checksums::{Comparison, Point, RecentChecksums};
+use checksums::{Comparison, Hashes, Point, RecentChecksums};
 use containment::Containment;
 use copies::Copies;
 use resync::Resync;
@@ -96,6 +102,26 @@ pub struct ConsistencyCheck {
     /// Whether the operator has named the donor of the last resync, and so declared its state right. The copy then needs no
     /// confirmation.
     is_donor_named: bool,
+    /// See [`use_digests`](Self::use_digests).
+    uses_digests: bool,
+}
+
+/// A checksum of this node's state, with its digest if the runtime [uses digests](ConsistencyCheck::use_digests).
+#[derive(Debug, Clone, Copy)]
+pub struct Fingerprint {
+    /// The checksum, and the index of the state.
+    pub checksum: Checksum,
+    /// A hash that is equal for equal states, however they are encoded.
+    pub digest: Option<u64>,
+}
+
+impl From<Checksum> for Fingerprint {
+    fn from(checksum: Checksum) -> Self {
+        Self {
+            checksum,
+            digest: None,
+        }
+    }
 }
 
 /// What this node knows about the state of a server.
@@ -121,21 +147,39 @@ struct IdleTimer {
 }
 
 impl ConsistencyCheck {
+    /// Declares that equal states can have different checksums, and that this runtime records a [digest](Fingerprint::digest)
+    /// with each checksum. Call this before the first turn. A member that sends no digest then never differs from this node.
+    pub fn use_digests(&mut self) {
+        self.uses_digests = true;
+    }
+
+    /// Without digests, the checksum has their role.
+    fn hashes(&self, checksum: u32, digest: Option<u64>) -> Hashes {
+        let digest = match self.uses_digests {
+            true => digest,
+            false => Some(checksum.into()),
+        };
+        Hashes { checksum, digest }
+    }
+
     /// Records a checksum of this node's state, and sends it to the other members.
     pub fn record<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
-        checksum: Checksum,
+        fingerprint: impl Into<Fingerprint>,
     ) {
+        let Fingerprint { checksum, digest } = fingerprint.into();
         // A checksum of the new state would end the verdict, although a crash can still bring the old state back.
         if self.resync.is_saving() {
             return;
         }
-        self.record_own(engine, Point::periodic(checksum.index), checksum.value);
-        if self.own.is_copy {
-            // A report cannot say that the checksum comes from a copy.
+        let hashes = self.hashes(checksum.value, digest);
+        self.record_own(engine, Point::periodic(checksum.index), hashes);
+        // A report has no digest, and cannot say that the checksum comes from a copy.
+        if self.uses_digests || self.own.is_copy {
             self.announce_soon();
-        } else {
+        }
+        if !self.own.is_copy {
             engine.reports.checksum = checksum;
             engine.report_to_all(false);
         }
@@ -166,10 +210,12 @@ impl ConsistencyCheck {
     pub fn record_idle<M: RawMachine, P: Payload>(
         &mut self,
         engine: &Engine<M, P>,
-        checksum: Checksum,
+        fingerprint: impl Into<Fingerprint>,
     ) {
+        let Fingerprint { checksum, digest } = fingerprint.into();
         if !self.resync.is_saving() {
-            self.record_own(engine, Point::idle(checksum.index), checksum.value);
+            let hashes = self.hashes(checksum.value, digest);
+            self.record_own(engine, Point::idle(checksum.index), hashes);
             self.announce_soon();
         }
     }
@@ -179,7 +225,7 @@ impl ConsistencyCheck {
         &mut self,
         engine: &Engine<M, P>,
         at: Point,
-        value: u32,
+        value: Hashes,
     ) {
         self.next_announcement_ms.get_or_insert(0);
         self.own.checksums.insert(at, value);
@@ -197,7 +243,7 @@ impl ConsistencyCheck {
         engine: &Engine<M, P>,
         id: NodeId,
         at: Point,
-        value: u32,
+        value: Hashes,
     ) {
         let member = self.members.entry(id).or_default();
         let is_new = member.checksums.insert(at, value);
@@ -215,7 +261,7 @@ impl ConsistencyCheck {
             // Binaries with different versions can encode equal states differently.
             if report.version == engine.own_version() {
                 let Checksum { index, value } = report.checksum;
-                self.record_member(engine, id, Point::periodic(index), value);
+                self.record_member(engine, id, Point::periodic(index), self.hashes(value, None));
             }
         }
         let config = engine.replica().node().config();

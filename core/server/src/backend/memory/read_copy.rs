@@ -14,6 +14,7 @@ use raftbare_service::engine::round_trip::Defect;
 use raftbare_service::engine::{Engine, Fault, Replicated};
 use tracing::error;
 
+use super::hashes::{cheap_clones, has_unstable_digest};
 use super::replay_record::Recorder;
 use crate::inbox::{Callback, InboxSender, Input};
 use crate::protocol::encoding::read_snapshot;
@@ -146,10 +147,11 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         let _ = is_done.recv_timeout(Self::CLOSE_TIMEOUT);
     }
 
-    /// Tells the node if equal states can have different checksums.
+    /// Tells the node if equal states can have different digests.
     pub(crate) fn test_checksums(&self) {
         self.run(|worker| {
-            if worker.state.as_ref().is_some_and(checksums::is_unstable) {
+            let is_unstable = |state| has_unstable_digest(state, cheap_clones(state));
+            if worker.state.as_ref().is_some_and(is_unstable) {
                 worker.send_input(Input::UnstableChecksums);
             }
             Ok(())

@@ -220,7 +220,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         if let Some(checksums) = writer.checksum.take() {
             let _ = self
                 .inbox
-                .send(Input::Checksum(checksums.total, Default::default()));
+                .send(Input::Checksum(checksums.total.into(), Default::default()));
             let servers: Vec<_> = engine.replica().servers().collect();
             self.divergence.record(checksums, &servers);
         }
@@ -294,7 +294,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             && let Ok(Some(value)) = scrub.peek(&writer.connection)
         {
             let _ = self.inbox.send(Input::IdleChecksum(
-                Checksum { index, value },
+                Checksum { index, value }.into(),
                 begun.elapsed(),
             ));
         }

@@ -69,7 +69,8 @@ impl NodeHandle {
 
     /// Returns a copy of the state with every write that was acknowledged so far.
     pub(crate) async fn export_backup(&self) -> io::Result<Exported> {
-        self.read_barrier().await.map_err(io::Error::other)?;
+        let barrier = self.call_read(Call::BackupBarrier, |_| ());
+        barrier.await.map_err(io::Error::other)?;
         if problems::has_diverged(&self.status()) {
             warn!("{}", problems::DIVERGED_BACKUP);
         }

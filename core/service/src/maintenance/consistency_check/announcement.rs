@@ -15,7 +15,8 @@ use crate::raw::RawMachine;
 
 const PERIOD_MS: u64 = 1_000;
 
-/// The order of the fields is a wire format. Later releases can append fields.
+/// The order of the fields is a wire format. The digest for `checksum` follows as an `Option<u64>`, except from release 0.1.12.
+/// Later releases can append more.
 #[derive(Serialize, Deserialize)]
 struct Announcement {
     /// The version of the sender's binary.
@@ -46,11 +47,17 @@ impl ConsistencyCheck {
             return;
         }
         self.next_announcement_ms = Some(now_ms.saturating_add(PERIOD_MS));
+        let newest = self.own.checksums.newest();
+        let checksum = newest.map(|(at, hashes)| Sample {
+            at,
+            value: hashes.checksum,
+        });
+        let digest = newest.and_then(|(_, hashes)| hashes.digest);
         for to in engine.replica().servers().collect::<Vec<_>>() {
             let verdict = self.members.get(&to).map(|it| &it.verdict);
             let announcement = Announcement {
                 version: engine.own_version(),
-                checksum: self.own.checksums.newest(),
+                checksum,
                 has_diverged: self.own.verdict.has_diverged(),
                 is_unstable: self.own.verdict.is_unstable,
                 judged_at: self.own.verdict.at,
@@ -60,7 +67,7 @@ impl ConsistencyCheck {
                 is_copy: self.own.is_copy,
             };
             let mut bytes = PeerFrame::ANNOUNCEMENT.to_vec();
-            if format::write(&announcement, &mut bytes).is_ok() {
+            if format::write(&(announcement, digest), &mut bytes).is_ok() {
                 engine.frames.push((to, bytes));
             }
         }
@@ -81,15 +88,18 @@ impl ConsistencyCheck {
         let PeerFrame::Announcement(body) = PeerFrame::decode(bytes) else {
             return;
         };
-        let Ok(theirs) = postcard::from_bytes::<Announcement>(body) else {
+        let Ok((theirs, rest)) = postcard::take_from_bytes::<Announcement>(body) else {
             return;
         };
+        let digest = postcard::from_bytes::<Option<u64>>(rest).ok().flatten();
+        // Release 0.1.12 judges by checksums, which can differ between equal states.
+        let has_evidence = !(self.uses_digests && rest.is_empty());
         if !engine.replica().node().config().contains(from) {
             return;
         }
         if let Some(at) = theirs
             .receiver_differs_at
-            .filter(|it| *it > self.own.verdict.at)
+            .filter(|at| has_evidence && *at > self.own.verdict.at)
         {
             self.own.verdict.update(at, true);
             self.next_announcement_ms.get_or_insert(0);
@@ -100,7 +110,7 @@ impl ConsistencyCheck {
             .checksum
             .filter(|_| theirs.version == engine.own_version())
         {
-            self.record_member(engine, from, at, value);
+            self.record_member(engine, from, at, self.hashes(value, digest));
         }
         let verdict = &mut self.members.entry(from).or_default().verdict;
         verdict.is_admitted = theirs.has_diverged;

@@ -35,20 +35,42 @@ pub(super) struct Sample {
     pub(super) value: u32,
 }
 
+/// What a node has computed from its state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Hashes {
+    pub(super) checksum: u32,
+    /// `None` until the announcement with the digest arrives. Release 0.1.12 sends none.
+    pub(super) digest: Option<u64>,
+}
+
+impl Hashes {
+    /// Returns whether two states are equal, if these hashes tell. Equal states can have different checksums, so only digests
+    /// show a difference.
+    pub(super) fn equals(self, other: Self) -> Option<bool> {
+        match self.checksum == other.checksum {
+            true => Some(true),
+            false => Some(self.digest? == other.digest?),
+        }
+    }
+}
+
 /// The last checksums of a node. Several are kept, because nodes reach an index at different times.
 ///
 /// Invariants: there are at most [`LEN`](Self::LEN) checksums, and none has the index 0, which stands for "no checksum".
 #[derive(Debug, Default)]
-pub(super) struct RecentChecksums(BTreeMap<Point, u32>);
+pub(super) struct RecentChecksums(BTreeMap<Point, Hashes>);
 
 impl RecentChecksums {
     const LEN: usize = 64;
 
     /// Returns whether the checksum is new. After a restart or a resync, a node can have another value at the same point.
-    pub(super) fn insert(&mut self, at: Point, value: u32) -> bool {
+    pub(super) fn insert(&mut self, at: Point, mut value: Hashes) -> bool {
         if at.index == 0 {
             return false;
         }
+        // A report repeats the checksum without its digest.
+        let known = self.at(at).filter(|known| known.checksum == value.checksum);
+        value.digest = value.digest.or(known.and_then(|known| known.digest));
         let old_value = self.0.insert(at, value);
         if self.0.len() > Self::LEN {
             self.0.pop_first();
@@ -58,13 +80,13 @@ impl RecentChecksums {
         old_value != Some(value) && self.0.contains_key(&at)
     }
 
-    pub(super) fn at(&self, at: Point) -> Option<u32> {
+    pub(super) fn at(&self, at: Point) -> Option<Hashes> {
         self.0.get(&at).copied()
     }
 
-    pub(super) fn newest(&self) -> Option<Sample> {
+    pub(super) fn newest(&self) -> Option<(Point, Hashes)> {
         let (&at, &value) = self.0.last_key_value()?;
-        Some(Sample { at, value })
+        Some((at, value))
     }
 }
 
@@ -82,15 +104,16 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
-    /// Compares the checksums at this point, if both nodes have one.
+    /// Compares the checksums at this point, if both nodes have one, and they are comparable.
     pub(super) fn update(&mut self, own: &RecentChecksums, other: &RecentChecksums, at: Point) {
-        let (Some(own), Some(other)) = (own.at(at), other.at(at)) else {
+        let both = own.at(at).zip(other.at(at));
+        let Some(is_equal) = both.and_then(|(own, other)| own.equals(other)) else {
             return;
         };
         if at < self.last_match {
             return;
         }
-        if own == other {
+        if is_equal {
             self.last_match = at;
             self.first_mismatch.take_if(|it| *it <= at);
         } else {

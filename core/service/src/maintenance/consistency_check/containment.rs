@@ -47,7 +47,7 @@ impl ConsistencyCheck {
         self.containment.has_quarantine = is_enabled;
     }
 
-    /// Returns whether the runtime must refuse writes, linearizable reads and backups.
+    /// Returns whether the runtime must refuse writes and linearizable reads.
     #[must_use]
     pub fn is_quarantined(&self) -> bool {
         self.containment.has_quarantine && self.diverged_at().is_some()

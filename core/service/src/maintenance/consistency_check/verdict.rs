@@ -11,7 +11,7 @@ use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
 
 use super::ConsistencyCheck;
-use super::checksums::Point;
+use super::checksums::{Hashes, Point, RecentChecksums};
 use crate::engine::Engine;
 use crate::raw::RawMachine;
 
@@ -79,7 +79,7 @@ impl ConsistencyCheck {
         if !replica.node().config().contains(own) {
             return;
         }
-        // Both lists have one element for each trusted server, which is `None` if nothing is known.
+        // These lists have one element for each trusted server, which is `None` if nothing is known.
         let trusted: Vec<Option<_>> = voting_servers(replica)
             .map(|id| {
                 if id == own {
@@ -90,25 +90,33 @@ impl ConsistencyCheck {
             })
             .filter(|server| !server.is_some_and(|known| known.verdict.has_diverged()))
             .collect();
-        let values: Vec<Option<u32>> = trusted.iter().map(|it| (*it)?.checksums.at(at)).collect();
-        let count = |value| {
-            values
-                .iter()
-                .filter(|checksum| **checksum == Some(value))
-                .count()
+        let hashes: Vec<Option<Hashes>> = (trusted.iter())
+            .map(|server| (*server)?.checksums.at(at))
+            .collect();
+        let count = |candidate: &Hashes| {
+            let is_equal = |other: &&Hashes| other.equals(*candidate) == Some(true);
+            hashes.iter().flatten().filter(is_equal).count()
         };
-        let known_values = || values.iter().flatten().copied();
-        let Some(common) = known_values().max_by_key(|it| count(*it)) else {
+        // Only a digest can show that another state differs from the common state.
+        let rank = |candidate: &Hashes| (count(candidate), candidate.digest.is_some());
+        let Some(common) = hashes.iter().flatten().copied().max_by_key(rank) else {
             return;
         };
-        let common_count = count(common);
+        let common_count = count(&common);
+        let is_common = |checksums: &RecentChecksums| checksums.at(at)?.equals(common);
+        // Whether each trusted server has the common state.
+        let values = Vec::from_iter(
+            trusted
+                .iter()
+                .map(|server| is_common(&(*server)?.checksums)),
+        );
         let originals = (trusted.iter().flatten())
-            .filter(|it| !it.is_copy && it.checksums.at(at) == Some(common));
+            .filter(|server| !server.is_copy && is_common(&server.checksums) == Some(true));
 
         // Copies count for a server, but not against one: a copy and its donor could outvote the only correct state.
         let has_majority = is_majority(replica, common_count);
         let is_proven = is_majority(replica, originals.count());
-        let is_unanimous = known_values().all(|it| it == common);
+        let is_unanimous = !values.contains(&Some(false));
         // All trusted servers have a checksum, and no value has a majority. So nothing supports an earlier verdict.
         let is_split = !has_majority && !is_unanimous && !values.contains(&None);
         // A trusted server that is down must not keep a repaired server in quarantine.
@@ -117,10 +125,9 @@ impl ConsistencyCheck {
 
         let had_diverged = self.diverged_at().is_some();
         for server in self.members.values_mut().chain([&mut self.own]) {
-            let Some(value) = server.checksums.at(at) else {
+            let Some(is_common) = is_common(&server.checksums) else {
                 continue;
             };
-            let is_common = value == common;
             if is_proven || (has_majority && is_common) {
                 server.verdict.update(at, !is_common);
             } else if server.verdict.differs && (is_split || (can_acquit && is_common)) {
@@ -130,7 +137,7 @@ impl ConsistencyCheck {
         if had_diverged != self.diverged_at().is_some() {
             self.announce_soon();
         }
-        if confirms_copies && self.own.checksums.at(at) == Some(common) {
+        if confirms_copies && is_common(&self.own.checksums) == Some(true) {
             self.confirm_copy(at.index);
         }
     }
@@ -178,7 +185,7 @@ impl ConsistencyCheck {
         self.announce_soon();
     }
 
-    /// Reports that equal states can have different checksums, as with a `HashMap`. Then this node never counts as diverged.
+    /// Reports that equal states can look different: in their digests, or without digests, in their checksums. Then this node never counts as diverged.
     pub fn set_unstable(&mut self) {
         self.own.verdict.is_unstable = true;
         self.announce_soon();

@@ -8,10 +8,10 @@
 use std::time::{Duration, Instant};
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Checksum, Replicated};
+use raftbare_service::engine::{Checksum, Fingerprint, Replicated};
 
 use super::read_back::ReadBack;
-use crate::backend::memory::hashes::{Hashes, cheap_clones};
+use crate::backend::memory::hashes::Hashes;
 use crate::backend::memory::replay_record::Recorder;
 
 #[derive(Debug)]
@@ -39,7 +39,7 @@ impl Checksums {
         index: u64,
         read_back: &mut ReadBack,
         recorder: &mut Recorder,
-    ) -> Option<(Checksum, Duration)> {
+    ) -> Option<(Fingerprint, Duration)> {
         let before_ms = std::mem::replace(&mut self.time_ms, state.time_ms());
         if before_ms / self.period_ms == self.time_ms / self.period_ms
             || Instant::now() < self.not_before
@@ -62,24 +62,22 @@ pub(super) fn compute<M: StateMachine>(
     index: u64,
     read_back: &mut ReadBack,
     recorder: &mut Recorder,
-) -> Option<(Checksum, Duration)> {
+) -> Option<(Fingerprint, Duration)> {
     let begun = Instant::now();
     let (hashes, len) = Hashes::of(state).unzip();
     let is_sound = read_back.is_sound(state, len);
     let hashes = hashes.filter(|_| is_sound);
     let time = begun.elapsed();
     recorder.store(state, hashes);
-    let value = hashes?.checksum;
-    Some((Checksum { index, value }, time))
-}
-
-/// Returns whether clones of a state have different checksums, as with a `HashMap`.
-pub(super) fn is_unstable<M: StateMachine>(state: &Replicated<M>) -> bool {
-    let checksum_of_clone = |_| Some(Hashes::of(&state.duplicate()?)?.0.checksum);
-    let mut values = (0..cheap_clones(state)).filter_map(checksum_of_clone);
-    values
-        .next()
-        .is_some_and(|first| values.any(|checksum| checksum != first))
+    let Hashes {
+        checksum: value,
+        digest,
+    } = hashes?;
+    let fingerprint = Fingerprint {
+        checksum: Checksum { index, value },
+        digest: Some(digest),
+    };
+    Some((fingerprint, time))
 }
 
 /// Returns the period for a checksum that takes this long. Checksums use at most 1 % of the time, or up to 10 % if the

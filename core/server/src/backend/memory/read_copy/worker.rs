@@ -5,7 +5,7 @@ use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Checksum, Error, Replay, Replicated};
+use raftbare_service::engine::{Error, Fingerprint, Replay, Replicated};
 
 use super::checksums::{self, Checksums};
 use super::read_back::ReadBack;
@@ -104,7 +104,7 @@ impl<M: StateMachine> Worker<M> {
     }
 
     /// Computes a checksum outside the periods.
-    pub(super) fn take_checksum(&mut self) -> Option<(Checksum, Duration)> {
+    pub(super) fn take_checksum(&mut self) -> Option<(Fingerprint, Duration)> {
         let state = self.state.as_ref()?;
         checksums::compute(state, self.index, &mut self.read_back, &mut self.recorder)
     }
