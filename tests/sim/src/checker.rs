@@ -164,9 +164,9 @@ impl Checker {
         let Some(node) = server.node() else {
             return Ok(());
         };
-        // The state of a `Replica` is behind its snapshot until it has loaded that.
-        let snapshot = node.log().snapshot_position();
-        let commit_index = server.commit_index().max(snapshot.index);
+        // The state of a `Replica` is behind its snapshot until it has loaded that. A witness's position is not committed.
+        let snapshot = node.log().snapshot_position().index;
+        let commit_index = server.commit_index().max(snapshot.min(node.commit_index()));
         self.check_monotonic(node, commit_index)?;
         self.check_state_machine_safety(node, commit_index)?;
         self.check_leader(node, || server.durable().current_term)
@@ -199,7 +199,7 @@ impl Checker {
         let start = observed.commit_index.unwrap_or(LogIndex::ZERO);
         observed.commit_index = Some(commit_index);
         // Compacted entries cannot be compared, so the check resumes at the snapshot's position.
-        let first = start.max(node.log().snapshot_position().index);
+        let first = start.max(node.log().snapshot_position().index.min(commit_index));
         if start < first || start == LogIndex::ZERO {
             self.check_committed(node, first)?;
         }
