@@ -242,6 +242,44 @@ test("a device whose store went back joins again under a new number", async (t) 
   await until(() => ann.status.peers.every((peer) => peer.id !== id));
 });
 
+/** Returns three voters. Only the first has the item "only here", because the second was rolled back. */
+async function withLastCopy(t) {
+  const devices = await voting(worldOf(t, { voteAfter: 0 }), 3, "Ann", "Bob", "Cem");
+  const kept = devices.find(({ status }) => status.role === "leader");
+  const [rolledBack, absent] = devices.filter((device) => device !== kept);
+  await absent.close();
+  const older = new Map(rolledBack.disk.rows);
+  await ended(kept.write("only here"));
+  kept.side = 1;
+  await rolledBack.close();
+  rolledBack.disk.rows = older;
+  await Promise.all([rolledBack.open(), absent.open()]);
+  await ended(absent.write("later"));
+  kept.side = 0;
+  await until(() => kept.status.problems.some((problem) => problem.startsWith("the leader lacks writes")));
+  return [kept, rolledBack, absent];
+}
+
+test("a member with the last copy counts as away until it gives the copy up with join()", async (t) => {
+  const [kept, other] = await withLastCopy(t);
+  await until(() => other.status.peers.some(({ id, isPresent }) => id === kept.status.id && !isPresent));
+  assert.deepEqual(kept.state, ["only here"]);
+  await ended(kept.member.join());
+  assert.deepEqual((await ended(kept.write("again"))).state, ["later", "again"]);
+});
+
+test("a member with the last copy follows no recovered cluster, and can be recovered itself", async (t) => {
+  const [kept, ...others] = await withLastCopy(t);
+  const survivor = others.find(({ status }) => status.role === "follower");
+  await others.find((device) => device !== survivor).close();
+  await until(() => survivor.status.condition === "no-majority");
+  await ended(survivor.member.recover());
+  await pass(10_000);
+  assert.deepEqual(kept.state, ["only here"]);
+  await ended(kept.member.recover());
+  assert.deepEqual((await ended(kept.write("next"))).state, ["only here", "next"]);
+});
+
 test("a member that was forgotten must be admitted again", async (t) => {
   let isWelcome = true;
   const world = worldOf(t, { forgetAfter: 2_000, admit: () => isWelcome });

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use raftbare::replica::Problem;
+use raftbare::replica::{Problem, SEAL};
 use raftbare::{ClusterConfig, LogIndex, NodeId};
 
 use super::items::Items;
@@ -41,6 +41,7 @@ impl Member {
             result.number(node.has_lost_tail(id).into());
             result.number(not_upgraded.contains(&id).into());
         }
+        result.number((node.voted_for() == Some(SEAL)).into());
     }
 
     /// Proposes the next step towards this membership, if this node leads and no change is in progress. A voter that

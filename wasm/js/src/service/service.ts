@@ -186,7 +186,8 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * Discards the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. If that
    * cluster does not admit this member within ten seconds, the call rejects, and nothing changes.
    *
-   * The pending commands go to the new cluster.
+   * The pending commands go to the new cluster. A member whose store may have the only copy of writes, as
+   * `status.problems` says, gives them up in this way, and joins its own cluster again.
    */
   join(): Promise<void> {
     checkNotApplying();

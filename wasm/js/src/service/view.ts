@@ -28,6 +28,8 @@ export interface NodeView {
   /** Whether the leader knows that this node has lost log entries which it had acknowledged. */
   readonly hasLostData: boolean;
   readonly members: readonly MemberView[];
+  /** Whether a leader lacks entries that this node has committed, so that its log may be their last copy. */
+  readonly isSealed: boolean;
 }
 
 /** Reads what `wasm/src/service/membership.rs` has written. */
@@ -48,6 +50,7 @@ export function readView(reader: ItemReader): NodeView {
     commitIndex: number(),
     hasLostData: flag(),
     members: Array.from({ length: number() }, member),
+    isSealed: flag(),
   };
 }
 

@@ -63,10 +63,11 @@ export class Discovery {
     this.#refusal = { atMs: -Infinity, isFull: false };
   }
 
-  step({ leader }: NodeState): void {
+  step({ leader, view }: NodeState): void {
     const nowMs = performance.now();
     if (leader !== undefined) this.#leaderSeenMs = nowMs;
-    if (leader !== undefined || nowMs < this.#nextProbeMs) return;
+    // A sealed node stays silent, so that the leader counts it as away, and gives its vote to another member.
+    if (leader !== undefined || view.isSealed || nowMs < this.#nextProbeMs) return;
     this.#nextProbeMs = nowMs + PROBE_MS;
     this.#link.sendControl(BROADCAST, { type: "here" });
   }
@@ -93,7 +94,8 @@ export class Discovery {
     const own = identity.people.find(({ id }) => id === view.id);
     const isListed = state.leader !== undefined && own !== undefined && own.label === label;
     const isFreshJoin = this.#mayDiscardLogFor(leader.cluster, state);
-    if (!isFreshJoin && (leader.cluster !== identity.cluster || leader.id === view.id || isListed)) return;
+    const canReturn = leader.cluster === identity.cluster && leader.id !== view.id && !isListed && !view.isSealed;
+    if (!isFreshJoin && !canReturn) return;
     this.#joinRequestMs = performance.now();
     this.#link.sendControl(
       leader.id,
@@ -104,6 +106,7 @@ export class Discovery {
 
   /** A node discards its log only if no data is lost that way, or if the user has asked for it. */
   #mayDiscardLogFor(other: number, { view, identity: { cluster } }: NodeState): boolean {
+    if (view.isSealed) return this.#wantsOtherCluster;
     if (other === cluster) return view.hasLostData;
     const losesNothing =
       view.members.length === 0 ||
