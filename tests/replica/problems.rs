@@ -292,7 +292,10 @@ fn each_problem_says_what_to_do() {
         ),
         (Problem::SnapshotDamaged, "checksum: let another node lead"),
         (Problem::LostData, "is excluded: remove it"),
-        (Problem::LeaderLacksCommits, "keep its store, and recover"),
+        (
+            Problem::LeaderLacksCommits,
+            "stop all others and recover it",
+        ),
         (Problem::BeingRemoved, "keep it running until"),
         (Problem::Unreachable { node: id(3) }, "to node 3: check"),
         (Problem::RefusedBy { node: id(3) }, "node 3 refuses"),

@@ -30,7 +30,8 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// Starts or restarts a host with the groups `0..count`, whose voters are the `hosts`.
+    /// Starts or restarts a host with the groups `0..count`, whose voters are the `hosts`. If you add groups later, only those have a
+    /// first start.
     pub(crate) fn open(
         id: NodeId,
         hosts: &[NodeId],

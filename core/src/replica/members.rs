@@ -62,7 +62,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Removes a member, whether it is running or not (§6). Tickets and concurrent changes work as for
-    /// [`add_member`](Self::add_member).
+    /// [`add_member`](Self::add_member). Either [outcome](super::ChangeOutcome) means that the node is removed.
     ///
     /// **Stop the node only after the leader has given you [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with
     /// the ticket.** Until then, its vote can be needed. The node itself never learns that the change is complete: a voter

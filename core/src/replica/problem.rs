@@ -73,11 +73,12 @@ pub enum Problem {
     /// A leader and this node have committed different entries at one index, so other nodes have lost data.
     ///
     /// This node may have the only copy of acknowledged writes. So it has *sealed* itself: it takes no more part in its cluster, even
-    /// after a restart. Keep its store. To go on with its writes, [`recover`](super::Replica::recover) it. To go on with the
-    /// leader's, replace it by a new node. If that leader did not belong in this cluster, remove the cause, and
+    /// after a restart. Keep its store. To go on with its writes, stop all other nodes, and [`recover`](super::Replica::recover) it. To
+    /// go on with the leader's, replace it by a new node. If that leader did not belong in this cluster, remove the cause, and
     /// [`unseal`](super::Replica::unseal) this node.
     ///
-    /// A node that is the only voter also seals itself if it hears the leader of another cluster.
+    /// A node that is the only voter also seals itself if it hears the leader of another cluster. If you have restored it from an old
+    /// backup, that leader has the newer data.
     LeaderLacksCommits,
     /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
     WitnessInUse {
@@ -275,7 +276,8 @@ impl fmt::Display for Problem {
                 "this node has lost data and is excluded: remove it, then add it with an empty store and a new node ID",
             ),
             Self::LeaderLacksCommits => f.write_str(
-                "the leader lacks committed entries, and this node may have the only copy: keep its store, and recover or replace this node",
+                "the leader lacks committed entries, so this node stays out. Either side may have the only copy of writes: keep all \
+                 stores. Then replace this node, or stop all others and recover it",
             ),
             Self::Unreachable { node } => write!(
                 f,

@@ -168,9 +168,9 @@ impl<P: Payload> Replica<P> {
     /// entry in this store becomes committed. So use this only if the lost nodes cannot be repaired, and do it in this
     /// order:
     ///
-    /// 1. Stop all nodes that are left.
+    /// 1. Stop all nodes that are left, and keep their stores.
     /// 2. Compare the [`Stored::last_position`] of their stores. Take the node with the highest one; the term counts
-    ///    first.
+    ///    first. To keep the writes of a [sealed](super::Problem::LeaderLacksCommits) node, take that node, even if its log is older.
     /// 3. Recover that node. `others` must name all other members of the last configuration in its store: the lost
     ///    ones, and those that you have stopped.
     /// 4. Add new nodes with [`add_member`](Self::add_member). Each needs an empty store and a node ID that was never
