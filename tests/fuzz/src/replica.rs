@@ -343,6 +343,8 @@ impl Bench {
         let start = stored.fitting_start();
         let restarted = Replica::restart(NodeId::new(1), self.options.clone(), stored, start);
         self.replica = restarted.unwrap_or_else(|error| panic!("{error}: {:?}", self.store));
+        // Forged calls often contradict the replica, which would then ignore the rest of the input.
+        self.replica.unseal();
         self.applied = LogIndex::ZERO;
         self.proposals.clear();
         self.reads.clear();

@@ -125,6 +125,7 @@ calls! {
     Stored::load(any(), any(), any());
     Stored::push(any(), any());
     Stored::last_position(any());
+    Stored::fitting_start(any());
     Batch::is_empty(any());
     Batch::hard_state(any());
     Batch::chunk(any());
@@ -164,6 +165,7 @@ calls! {
     ChunkToStore::bytes(any());
 
     Ticket::position(any());
+    raftbare::replica::ChangeOutcome::ticket(any());
     ReadTicket::number(any());
     ReadTicket::index(any());
     Refusal::is_temporary(any());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftbare::replica::{Batch, Change, Snapshot, Stored};
+use raftbare::replica::{Batch, Change, SEAL, Snapshot, Stored};
 use raftbare::{LogIndex, LogPosition, Message, Node, NodeId, Term};
 
 use super::Callers;
@@ -114,8 +114,9 @@ impl Store {
             Message::RequestVoteReply {
                 vote_granted: true, ..
             } if message.term() == term => {
-                // Once it has followed a leader of this term, the vote names that one.
-                let follows = vote.is_some_and(|vote| callers.contains(&(term, vote)));
+                // Once it has followed a leader of this term, the vote names that one, or is the seal.
+                let follows =
+                    vote.is_some_and(|vote| vote == SEAL || callers.contains(&(term, vote)));
                 assert!(follows || vote == Some(to), "not stored: vote of {message}");
             }
             Message::AppendEntriesReply { last_position, .. } => {

@@ -83,7 +83,9 @@ pub(crate) async fn run(boards: &[Board; 3], index: usize, history: &History) {
         match select(board.power_cut.wait(), firmware).await {
             Either::First(()) => {}
             // The details are left out, because their `Debug` code would take the chip's flash.
-            Either::Second(Err(Stop::Open(_))) => panic!("node {id} cannot open its store"),
+            Either::Second(Err(Stop::Open(_) | Stop::Start(_))) => {
+                panic!("node {id} cannot open its store")
+            }
             Either::Second(Err(Stop::Store(_))) => panic!("the store of node {id} has failed"),
             Either::Second(Err(Stop::SnapshotLength(_))) => panic!("node {id} has a bad snapshot"),
         }
