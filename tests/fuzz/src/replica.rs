@@ -101,7 +101,12 @@ impl Bench {
     }
 
     fn step(&mut self, bytes: &mut Bytes<'_>, tell: Tell<'_>) {
-        match bytes.below(20) {
+        let choice = bytes.below(20);
+        // Forged calls often contradict the replica, which would then ignore all further messages.
+        if matches!(choice, 7..=13) {
+            self.replica.unseal();
+        }
+        match choice {
             0 => self.replica.handle_timeout(),
             1..=3 => self.propose(bytes),
             4 => self.propose_config(bytes),
@@ -143,6 +148,9 @@ impl Bench {
             assert_eq!(self.replica.node().transfer_target(), Some(target));
             assert!(self.replica.propose(Vec::new()).is_err());
             tell("transfer");
+            if bytes.chance(96) && self.replica.abort_transfer() {
+                tell("transfer aborted");
+            }
         }
     }
 
@@ -343,8 +351,6 @@ impl Bench {
         let start = stored.fitting_start();
         let restarted = Replica::restart(NodeId::new(1), self.options.clone(), stored, start);
         self.replica = restarted.unwrap_or_else(|error| panic!("{error}: {:?}", self.store));
-        // Forged calls often contradict the replica, which would then ignore the rest of the input.
-        self.replica.unseal();
         self.applied = LogIndex::ZERO;
         self.proposals.clear();
         self.reads.clear();

@@ -165,7 +165,7 @@ fn node() {
 fn replica() {
     fuzz(
         "replica",
-        60_000,
+        80_000,
         600,
         &[
             ("sent", 100_000),

@@ -219,7 +219,11 @@ test("a node with the last copy of a write says so, and keeps that write", async
 test("nodes that a node from a copy of their cluster has sealed go on after unseal()", async () => {
   const disks = ids.map(() => new Disk());
   const open = (nodes, network) =>
-    start({ network, nodes, stores: disks.map((disk, place) => (nodes.includes(ids[place]) ? disk.store() : undefined)) });
+    start({
+      network,
+      nodes,
+      stores: disks.map((disk, place) => (nodes.includes(ids[place]) ? disk.store() : undefined)),
+    });
   let copies;
   for (const item of ["first", "copy", "copy", "copy", "copy"]) {
     const { services } = await open(ids);
@@ -233,6 +237,10 @@ test("nodes that a node from a copy of their cluster has sealed go on after unse
   await ended(wait(1_000));
   const stray = (await open([3], network)).services;
   const isSealed = ({ status }) => /^the leader lacks writes/.test(status.problems[0]);
+  // The stray node has the newest log, so it wins each election.
+  network.cut.add(2);
+  await until(() => isSealed(services[0]));
+  network.cut.clear();
   await until(() => services.every(isSealed));
   await stop(stray);
   for (const state of await ended(Promise.all(services.map((service) => service.unseal())))) {

@@ -5,7 +5,7 @@ use anyhow::Result;
 use std::path::PathBuf;
 
 /// A file, a text in it, and its replacement. `Replica::restart` needs the kind of start.
-const EDITS: [(&str, &str, &str); 6] = [
+const EDITS: [(&str, &str, &str); 9] = [
     (
         "core/examples/counter.rs",
         "load(&database)?)?",
@@ -23,8 +23,23 @@ const EDITS: [(&str, &str, &str); 6] = [
     ),
     (
         "core/examples/state_on_disk/recipe.rs",
+        "state: State,\n    ) ->",
+        "state: State, start: raftbare::replica::Start) ->",
+    ),
+    (
+        "core/examples/state_on_disk/recipe.rs",
         "restart(id, options, stored)",
-        "restart(id, options, stored, if initial_voters.contains(&id) { raftbare::replica::Start::Later } else { raftbare::replica::Start::First })",
+        "restart(id, options, stored, start)",
+    ),
+    (
+        "core/examples/state_on_disk/demo.rs",
+        "Log::create(log)?, state)",
+        "Log::create(log)?, state, raftbare::replica::Start::First)",
+    ),
+    (
+        "core/examples/state_on_disk/demo.rs",
+        "Log::open(log)?, State::new(state)?)",
+        "Log::open(log)?, State::new(state)?, raftbare::replica::Start::Later)",
     ),
     (
         "docs/tutorials/runtime.md",
