@@ -233,7 +233,9 @@ test("nodes that a node from a copy of their cluster has sealed go on after unse
   }
   [disks[0].rows, disks[1].rows] = copies;
   const { services, network } = await open([1, 2]);
-  await ended(services[0].write("real"));
+  // More writes than the copy has made in this term, so that the logs differ in their terms.
+  const real = Array(8).fill("real");
+  for (const item of real) await ended(services[0].write(item));
   await ended(wait(1_000));
   const stray = (await open([3], network)).services;
   const isSealed = ({ status }) => /^the leader lacks writes/.test(status.problems[0]);
@@ -244,7 +246,7 @@ test("nodes that a node from a copy of their cluster has sealed go on after unse
   await until(() => services.every(isSealed));
   await stop(stray);
   for (const state of await ended(Promise.all(services.map((service) => service.unseal())))) {
-    assert.deepEqual(state, ["first", "first", "first", "real"]);
+    assert.deepEqual(state, ["first", "first", "first", ...real]);
   }
   await stop(services);
 });
