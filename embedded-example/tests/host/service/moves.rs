@@ -9,7 +9,6 @@ use super::{Bare, Cluster, new_service};
 
 const SECTOR: u32 = 4_096;
 
-#[derive(Clone)]
 struct Sectors {
     start: u32,
     log: u32,
@@ -27,7 +26,7 @@ fn from(start: u32) -> Sectors {
     }
 }
 
-fn boot(image: &[u8], sectors: Sectors) -> Cluster {
+fn boot(image: &[u8], sectors: &Sectors) -> Cluster {
     let mut cluster = Cluster::new(1, 1);
     let layout = &mut cluster.boards.layout;
     layout.start = sectors.start * SECTOR;
@@ -60,9 +59,9 @@ fn a_moved_store_never_opens_with_an_older_state() {
     let mut image = blank();
     let mut refused = 0;
     for boots in 1..=30 {
-        image = write(boot(&image, from(4)), 30);
+        image = write(boot(&image, &from(4)), 30);
         for start in [0, 2, 3, 5, 6, 8] {
-            let mut moved = boot(&image, from(start));
+            let mut moved = boot(&image, &from(start));
             match moved.read(1) {
                 // No written sector is in the new area.
                 Ok(numbers) => assert!(numbers.is_empty(), "from {start}, after {boots} boots"),
@@ -88,7 +87,7 @@ fn a_store_is_enlarged_at_each_position_of_its_ring() {
     ];
     let mut image = blank();
     for boots in 1..=14 {
-        image = write(boot(&image, from(4)), 20);
+        image = write(boot(&image, &from(4)), 20);
         for (log, state, spread) in larger.clone() {
             let sectors = Sectors {
                 log,
@@ -98,7 +97,7 @@ fn a_store_is_enlarged_at_each_position_of_its_ring() {
             };
             let mut image = image.clone();
             for more in 0..3 {
-                let mut cluster = boot(&image, sectors.clone());
+                let mut cluster = boot(&image, &sectors);
                 let count = cluster.read(1).map(|numbers| numbers.len());
                 assert_eq!(count, Ok(20 * boots + more), "{:?}", sectors.spread);
                 image = write(cluster, 1);

@@ -5,7 +5,7 @@ use anyhow::Result;
 use std::path::PathBuf;
 
 /// A file, a text in it, and its replacement. `Replica::restart` needs the kind of start.
-const EDITS: [(&str, &str, &str); 9] = [
+const EDITS: [(&str, &str, &str); 10] = [
     (
         "core/examples/counter.rs",
         "load(&database)?)?",
@@ -50,6 +50,12 @@ const EDITS: [(&str, &str, &str); 9] = [
         "embedded-example/examples/durable/node.rs",
         "restart(id, OPTIONS, stored)",
         "restart(id, OPTIONS, stored, if start == Start::Bootstrap { raftbare::replica::Start::First } else { raftbare::replica::Start::Later })",
+    ),
+    // The example `power_cuts` includes this file, and cuts the power of first starts too.
+    (
+        "embedded-example/tests/host/store/power/cut.rs",
+        "Replica::restart(id, options(), stored)",
+        "let start = stored.fitting_start();\n    Replica::restart(id, options(), stored, start)",
     ),
 ];
 
