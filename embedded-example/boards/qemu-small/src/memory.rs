@@ -2,6 +2,7 @@
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::arch::asm;
+use core::fmt;
 use core::mem::MaybeUninit;
 use core::ptr;
 use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -134,6 +135,18 @@ pub struct Limits {
     pub stack: usize,
 }
 
+// A derived `Debug` would take 1 kB of the flash that the firmware under test needs.
+impl fmt::Display for Limits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            statics,
+            heap,
+            stack,
+        } = self;
+        write!(f, "statics {statics}, heap {heap}, stack {stack}")
+    }
+}
+
 impl Limits {
     /// Prints how much memory the firmware has used so far, and how much the chip has left.
     ///
@@ -165,7 +178,7 @@ impl Limits {
             stack: start.addr() - end.addr() - free,
         };
         println!(
-            "{taken:?} of {} bytes, with a heap of {heap_len}; {free} are free",
+            "{taken} of {} bytes, with a heap of {heap_len}; {free} are free",
             start.addr() - ram.addr()
         );
         let parts = [
@@ -175,7 +188,7 @@ impl Limits {
         ];
         assert!(
             parts.iter().all(|(used, limit)| used <= limit),
-            "more than {self:?}. A fix may raise these limits, as long as the firmware fits its chip"
+            "more than {self}. A fix may raise these limits, as long as the firmware fits its chip"
         );
     }
 }
