@@ -23,6 +23,7 @@ fn contradicted() -> Site {
     let mut site = rolled_back();
     site.cut.clear();
     site.run(500);
+    assert_eq!(site.sealed(), [1]);
     site
 }
 
