@@ -58,8 +58,8 @@ fn a_repeated_first_start_keeps_the_term_and_the_vote() {
     );
 }
 
-/// Returns what a store without transactions has after each write of a founder's first start.
-fn disks_of_a_founder(options: ReplicaOptions) -> Vec<Disk> {
+/// Returns what a store without transactions has after each write of the node that bootstraps a cluster.
+fn disks_during_bootstrap(options: ReplicaOptions) -> Vec<Disk> {
     let mut disks = vec![Disk::default()];
     let mut replica = Replica::restart(id(1), options, disks[0].load(), Start::First).unwrap();
     replica.create_cluster(&ids(&[1, 2, 3]));
@@ -75,12 +75,12 @@ fn disks_of_a_founder(options: ReplicaOptions) -> Vec<Disk> {
 }
 
 #[test]
-fn the_cluster_forms_after_a_crash_at_any_write_of_its_founder() {
+fn the_cluster_forms_after_a_crash_at_any_write_of_its_bootstrap() {
     for is_asynchronous in [false, true] {
         let mut options = ReplicaOptions::default();
         options.node.asynchronous_storage = is_asynchronous;
         let mut repeated = 0;
-        let disks = disks_of_a_founder(options.clone());
+        let disks = disks_during_bootstrap(options.clone());
         for disk in &disks {
             let mut site = Site::empty(options.clone(), 1);
             (2..=3).for_each(|node| site.start(node));

@@ -119,7 +119,7 @@ fn grown() -> (Site, Disk) {
 }
 
 #[test]
-fn a_founder_that_leads_alone_again_leaves_one_leader() {
+fn the_first_voter_that_leads_alone_again_leaves_one_leader() {
     type Mistake = fn(&mut Site, Disk);
     let restored_from_its_first_backup: Mistake = |site, alone| site.restore(1, alone);
     let recovered_while_the_others_live: Mistake = |site, _| site.recover(1, &[2, 3]);
@@ -143,7 +143,7 @@ fn a_founder_that_leads_alone_again_leaves_one_leader() {
 }
 
 #[test]
-fn a_founder_returns_with_its_intact_store() {
+fn the_first_voter_returns_with_its_intact_store() {
     let (mut site, _) = grown();
     for _ in 0..3 {
         let leader = site.leader().unwrap();
