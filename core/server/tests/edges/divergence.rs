@@ -186,6 +186,16 @@ async fn the_last_server_with_the_state_of_the_majority_is_not_removed() {
     assert_eq!(cluster[1].read(|it| it.0.clone()).await, Ok(vec![0, 1]));
 }
 
+/// Returns the number of other nodes whose state is known to be equal at this index. A node that has just started lists none.
+fn equal_peers<M: StateMachine + Send + Sync>(node: &Service<M>, index: u64) -> usize {
+    let status = node.status();
+    let peers = status
+        .members
+        .iter()
+        .filter(|member| member.id != status.id);
+    peers.filter(|member| member.equal_at >= index).count()
+}
+
 #[tokio::test]
 async fn neither_the_order_of_a_hash_map_nor_another_response_is_a_difference() {
     let mut cluster = raftbare_kit::Cluster::<Old>::running(3).await;
@@ -197,13 +207,8 @@ async fn neither_the_order_of_a_hash_map_nor_another_response_is_a_difference() 
         cluster[1].write(command).await.unwrap();
         cluster[1].read(|_| ()).await.unwrap();
         let index = cluster[1].status().applied;
-        let is_compared = || {
-            let status = rebuilt.status();
-            let is_equal = status.members[..2]
-                .iter()
-                .all(|member| member.equal_at >= index);
-            is_equal || !named(&rebuilt, "states_differ").is_empty()
-        };
+        let is_compared =
+            || equal_peers(&rebuilt, index) == 2 || !named(&rebuilt, "states_differ").is_empty();
         until("the states are compared", is_compared).await;
         assert_eq!(named(&rebuilt, "states_differ"), [0; 0]);
         assert_eq!(rebuilt.read(|stock| stock.count).await, Ok(1));
@@ -236,11 +241,7 @@ async fn a_hidden_order_of_a_hash_set_leaves_no_verdict() {
         cluster[1].read(|_| ()).await.unwrap();
         let index = cluster[1].status().applied;
         let differs = || !named(&cluster[1], "states_differ").is_empty();
-        let is_equal = || {
-            cluster[1].status().members[1..]
-                .iter()
-                .all(|it| it.equal_at >= index)
-        };
+        let is_equal = || equal_peers(&cluster[1], index) == 2;
         until("the states are compared", || differs() || is_equal()).await;
         differs().then_some(())
     };
